@@ -30,12 +30,17 @@ interface OrderEvent {
 }
 
 export const PAYMENT_TIMEOUT_MS = 3_600_000;
+/**
+ * How long finished runs, e-mails and handled events are kept. The demo places orders all the time, so the default
+ * periods would let it fill the backend. A real shop keeps them for as long as a request may be repeated.
+ */
+const KEEP_MS = 3_600_000;
 
 export type Shop = Awaited<ReturnType<typeof startShop>>;
 
 export async function startShop<Tx>(shared: Coordinator<Tx>, providers: Providers) {
   const actors = await startActors(shared, { cart, sales });
-  const events = shared.stream<OrderEvent>('order-events', { partitions: 4, keepMs: 3_600_000 });
+  const events = shared.stream<OrderEvent>('order-events', { partitions: 4, keepMs: KEEP_MS });
   const emails = shared.queue<Email>('emails');
 
   // After a crash or a wait, this function runs again from the top, and skips the steps that have finished.
@@ -62,7 +67,7 @@ export async function startShop<Tx>(shared: Coordinator<Tx>, providers: Provider
     await announce('shipped');
     return { payment: payment.reference };
   });
-  orders.work();
+  orders.work({ keepMs: KEEP_MS });
 
   // Both groups receive every event. A repeated step appends its event twice, so they deduplicate by the order's ID.
   events.consume('emails', async ({ body: { kind, order } }) => {
@@ -73,7 +78,7 @@ export async function startShop<Tx>(shared: Coordinator<Tx>, providers: Provider
   });
 
   // Each e-mail has its own retries, so a rejected address does not delay the events behind it.
-  emails.work(({ id, data }) => providers.sendEmail(id, data));
+  emails.work(({ id, data }) => providers.sendEmail(id, data), { keepMs: KEEP_MS, keepDeadMs: 24 * KEEP_MS });
 
   await shared.cron('sales-report', { cron: '0 6 * * *', timeZone: 'UTC' }, async ({ scheduledAt }) => {
     const totals = await actors.sales('shop').totals();

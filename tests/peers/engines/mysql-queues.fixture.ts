@@ -1,7 +1,7 @@
 import { type MysqlClient, mysql } from '@quorate/engines/mysql';
 import { createPool, type Pool, type PoolConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { expectSampleRuns, testQueueStore, WAIT } from './queue-store.fixture.ts';
+import { expectSampleRuns, expectVersionsApart, testQueueStore, WAIT } from './queue-store.fixture.ts';
 import { testQueueTransactions } from './sql-queues.fixture.ts';
 
 export function testQueues(port: () => number): void {
@@ -34,7 +34,7 @@ export function testQueues(port: () => number): void {
       jobTable: 'queues.quorate_queue_job',
     });
 
-    test('asking what is due reads only the first rows of long queues', async () => {
+    test('asking what is due, and claiming one version, read only the first rows of long queues', async () => {
       const single = createPool({ host: '127.0.0.1', port: port(), user: 'root', connectionLimit: 1 });
       const shared = mysql(single, { database: 'queues', onWarning() {} });
       for (const [name, delayMs] of Object.entries({ longWaiting: 0, longDelayed: 3_600_000 }))
@@ -46,6 +46,7 @@ export function testQueues(port: () => number): void {
       const before = await rowsRead();
       await shared.backend.due!(['longWaiting', 'longDelayed'].map((name) => ({ kind: 'queue', name })));
       expect((await rowsRead()) - before).toBeLessThan(200);
+      await expectVersionsApart(shared.backend.queues!, rowsRead);
       await single.end();
     });
 

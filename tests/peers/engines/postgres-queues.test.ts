@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { quorate } from '../../chaos/quorate-command.ts';
 import { surviveOnPostgres } from './postgres-queue-survival.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { HOUR_MS, idOf, KEEP, testQueueStore } from './queue-store.fixture.ts';
+import { expectVersionsApart, HOUR_MS, idOf, KEEP, testQueueStore } from './queue-store.fixture.ts';
 import { testQueueTransactions } from './sql-queues.fixture.ts';
 
 const programs = postgresPrograms();
@@ -94,6 +94,27 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     await queue.add(7, { key: 'k' });
     await store.maintain('bloated', { keepMs: 0, keepDeadMs: 0 });
     expect(await claim()).toEqual([7]);
+  });
+
+  test('at repeatable read, adding under the id of a job that was cancelled since the snapshot conflicts', async () => {
+    const queue = open('snapshot');
+    await queue.addMany(['kept', 'cancelled'].map((id) => ({ id, data: 1 })));
+    const tx = await begin();
+    await tx.query('set transaction isolation level repeatable read');
+    await queue.add(2, { id: 'kept', tx });
+    await queue.cancel('cancelled');
+    await expect(queue.add(2, { id: 'cancelled', tx })).rejects.toMatchObject({ reason: 'serialization-failure' });
+  });
+
+  test('a claim does not read the jobs of other versions', async () => {
+    const tx = await begin();
+    const store = postgres({ query: tx.query.bind(tx) } as unknown as pg.Client).backend.queues!;
+    const rowsRead = async (): Promise<number> => {
+      const { rows } = await tx.query(`select sum(pg_stat_get_xact_tuples_returned(oid)) as count from pg_class
+        where relname like 'quorate_queue_job%'`);
+      return Number(rows[0].count);
+    };
+    await expectVersionsApart(store, rowsRead);
   });
 
   /** A queue whose jobs are claimed and completed step by step, without a worker. */
@@ -281,7 +302,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     const ids = await queue.addMany(Array(4).fill({ data: 1 }));
     const renewed = "select from quorate_queue_job where queue = 'crowded' and due_at > started_at + interval '4 s'";
     const allRenewed = expect.poll(async () => (await pool.query(renewed)).rowCount, WAIT).toBe(4);
-    const proceed = Promise.resolve(allRenewed);
+    const proceed = Promise.resolve(allRenewed).then(() => {});
     queue.work(({ transaction }) => transaction(() => proceed), { ttlMs: 3000 });
     await proceed;
     for (const id of ids) await queue.result(id);
@@ -334,7 +355,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     }
   });
 
-  test('quorate queues lists, shows, retries, cancels, purges and pauses', async () => {
+  test('quorate queues lists, shows, redrives, cancels, purges and pauses', async () => {
     const shared = postgres(pool, { schema: 'cli', onWarning() {} });
     await shared.prepare();
     const queue = shared.queue('emails');
@@ -359,7 +380,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     expect((await run(`show emails ${dead}`)).out).toMatch(
       /^data +"secret"\n.*^error +bounced\\u001b.*^attempt 1 failed.*^ +at /ms,
     );
-    expect(await run(`retry emails ${delayed}`)).toMatchObject({
+    expect(await run(`redrive emails ${delayed}`)).toMatchObject({
       status: 1,
       err: expect.stringContaining('is delayed'),
     });
@@ -367,17 +388,17 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
       'cancel emails --all --limit 1',
       'delete emails --all --key k',
       'purge emails waiting',
-      'retry emails --all --limit 1',
+      'redrive emails --all --limit 1',
     ])
       expect(await run(line), line).toMatchObject({ status: 2 });
     expect(await run('delete emails --all --state dead')).toMatchObject({
       status: 2,
       err: expect.stringMatching(/--state applies only to quorate queues <name>, and to quorate queues cancel/),
     });
-    for (const line of [`retry emails ${dead}`, `cancel emails ${delayed}`, 'purge emails cancelled', 'pause emails'])
+    for (const line of [`redrive emails ${dead}`, `cancel emails ${delayed}`, 'purge emails cancelled', 'pause emails'])
       expect(await run(line), line).toMatchObject({ status: 0 });
-    expect(JSON.parse((await run('retry emails --all --json')).out)).toEqual({
-      action: 'retry',
+    expect(JSON.parse((await run('redrive emails --all --json')).out)).toEqual({
+      action: 'redrive',
       name: 'emails',
       count: 2,
     });

@@ -79,6 +79,7 @@ export async function compareWithModel(store: Store, seed: number): Promise<void
         runAtMs: pick(undefined, undefined, 1),
       },
       ...{ key, keyConcurrentMax: key === 'wide' ? 3 : 1, dedupeKey, replaces: !!dedupeKey && pick(true, false) },
+      version: pick(undefined, undefined, 1, 2),
     };
   };
   const add = (): Promise<unknown> => {
@@ -86,13 +87,20 @@ export async function compareWithModel(store: Store, seed: number): Promise<void
     const jobs = dedupeKeys.map((dedupeKey) => newJob(dedupeKey, dedupeKeys.length === 1));
     // A named job may exist, may have finished, or may have been deleted.
     const named = { ...newJob(undefined, true), id: idOf(seed * 10_000 + 9_990 + pick(0, 1, 2)), isNamed: true };
-    if (pick(true, false, false)) jobs.splice(0, jobs.length, named);
+    if (pick(true, false, false)) jobs.splice(0, jobs.length, { ...named, replacesCancelled: pick(true, false) });
     for (const job of jobs) specs.set(job.id, job);
     ids.push(named.id);
-    return both('add', (each) => each.add(queue, jobs));
+    return both('add', (each) => each.add(queue, jobs).catch(({ reason }) => reason));
   };
   const claim = async (): Promise<void> => {
-    const request = { claimId: idOf(++lastId), isRepeat: false, limit: 100, ttlMs: HOUR_MS, acceptsSuspect: true };
+    const request = {
+      claimId: idOf(++lastId),
+      isRepeat: false,
+      limit: 100,
+      ttlMs: HOUR_MS,
+      acceptsSuspect: true,
+      versions: pick<number[] | undefined>([1, 2], [1, 2], [2], undefined),
+    };
     const claimed = await both('claim', async (each) => {
       const { jobs } = await each.exchange(queue, [], request);
       const priorities = new Map(
@@ -121,9 +129,15 @@ export async function compareWithModel(store: Store, seed: number): Promise<void
     const [error, delayMs] = [`${ODD}\0\ud800`, pick(0, 0, HOUR_MS)];
     const outcomes = [
       { kind: 'complete', result: pick(undefined, JSON.stringify(ODD)) },
-      { kind: 'release', delayMs, yieldsSlot: pick(true, false), dedupeKey: specs.get(chosen.id)!.dedupeKey },
+      {
+        kind: 'release',
+        delayMs,
+        yieldsSlot: pick(true, false),
+        dedupeKey: specs.get(chosen.id)!.dedupeKey,
+        version: pick(undefined, 2),
+      },
       { kind: 'retry', error, delayMs },
-      { kind: 'fail', error },
+      { kind: 'fail', error, keepsSlot: pick(true, false) },
     ] as const;
     const { id, claimId } = chosen;
     const settlement: Settlement = {
@@ -150,6 +164,9 @@ export async function compareWithModel(store: Store, seed: number): Promise<void
     };
     return pick<() => Promise<unknown>>(
       () => both('cancel', (each) => each.cancel(queue, [id])),
+      () => both('cancel unclaimed', (each) => each.cancel(queue, [id, recent], { result: JSON.stringify(ODD) })),
+      () => both('keep ids', (each) => each.maintain(queue, { ...KEEP, keepMax: 0, keepIdsMs: HOUR_MS })),
+      () => both('purge dead', (each) => each.purge(queue, 'dead', 100)),
       () => both('redrive', (each) => each.redrive(queue, 100)),
       () => both('purge', (each) => each.purge(queue, 'cancelled', 100)),
       () => both('update', (each) => each.update!(queue, [id, recent], change)),
@@ -185,6 +202,31 @@ export function testQueueStore(open: Open): void {
     const byKey = (list: number[]): number[] => list.toSorted((a, b) => (a % 300) - (b % 300));
     expect(byKey(seen)).toEqual(byKey(numbers));
   });
+}
+
+/** Expects that a claim reads few rows, although many jobs of a lower and a higher version were added first. */
+export async function expectVersionsApart(store: Store, rowsRead: () => Promise<number>): Promise<void> {
+  const versions = [...Array(1500).fill(1), ...Array(1500).fill(3), 2];
+  const jobs = versions.map(
+    (version, index): NewJob => ({
+      id: idOf(9_000_000 + index),
+      version,
+      data: `${version}`,
+      options: undefined,
+      priority: 0,
+      delayMs: 0,
+      runAtMs: undefined,
+      key: undefined,
+      keyConcurrentMax: 1,
+      dedupeKey: undefined,
+      replaces: false,
+    }),
+  );
+  await store.add('versions', jobs);
+  const request = { claimId: idOf(1), isRepeat: false, limit: 10, ttlMs: HOUR_MS, acceptsSuspect: true, versions: [2] };
+  const before = await rowsRead();
+  expect((await store.exchange('versions', [], request)).jobs.map(({ data }) => data)).toEqual(['2']);
+  expect((await rowsRead()) - before).toBeLessThan(200);
 }
 
 /** Expects that a worker which hardly polls runs the jobs that another coordinator adds. */

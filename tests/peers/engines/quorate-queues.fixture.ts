@@ -214,7 +214,7 @@ export function testQueues(connect: () => Promise<Client>): void {
       await expect(redis(client).queue('doubles').add(1)).rejects.toMatchObject({ reason: 'scripts-unsupported' });
     });
 
-    test('the backlog and the completed jobs are capped', async () => {
+    test('the backlog is capped, but the completed jobs are not', async () => {
       const shared = await open({ queueBacklogMax: 3 });
       const queue = shared.queue<number>('capped');
       await queue.addMany([{ data: 1 }, { data: 2 }]);
@@ -225,7 +225,7 @@ export function testQueues(connect: () => Promise<Client>): void {
       await Promise.all((await queue.addMany([{ data: 3 }, { data: 4 }])).map((id) => queue.result(id)));
       await worker.stop();
       await shared.backend.queues!.maintain('capped', KEEP);
-      expect((await queue.list('completed')).jobs.map(({ data }) => data)).toEqual([4, 3, 2]);
+      expect((await queue.list('completed')).jobs.map(({ data }) => data)).toEqual([4, 3, 2, 1]);
     });
 
     // The writes are: the marker, two chunks, the commit, and then the jobs of the first chunk.

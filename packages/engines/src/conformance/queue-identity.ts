@@ -2,6 +2,7 @@
 import { newJob } from '../features/queue/new-jobs.ts';
 import type { QueueJobOptions } from '../features/queue/options.ts';
 import { VERSION_MAX } from '../ports/queue-store.ts';
+import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import type { QueueWorld } from './queue-case.ts';
 import { type Claimed, COMPLETE, HOUR_MS, KEEP, keyed, listAll, type ManualWorker, storeCase } from './queue-worker.ts';
@@ -47,11 +48,15 @@ export const queueIdentityCases: readonly EngineCase[] = [
     if (client.transaction === undefined || worker.store.completeWithin === undefined) return;
     await queue.add('old', { id: 'x' });
     if (hasOneWriter(client)) await queue.cancel('x');
-    await client.transaction(async (tx) => {
+    const work = async (tx: unknown): Promise<void> => {
       // This starts the transaction's snapshot.
       await queue.add('first', { id: 'y', tx });
       if (!hasOneWriter(client)) await queue.cancel('x');
       await queue.add('new', { id: 'x', tx });
+    };
+    await client.transaction(work).catch((error: unknown) => {
+      if (!(error instanceof EngineError && error.reason === 'serialization-failure')) throw error;
+      return client.transaction!(work);
     });
     await worker.expect('first new', 'the jobs');
   }),

@@ -50,20 +50,31 @@ export async function wouldWait(table: JobTable, jobs: readonly NewQueueJob[]): 
 }
 
 /** Frees the ids of the cancelled jobs that are being replaced, and returns those that stay in use. */
-async function takenIds(table: JobTable, jobs: readonly NewQueueJob[], isWithin: boolean): Promise<string[]> {
-  const read = async (ids: readonly string[], lock: string = ''): Promise<readonly Row[]> => {
+async function takenIds(
+  table: JobTable,
+  jobs: readonly NewQueueJob[],
+  outside: JobTable | undefined,
+): Promise<string[]> {
+  const read = async (from: JobTable, ids: readonly string[], lock: string = ''): Promise<readonly Row[]> => {
     if (ids.length === 0) return [];
     const given = byId(ids);
     const sql = `${SELECT_BY_KEYS} id, stage, cancelling + 0 as is_cancelling from ${table.joined(given)} ${ALL} ${lock}`;
-    return (await table.query(sql, table.parameters(given))).rows;
+    return (await from.query(sql, table.parameters(given))).rows;
   };
   const idsOf = (rows: readonly Row[]): string[] => rows.map(({ id }) => String(id));
   const replacing = new Set(jobs.filter((job) => job.replacesCancelled).map(({ id }) => id));
-  const found = await read(jobs.filter(({ isNamed }) => isNamed).map(({ id }) => id));
+  const found = await read(
+    table,
+    jobs.filter(({ isNamed }) => isNamed).map(({ id }) => id),
+  );
   const former = found.filter(({ id }) => replacing.has(String(id)));
-  // The snapshot of a transaction may show a job that has been cancelled since.
   const unfinished = former.filter(({ stage }) => !hasEnded(String(stage)));
-  const current = isWithin ? await read(idsOf(unfinished), sharedLock(true)) : unfinished;
+  // A transaction's snapshot may show a job that has been cancelled since. A locking read sees that too, but holds the
+  // job back until the commit, so it is used only if no other connection is free.
+  const current =
+    outside === undefined
+      ? unfinished
+      : await read(outside, idsOf(unfinished)).catch(() => read(table, idsOf(unfinished), sharedLock(true)));
   if (current.some((row) => String(row['stage']) === 'running' && Number(row['is_cancelling']) === 1))
     throw jobStopping();
   const cancelled = idsOf([...former, ...current].filter(({ stage }) => String(stage) === 'cancelled'));
@@ -76,14 +87,15 @@ async function takenIds(table: JobTable, jobs: readonly NewQueueJob[], isWithin:
 /**
  * Returns, by the id of each job that exists or is a plain duplicate, the id that stands for it.
  *
- * @param isWithin In a transaction, twins get a shared lock, so that they cannot start before it commits.
+ * @param outside Set in a transaction, to read past its snapshot. Twins then get a shared lock, so that they cannot
+ * start before it commits.
  */
 export async function findExisting(
   table: JobTable,
   jobs: readonly NewQueueJob[],
-  isWithin: boolean,
+  outside?: JobTable,
 ): Promise<Map<string, string>> {
-  const kept = new Map((await takenIds(table, jobs, isWithin)).map((id) => [id, id]));
+  const kept = new Map((await takenIds(table, jobs, outside)).map((id) => [id, id]));
   const plain = new Map(
     jobs.flatMap(({ id, dedupeKey, replaces }) =>
       dedupeKey === undefined || replaces || kept.has(id) ? [] : [[dedupeKey, id]],
@@ -91,7 +103,7 @@ export async function findExisting(
   );
   for (const list of inLists([...plain.keys()])) {
     let { rows } = await table.query(`select seq, id, dedupe_key from ${twinsOf(table)} ${ALL}`, [list, table.queue]);
-    if (isWithin && rows.length > 0) {
+    if (outside !== undefined && rows.length > 0) {
       // The snapshot may show a twin that has started since.
       const twins = bySeq(rows.map(({ seq }) => Number(seq)));
       const sql = `${SELECT_BY_KEYS} id, dedupe_key from ${table.joined(twins)} and dedupe_open = 1 ${ALL} ${sharedLock(true)}`;

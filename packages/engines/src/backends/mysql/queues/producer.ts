@@ -1,7 +1,7 @@
 /** Decides which jobs of an `add` are inserted, when, and in how many statements. */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import type { Transactions } from '../../../ports/transactions.ts';
-import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
@@ -14,6 +14,8 @@ import { JobTable } from './job-table.ts';
 
 /** The part of a packet that is left for the statement itself. */
 const STATEMENT_BYTES = 65_536;
+/** How long a transaction waits for a read on another connection. Transactions may be holding all of them. */
+const OUTSIDE_MAX_MS = 500;
 
 export interface ProducerOptions {
   readonly env: EngineEnv;
@@ -47,8 +49,11 @@ export class Producer {
 
   async addWithin(tx: MysqlClient, queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
     const collides = jobs.some(mayCollide);
-    const table = new JobTable(queryWithin(tx), this.#options.tables, queue);
-    const kept = new Map([...(await findExisting(table, jobs, true)), ...(await debounceTwins(table, jobs))]);
+    const { env, query, tables } = this.#options;
+    const table = new JobTable(queryWithin(tx), tables, queue);
+    const briefly: Query = (...request) => withTimeout(env, OUTSIDE_MAX_MS, 'reading jobs', () => query(...request));
+    const outside = new JobTable(briefly, tables, queue);
+    const kept = new Map([...(await findExisting(table, jobs, outside)), ...(await debounceTwins(table, jobs))]);
     const fresh = jobs.filter(({ id }) => !kept.has(id));
     for (const [sql, values] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)))
       await writeWithin(tx, collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql, values);
@@ -58,7 +63,7 @@ export class Producer {
   /** Waits until no transaction is in the way. Returns the jobs that need no insert. */
   #awaitLocks(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
     return untilUnlocked(this.#options.env, 'MySQL', async () => {
-      const kept = await findExisting(table, jobs, false);
+      const kept = await findExisting(table, jobs);
       const fresh = jobs.filter(({ id }) => !kept.has(id));
       return (await wouldWait(table, fresh)) ? 'locked' : kept;
     });

@@ -109,12 +109,23 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
   ${replacesCancelled ? IS_STOPPING : 'false'} as stopping`;
   }
 
-  /** Deletes the cancelled jobs that are being replaced, unless one of them is still running. */
+  /**
+   * Deletes the cancelled jobs that are being replaced, unless one of them is still running.
+   *
+   * Above `read committed`, the snapshot may show a job that has been cancelled since. Such a row has an `xmax`, and
+   * locking it fails with a serialization failure, so that the new job is not dropped as its duplicate.
+   */
   #freeIds(lockTimeoutMs: number | undefined): string {
     const job = this.#tables.queueJob;
-    return `former as materialized (
-  select id, state from ${job} where (state = 'cancelled' or state = 'running' and cancelling) and id = any (array(
-    select id from json_to_recordset($2::text::json) as jobs (id text, replaces_cancelled boolean) where replaces_cancelled))
+    const ids = `id = any (array(
+    select id from json_to_recordset($2::text::json) as jobs (id text, replaces_cancelled boolean) where replaces_cancelled))`;
+    const hasSnapshot =
+      lockTimeoutMs === undefined ? `current_setting('transaction_isolation') not like 'read%'` : 'false';
+    return `changed as materialized (
+  select from ${job} where ${hasSnapshot} and ${ids} and state >= 'running' and xmax::text <> '0' for share
+), former as materialized (
+  select id, state from ${job} where ${ids} and (select count(*) from changed) >= 0
+    and (state = 'cancelled' or state = 'running' and cancelling)
 ), freed as (
   delete from ${job} where ${idIn('former')} and state = 'cancelled' and not ${IS_STOPPING} and ${this.#lockTimeout(lockTimeoutMs)} returning 1
 )`;
