@@ -90,7 +90,12 @@ export async function compareWithModel(store: Store, seed: number): Promise<void
     if (pick(true, false, false)) jobs.splice(0, jobs.length, { ...named, replacesCancelled: pick(true, false) });
     for (const job of jobs) specs.set(job.id, job);
     ids.push(named.id);
-    return both('add', (each) => each.add(queue, jobs).catch(({ reason }) => reason));
+    return both('add', (each) =>
+      each.add(queue, jobs).then(
+        (added) => added.map((id, index) => id ?? jobs[index]!.id),
+        ({ reason }) => reason,
+      ),
+    );
   };
   const claim = async (): Promise<void> => {
     const request = {

@@ -22,6 +22,7 @@ import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
 import { valueCases } from './values.ts';
+import { workflowDeploymentCases } from './workflow-deployments.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
 import { workflowStorageCases } from './workflow-storage.ts';
 import { workflowCases } from './workflows.ts';
@@ -57,7 +58,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueOperationCases,
     ...valueCases.queues,
   ],
-  workflows: [...workflowCases, ...workflowRuleCases, ...workflowStorageCases, ...valueCases.workflows],
+  workflows: [...workflowCases, ...workflowRuleCases, ...workflowStorageCases, ...workflowDeploymentCases, ...valueCases.workflows],
   streams: [...streamCases, ...valueCases.streams],
   outboxes: [...outboxCases, ...valueCases.outboxes],
   actors: actorStoreCases,

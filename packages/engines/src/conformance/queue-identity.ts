@@ -1,7 +1,7 @@
 /** Cases for chosen ids, versions and the keys of dead letters, which call a `QueueStore` directly. */
 import { newJob } from '../features/queue/new-jobs.ts';
 import type { QueueJobOptions } from '../features/queue/options.ts';
-import { VERSION_MAX } from '../ports/queue-store.ts';
+import { type AddedIds, VERSION_MAX } from '../ports/queue-store.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import type { QueueWorld } from './queue-case.ts';
@@ -14,7 +14,7 @@ async function addVersioned(
   { queue, subject }: QueueWorld,
   payloads: string,
   options: QueueJobOptions = {},
-): Promise<readonly string[]> {
+): Promise<AddedIds> {
   const jobs = payloads.split(' ').map((data) => {
     const version = data[1] === '9' ? VERSION_MAX : Number(data[1]) || undefined;
     return { ...newJob(subject.env, JSON.stringify(data), options), version };
@@ -36,6 +36,8 @@ export const queueIdentityCases: readonly EngineCase[] = [
     const specs = jobs.map((job) => newJob(subject.env, JSON.stringify(job.data), job, queue.name));
     await expectCode(() => worker.store.add(queue.name, specs), 'refused', 'replacing a job that is still running');
     await worker.expect('', 'the jobs of a refused batch');
+    const repeated = { ...specs[1]!, replacesCancelled: false };
+    expectEqual(await worker.store.add(queue.name, [repeated]), [undefined], 'the result for an id that exists');
     const adding = queue.addMany(jobs);
     await worker.settle(running, { kind: 'release', delayMs: 0 });
     await adding;

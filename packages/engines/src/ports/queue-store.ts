@@ -71,6 +71,12 @@ export interface NewQueueJob {
   readonly replaces: boolean;
 }
 
+/**
+ * For each job of an `add`, its id or that of the job that made it a duplicate. It is undefined for a named job that
+ * existed before, and for every named job if the store cannot tell.
+ */
+export type AddedIds = readonly (string | undefined)[];
+
 /** Identifies one claim of one job. It is the fence of every write that a worker makes. */
 export interface QueueClaim {
   /** The id of the job. */
@@ -263,11 +269,11 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   readonly limitsRunning?: boolean;
   /**
    * Stores all jobs in order, or none. A job whose id exists is skipped, so the call can be repeated. The ids and
-   * dedupe keys of one call are distinct. Returns for each job its id, or that of the job that made it a duplicate.
+   * dedupe keys of one call are distinct.
    *
    * @param tx A transaction of the application. It is passed only to stores that have `completeWithin`.
    */
-  add(queue: string, jobs: readonly NewQueueJob[], tx?: Tx): Promise<readonly string[]>;
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds>;
   /** Ends claims and makes new ones in one request. A job occurs once at most. A paused queue yields no jobs. */
   exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange>;
   /** Makes claims expire `ttlMs` from now. A claim stays valid after its deadline, until `maintain` ends it. */

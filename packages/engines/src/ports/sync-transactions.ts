@@ -7,7 +7,7 @@ import { fieldOf } from '@quorate/patterns/base';
 import { type EngineError, invalid } from '../runtime/errors/engine-error.ts';
 import type { JournalWrite } from './journal-store.ts';
 import type { OutboxMessage } from './outbox-store.ts';
-import type { NewQueueJob, QueueClaim } from './queue-store.ts';
+import type { AddedIds, NewQueueJob, QueueClaim } from './queue-store.ts';
 import type { LogStore, RecordStore } from './record-store.ts';
 import type { StreamAppend, StreamWrite } from './stream-store.ts';
 import type { TransactionCallback } from './transactions.ts';
@@ -46,7 +46,7 @@ export interface SyncStores {
   /** The writes of `QueueStore`. */
   readonly queues: {
     /** Stores jobs, and returns for each its id, or that of the job that made it a duplicate. */
-    add(queue: string, jobs: readonly NewQueueJob[]): readonly string[];
+    add(queue: string, jobs: readonly NewQueueJob[]): AddedIds;
     /** Completes a job. Returns false if the claim has ended. */
     complete(queue: string, claim: QueueClaim, result: string | undefined): boolean;
     /** Stores a record of a job's journal, like `appendWithin`. Required if the store has journals. */

@@ -1,5 +1,6 @@
 import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
 import type {
+  AddedIds,
   EndedJobState,
   NewQueueJob,
   QueueClaim,
@@ -44,7 +45,7 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return result;
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[], tx?: Tx): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
     return this.write(queue, (model) => model.add(jobs), tx);
   }
 

@@ -5,6 +5,7 @@
  * It reads no clock and does no I/O of its own. Stores that cannot run it are compared with it on random operations.
  */
 import type {
+  AddedIds,
   EndedJobState,
   NewQueueJob,
   QueueClaim,
@@ -37,12 +38,12 @@ export class QueueModel extends QueueReader {
   /** The keys whose free slots must be assigned before the call ends. */
   readonly #touchedKeys = new Set<string>();
 
-  add(specs: readonly NewQueueJob[]): string[] {
+  add(specs: readonly NewQueueJob[]): AddedIds {
     const former = this.load(specs.filter((spec) => spec.replacesCancelled).map(({ id }) => id));
     if (former.some(transitions.isStopping)) throw jobStopping();
     this.#delete(former.filter(({ stage }) => stage === 'cancelled'));
     const ids = specs.map((spec) => {
-      if (this.table.get(spec.id) !== undefined) return spec.id;
+      if (this.table.get(spec.id) !== undefined) return spec.isNamed ? undefined : spec.id;
       const at = this.moment();
       const job = transitions.created(spec, at);
       const twin = this.#twin(spec.dedupeKey);

@@ -1,5 +1,5 @@
 import { Batcher } from '@quorate/env/async';
-import type { NewQueueJob } from '../../ports/queue-store.ts';
+import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 
@@ -10,10 +10,10 @@ const WAIT_MAX_MS = 50;
 const JOBS_MAX = 100;
 const DATA_MAX_LENGTH = 4096;
 
-type Send = (queue: string, jobs: readonly NewQueueJob[]) => Promise<readonly string[]>;
+type Send = (queue: string, jobs: readonly NewQueueJob[]) => Promise<AddedIds>;
 
 interface Lane {
-  readonly batcher: Batcher<NewQueueJob, readonly string[]>;
+  readonly batcher: Batcher<NewQueueJob, AddedIds>;
   /** The ids of the jobs that have not been sent. */
   readonly queuedIds: Set<string>;
   calls: number;
@@ -34,7 +34,7 @@ export class AddBatcher {
     this.#send = send;
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     const [job] = jobs;
     if (job === undefined || jobs.length > 1 || job.dedupeKey !== undefined || job.data.length > DATA_MAX_LENGTH) {
       this.#lanes.get(queue)?.batcher.flush();
@@ -53,14 +53,13 @@ export class AddBatcher {
 
   #open(queue: string): Lane {
     const queuedIds = new Set<string>();
-    const batcher = new Batcher<NewQueueJob, readonly string[]>({
+    const batcher = new Batcher<NewQueueJob, AddedIds>({
       concurrentMax: IN_FLIGHT_MAX,
       itemsMax: JOBS_MAX,
       waitMax: { env: this.#env, ms: WAIT_MAX_MS },
       send: async (jobs) => {
         for (const { id } of jobs) queuedIds.delete(id);
-        await this.#send(queue, jobs);
-        return jobs.map(({ id }) => [id]);
+        return (await this.#send(queue, jobs)).map((id) => [id]);
       },
       // A job that the server refuses must not fail the others.
       isolates: (error) => !isTransient(error),

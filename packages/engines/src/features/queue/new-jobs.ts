@@ -61,8 +61,8 @@ export function historyIn(values: Values, text: string | undefined): StoredOptio
 }
 
 /** Returns the id by which the application knows a job that it has just added. `storedId` may be that of a twin. */
-export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string): string =>
-  isNamed ? optionsIn(options).id! : storedId;
+export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string | undefined): string =>
+  isNamed ? optionsIn(options).id! : storedId!;
 
 /**
  * @param data The payload as it is stored.

@@ -1,5 +1,12 @@
 import { OwnContext } from '@quorate/patterns/base';
-import type { FinishedJobState, NewQueueJob, QueueCounts, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
+import type {
+  AddedIds,
+  FinishedJobState,
+  NewQueueJob,
+  QueueCounts,
+  QueueJobState,
+  QueueStore,
+} from '../../ports/queue-store.ts';
 import { retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -101,7 +108,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
       return this.#add([job], tx);
     });
-    return addedId(job, id!);
+    return addedId(job, id);
   }
 
   /**
@@ -121,7 +128,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
           await validated(this.#schema, this.#payloadOf(job), `entries[${index}].data`);
       return distinct.length === 0 ? [] : this.#add(distinct, tx);
     });
-    return positions.map((position) => addedId(distinct[position]!, ids[position]!));
+    return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
 
   /** @internal */
@@ -141,7 +148,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     try {
       const ids = queues.add(this.name, withTraceContext(distinct, call.traceContext));
       endTrace?.();
-      return positions.map((position) => addedId(distinct[position]!, ids[position]!));
+      return positions.map((position) => addedId(distinct[position]!, ids[position]));
     } catch (error) {
       endTrace?.(error);
       throw error;
@@ -174,13 +181,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.name, jobs) : [], add);
   }
 
-  #add(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<readonly string[]> {
+  #add(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<AddedIds> {
     if (!ADD.isObserved) return this.#write(jobs, tx);
     const call = { engine: this.#context.backend.name, name: this.name, count: jobs.length, traceContext: {} };
     return ADD.trace(call, () => this.#write(withTraceContext(jobs, call.traceContext), tx));
   }
 
-  async #write(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<readonly string[]> {
+  async #write(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<AddedIds> {
     if (tx !== undefined) {
       if (this.#store.completeWithin === undefined) throw noTransactions(this.#context);
       return this.#store.add(this.name, jobs, tx);
@@ -196,7 +203,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     };
     // A large batch can take seconds, and repeating it meanwhile would only slow it down.
     const timeoutMs = this.#timeoutMs * Math.ceil(jobs.length / PAGE_MAX);
-    const send = (): Promise<readonly string[]> => this.#request(() => this.#store.add(this.name, jobs), timeoutMs);
+    const send = (): Promise<AddedIds> => this.#request(() => this.#store.add(this.name, jobs), timeoutMs);
     return retry(this.#context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
       throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
     });
@@ -245,7 +252,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /** @internal */
-  addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<unknown> {
+  addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
     return this.#inTurn(jobs, tx, () => this.#add(jobs, tx));
   }
 

@@ -99,6 +99,21 @@ test('an old worker that outlives a deployment delays a new run only briefly', (
     expect(await orders.result('2', { waitMaxMs: 2000 })).toBe('new');
   }));
 
+test('a run whose version no worker has says so, until one has it', () =>
+  simulated(async ({ shared, open, pass }) => {
+    shared.workflow('orders', (wf) => wf.receive('go')).work();
+    const orders = open().shared.workflow('orders', (wf) => wf.receive('go'), { version: 2 });
+    for (const id of ['1', '2']) await orders.start(id, undefined, { key: 'k' });
+    await pass(5000);
+    const error = expect.stringContaining('no worker has version 2');
+    expect(await orders.get('1')).toMatchObject({ state: 'queued', error });
+    expect((await orders.list('queued')).runs).toMatchObject([{ error }, { error }]);
+    await expect(orders.result('1', { waitMaxMs: 100 })).rejects.toMatchObject({ code: 'timed-out', message: error });
+    orders.work();
+    await pass(5000);
+    expect(await orders.get('2')).toMatchObject({ state: 'queued', error: undefined });
+  }));
+
 test('replay() includes the error that new code throws', () =>
   simulated(async ({ shared, open, pass }) => {
     const orders = shared.workflow('orders', (wf) => wf.receive('payment'));

@@ -66,7 +66,7 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly finishedAt: Date | undefined;
   /** What the function returned. */
   readonly result: R | undefined;
-  /** Why it has not completed, if it has finished or is stuck. */
+  /** Why it has not completed, if it has finished or is stuck, or if no worker has its version. */
   readonly error: string | undefined;
   /** The class name, stack and causes of that error, if it has finished. */
   readonly errorDetails: ErrorDetails | undefined;

@@ -1,4 +1,5 @@
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
@@ -6,6 +7,7 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
+import { MissingVersions } from './missing-versions.ts';
 import { checkWorkflowName, type WorkflowSignalOptions } from './options.ts';
 import {
   abridged,
@@ -33,6 +35,8 @@ import { terminate } from './terminate.ts';
 const READ_MAX_LENGTH = 64 * 2 ** 20;
 /** Failed, cancelled and terminated runs share an index, so a page of one kind may need several requests. */
 const PAGES_PER_LIST = 20;
+/** How long `result()` looks for the reason after its wait has timed out. */
+const EXPLAIN_MAX_MS = 250;
 /** No further request is made for a page that has this many characters. Each may add 16 MiB. */
 const JOINED_MAX_LENGTH = 2 ** 20;
 /** The ids of children contain that of their parent, so they may be longer than those that `start()` accepts. */
@@ -135,11 +139,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
         return (await this.store.jobQueue.result(jobId, options)) as R;
       } catch (error) {
         if (!(error instanceof EngineError) || error === options.signal?.reason) throw error;
-        if (error.code === 'timed-out')
-          throw new EngineError(
-            'timed-out',
-            `${this.#describe(id)} has not finished yet: raise waitMaxMs, or see get()`,
-          );
+        if (error.code === 'timed-out') throw await this.#unfinished(id);
         if (error.reason === 'not-found') throw this.notFound(id);
         if (error.reason !== 'job-failed' && error.reason !== 'job-cancelled') throw error;
       }
@@ -159,11 +159,27 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     }
   }
 
+  async #unfinished(id: string): Promise<EngineError> {
+    const explain = async (): Promise<string | undefined> => {
+      const job = await this.#job(id);
+      return job?.state === 'waiting' ? (await this.#summaryOf(job)).error : undefined;
+    };
+    const why = await withTimeout(this.#context.env, EXPLAIN_MAX_MS, 'reading a run', explain).catch(() => undefined);
+    const text =
+      why === undefined ? 'has not finished yet: raise waitMaxMs, or see get()' : `is waiting, because ${why}`;
+    return new EngineError('timed-out', `${this.#describe(id)} ${text}`);
+  }
+
+  #summaryOf(job: StoredQueueJob): Promise<WorkflowRunSummary<I, R>> {
+    const summary = summaryOf<I, R>(this.#context.values, this.name, job);
+    return this.#context.state(MissingVersions).explain(this.name, summary);
+  }
+
   /** Returns a run with the timeline of its steps, or undefined if it does not exist or is no longer kept. */
   async get(id: string): Promise<WorkflowRunInfo<I, R> | undefined> {
     const job = await this.#job(id);
     if (job === undefined) return undefined;
-    const summary = summaryOf<I, R>(this.#context.values, this.name, job);
+    const summary = await this.#summaryOf(job);
     const [journal, inbox] = await Promise.all([
       this.store.readAll<Entry>(job.id, 'journal', READ_MAX_LENGTH),
       this.store.readAll<Message>(job.id, 'inbox', READ_MAX_LENGTH),
@@ -194,7 +210,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
       const page = await this.store.call(() => port.list(queue, JOB_STATES[state], limit - runs.length, next));
       for (const job of page.jobs) {
         if (stateOf(job) !== state) continue;
-        runs.push(abridged(summaryOf(this.#context.values, this.name, job), job, valueMaxBytes));
+        runs.push(abridged(await this.#summaryOf(job), job, valueMaxBytes));
         length += job.data.length + (job.result?.length ?? 0);
       }
       next = page.next;

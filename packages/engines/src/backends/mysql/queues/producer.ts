@@ -1,5 +1,5 @@
 /** Decides which jobs of an `add` are inserted, when, and in how many statements. */
-import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
 import type { Transactions } from '../../../ports/transactions.ts';
 import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
@@ -33,7 +33,7 @@ export class Producer {
     this.#options = options;
   }
 
-  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     const { query, tables, transactions } = this.#options;
     const table = new JobTable(query, tables, queue);
     const kept = jobs.some(mayCollide) ? await this.#awaitLocks(table, jobs) : new Map<string, string>();
@@ -47,7 +47,7 @@ export class Producer {
     return idsOf(table, jobs, kept);
   }
 
-  async addWithin(tx: MysqlClient, queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  async addWithin(tx: MysqlClient, queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     const collides = jobs.some(mayCollide);
     const { env, query, tables } = this.#options;
     const table = new JobTable(queryWithin(tx), tables, queue);
@@ -80,12 +80,13 @@ async function idsOf(
   table: JobTable,
   jobs: readonly NewQueueJob[],
   kept: ReadonlyMap<string, string>,
-): Promise<string[]> {
+): Promise<AddedIds> {
   const inserted = new Map(
     await idsAfterInsertion(
       table,
       jobs.filter(({ id }) => !kept.has(id)),
     ),
   );
-  return jobs.map(({ id }) => kept.get(id) ?? inserted.get(id) ?? id);
+  // The server counts a row that an insert has collided with like one that it has added.
+  return jobs.map(({ id, isNamed }) => (isNamed ? undefined : (kept.get(id) ?? inserted.get(id) ?? id)));
 }

@@ -4,6 +4,7 @@
 
 import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
+  AddedIds,
   EndedJobState,
   NewQueueJob,
   QueueClaim,
@@ -63,11 +64,11 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return new JobTable(query, this.#options.tables, queue);
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<AddedIds> {
     return tx === undefined ? this.#batcher.add(queue, jobs) : this.#producer.addWithin(tx, queue, jobs);
   }
 
-  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     const ids = await this.#producer.add(queue, jobs);
     this.#local.notify(queue);
     return ids;

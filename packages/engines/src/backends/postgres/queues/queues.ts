@@ -2,6 +2,7 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
+  AddedIds,
   ClaimedQueueJob,
   EndedJobState,
   NewQueueJob,
@@ -180,11 +181,11 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#wakeups = wakeups;
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<AddedIds> {
     return tx === undefined ? this.#batcher.add(queue, jobs) : this.#add(queue, jobs, tx);
   }
 
-  async #add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
+  async #add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<AddedIds> {
     const insertion = this.#insertion(queue, jobs, tx !== undefined);
     const [row] = await (tx === undefined
       ? this.#insert(jobs, insertion)
@@ -194,7 +195,10 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     else this.#wakeups.notifyAfterTransaction(queue);
     const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
     const ids = new Map<string | undefined, string>(kept.map((each) => [each.dedupe_key, each.id]));
-    return jobs.map(({ id, dedupeKey }) => ids.get(dedupeKey) ?? id);
+    const named = new Set(listIn<string>(row?.['named']));
+    return jobs.map(({ id, dedupeKey, isNamed }) =>
+      isNamed && !named.has(id) ? undefined : (ids.get(dedupeKey) ?? id),
+    );
   }
 
   #insert(jobs: readonly NewQueueJob[], insertion: Parameters<Query>): ReturnType<Query> {

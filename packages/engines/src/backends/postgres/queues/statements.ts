@@ -103,9 +103,10 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     due_at + case when key is null and due_at <= ${NOW} then offset_us else 0 end * interval '1 microsecond',
     priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true
   from given ${onConflict}
-  ${CHANGED}, dedupe_key
+  ${CHANGED}, dedupe_key, named
 ), ${hintsFor(this.#tables, 'added')}
 select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept,
+  ${mayCollide ? '(select json_agg(id) from added where named)::text' : 'null'} as named,
   ${replacesCancelled ? IS_STOPPING : 'false'} as stopping`;
   }
 

@@ -5,7 +5,7 @@
  * the batch, and its chunks are then turned into jobs in order. If the process fails, `maintain` finishes a committed
  * batch and deletes any other.
  */
-import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import type { Job } from '../../queue-model/job.ts';
@@ -34,7 +34,7 @@ interface Batch {
   readonly isCommitted: boolean;
 }
 
-/** By the id of each duplicate, that of its twin. */
+/** By the id of each duplicate, that of its twin. A named job that has been inserted stands for itself. */
 type Twins = Map<string, string>;
 
 /** One line of JSON, followed by the payloads. Escaping them could make a chunk too large. */
@@ -52,11 +52,7 @@ function additionsIn(chunk: string): Addition[] {
 const takenOver = (): EngineError =>
   new EngineError('unavailable', 'Quorate: adding the jobs took so long that another process has taken over');
 
-export async function addJobs(
-  table: JobTable,
-  specs: readonly NewQueueJob[],
-  backlogMax: number,
-): Promise<readonly string[]> {
+export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], backlogMax: number): Promise<AddedIds> {
   const { directory, now } = table;
   const batchId = specs.length > 1 ? fingerprintOf([specs.map(({ id }) => id).join()]) : '';
   const [backlog, earlier, former] = await Promise.all([
@@ -87,7 +83,7 @@ export async function addJobs(
     const chunks = requests.map(({ length }) => additions.splice(0, length));
     await addBatch(table, batchId, { revision, until: now + BATCH_MS, isCommitted: false }, chunks, twins);
   }
-  return specs.map(({ id }) => twins.get(id) ?? id);
+  return specs.map(({ id, isNamed }) => twins.get(id) ?? (isNamed ? undefined : id));
 }
 
 /** Stores a job unless it exists. For a duplicate, it reads the id of the twin instead. */
@@ -122,6 +118,7 @@ async function insert(
     const replacing = new Map<string, Addition>();
     for (const [index, addition] of left.entries()) {
       const twin = twinIn(committed.replies[index]);
+      if (addition.job.named && committed.replies[index]?.succeeded) twins.set(addition.job.id, addition.job.id);
       if (twin === undefined) continue;
       twins.set(addition.job.id, text(twin));
       if (addition.replaces) replacing.set(text(twin), addition);

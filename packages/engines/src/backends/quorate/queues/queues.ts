@@ -7,6 +7,7 @@
  */
 import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
+  AddedIds,
   EndedJobState,
   NewQueueJob,
   QueueClaim,
@@ -65,7 +66,7 @@ export class QuorateQueues implements QueueStore {
     return new JobTable(this.#env, directory, this.#running);
   }
 
-  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     return jobs.length === 0 ? [] : this.#batcher.add(queue, jobs);
   }
 

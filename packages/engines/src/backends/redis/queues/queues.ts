@@ -2,6 +2,7 @@
 
 import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
+  AddedIds,
   ClaimedQueueJob,
   EndedJobState,
   NewQueueJob,
@@ -158,24 +159,24 @@ export class RedisQueues implements QueueStore {
     return reply;
   }
 
-  add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     return this.#batcher.add(queue, jobs);
   }
 
-  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     if (isOnePlainJob(jobs) && jobs[0]!.priority === 0) return this.#addPlain(queue, jobs[0]!);
     type Reply = {
       readonly isNew: boolean;
-      readonly twins?: Readonly<Record<string, string>>;
+      readonly twins?: Readonly<Record<string, string | false>>;
       readonly isStopping?: true;
     };
     const { isNew, twins, isStopping } = await this.#change<Reply>(scripts.ADD, queue, jobs.map(inputOfJob));
     if (isStopping) throw jobStopping();
     await this.#directory.register(queue, isNew);
-    return jobs.map(({ id }) => twins?.[id] ?? id);
+    return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);
   }
 
-  async #addPlain(queue: string, { id, data, options }: NewQueueJob): Promise<readonly string[]> {
+  async #addPlain(queue: string, { id, data, options }: NewQueueJob): Promise<AddedIds> {
     const keys = scripts.PLAIN_KEYS.map((suffix) => queueKey(this.#prefix, queue, suffix));
     const args = [this.#channel, queue, id, data];
     if (options !== undefined) args.push(JSON.stringify(options));

@@ -43,8 +43,8 @@ end
 `;
 
 /**
- * Input: the jobs. Returns whether the queue is new, and the twins of the duplicates by their id. Returns only
- * `isStopping` if a job has to replace one that is still running.
+ * Input: the jobs. Returns whether the queue is new, and by their id the twins of the duplicates, or false for a named
+ * job that exists. Returns only `isStopping` if a job has to replace one that is still running.
  */
 export const ADD: Script = queueScript(`${DELETION}
 local existing, twins, cancelled = load(map(input, function(new) return new.id end)), {}, {}
@@ -69,7 +69,9 @@ for i, new in ipairs(input) do
       twin.size = #new.data
       schedule(twin, due)
     end
-  elseif not existing[i] then
+  elseif existing[i] then
+    if new.named then twins[new.id] = false end
+  else
     local seq = nextPosition()
     local job = {ref = string.format('%0${SEQ_DIGITS}x', seq) .. new.id, added = now, size = #new.data,
       priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe,

@@ -2,6 +2,7 @@
 
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type {
+  AddedIds,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -34,7 +35,7 @@ export function onQueue<T>(sql: Sql, queue: string, work: (model: QueueModel) =>
   return result;
 }
 
-export const addJobs = (sql: Sql, queue: string, jobs: readonly NewQueueJob[]): readonly string[] =>
+export const addJobs = (sql: Sql, queue: string, jobs: readonly NewQueueJob[]): AddedIds =>
   onQueue(sql, queue, (model) => model.add(jobs));
 
 export const completeJob = (sql: Sql, queue: string, claim: QueueClaim, result: string | undefined): boolean =>

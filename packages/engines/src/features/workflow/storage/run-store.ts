@@ -111,10 +111,14 @@ export class RunStore {
 
   /** Adds the runs that do not exist. Returns for each job an error if its run exists with another input. */
   async start(jobs: readonly NewQueueJob[], tx?: unknown): Promise<(EngineError | undefined)[]> {
-    await this.jobQueue.addJobs(jobs, tx);
+    const added = await this.jobQueue.addJobs(jobs, tx);
     const read = (id: string): Promise<string | undefined> =>
       tx === undefined ? this.send(() => this.#payloads.add(id), true) : this.port.payloadWithin!(tx, this.queue, id);
-    return Promise.all(jobs.map(async (job) => this.#mismatchOf(job, await read(job.id))));
+    return Promise.all(
+      jobs.map(async (job, index) =>
+        added[index] === undefined ? this.#mismatchOf(job, await read(job.id)) : undefined,
+      ),
+    );
   }
 
   /** Like `start`, in a synchronous transaction. */

@@ -1,0 +1,40 @@
+/** Explains why a run stays queued: workers claim only the versions that they have. */
+import type { Context } from '../../runtime/context.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { listWorkers, type QueueWorkerInfo } from '../queue/worker-directory.ts';
+import type { WorkflowRunSummary } from './run-info.ts';
+import { queueOf } from './storage/format.ts';
+
+/** A worker is listed a second after its start, so nothing is said about a younger run. */
+const AGE_MIN_MS = 2000;
+/** Listing the workers takes a request for each process, so callers that poll share one list for this long. */
+const REUSE_MS = 1000;
+
+export class MissingVersions {
+  readonly #context: Context<unknown>;
+  #listed: { readonly at: number; readonly workers: Promise<readonly QueueWorkerInfo[] | undefined> } | undefined;
+
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+  }
+
+  /** Sets the `error` of a queued run whose version no worker has. It never rejects. */
+  async explain<Run extends WorkflowRunSummary>(workflow: string, run: Run): Promise<Run> {
+    const { state, version, startedAt } = run;
+    if (state !== 'queued' || this.#context.serverClock.now() - startedAt.getTime() < AGE_MIN_MS) return run;
+    const workers = await this.#workers();
+    const canRun = ({ queue, versions }: QueueWorkerInfo): boolean =>
+      queue === queueOf(workflow) && versions?.includes(version) === true;
+    if (workers === undefined || workers.some(canRun)) return run;
+    const error = `no worker has version ${version} of workflow ${workflow}: start one that has it as its version, or in before`;
+    return { ...run, error };
+  }
+
+  /** Resolves with undefined if they cannot be listed. */
+  #workers(): Promise<readonly QueueWorkerInfo[] | undefined> {
+    const now = this.#context.env.clock.monotonic();
+    if (this.#listed === undefined || now - this.#listed.at >= REUSE_MS)
+      this.#listed = { at: now, workers: listWorkers(this.#context, REQUEST_TIMEOUT_MS).catch(() => undefined) };
+    return this.#listed.workers;
+  }
+}
