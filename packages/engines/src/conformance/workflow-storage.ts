@@ -1,4 +1,5 @@
 /** Cases for what a workflow's store accepts: after a failover, at the end of a run, at its limits and under a lock. */
+import { newJob } from '../features/queue/new-jobs.ts';
 import type { InboxSignals } from '../ports/journal-store.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
@@ -84,17 +85,30 @@ const inboxCases: readonly EngineCase[] = [
     expectEqual((await queue.get(b!.id))?.state, 'completed', 'a finished job after a late signal');
   }),
 
-  listCase('a locked job delays no message to another job', async (worker, lists, { client, queue }) => {
+  listCase('a locked job delays no write to another job', async (worker, lists, { client, queue, subject }) => {
     if (client.transaction === undefined || lists.store.appendWithin === undefined) return;
-    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
-    const [a, b] = await worker.claim();
-    const writes = [a!, b!].map(({ id }) => ({ id, record: '1', isUrgent: false }));
-    await client.transaction(async (tx) => {
-      const write = { id: a!.id, claimId: a!.claimId, position: 0, record: '0' };
-      await lists.store.appendWithin!(tx, queue.name, write, HOUR_MS);
-      expectEqual(await lists.store.post(queue.name, writes), ['locked', 'stored'], 'the results');
-    });
-    expectEqual(await lists.read(a!.id, 'inbox'), [], 'the inbox of the locked job');
+    await queue.add('locked');
+    const [locked] = await worker.claim();
+    const { id, claimId } = locked!;
+    await lists.post([id], 0);
+    const [message] = await lists.records(id, 'inbox');
+    for (const position of [0, 1])
+      await client.transaction(async (tx) => {
+        const lastRead = position === 0 ? undefined : { position: 0, record: message! };
+        await lists.store.appendWithin!(tx, queue.name, { id, claimId, position, record: '0', lastRead }, HOUR_MS);
+        // These ids are next to that of the locked job in any index, so a lock on a gap would block them.
+        const offset = BigInt(2 - position) << 32n;
+        const ids = [-offset, offset].map((each) => (BigInt(`0x${id}`) + each).toString(16).padStart(24, '0'));
+        await worker.store.add(
+          queue.name,
+          ids.map((each) => ({ ...newJob(subject.env, 'null', {}), id: each })),
+        );
+        const [before, after] = await worker.claim();
+        expectEqual(await lists.append([before, 0, 0], [after, 0, 0]), [0, 0], 'the records of the other jobs');
+        const writes = [id, ...ids].map((each) => ({ id: each, record: '1', isUrgent: false }));
+        expectEqual(await lists.store.post(queue.name, writes), ['locked', 'stored', 'stored'], 'the messages');
+      });
+    expectEqual(await lists.read(id, 'inbox'), [0], 'the inbox of the locked job');
   }),
 ];
 
@@ -184,7 +198,7 @@ const runCases: readonly EngineCase[] = [
     await orders.signal('first', 'payment', 'plain');
     orders.work(QUICK);
     expectEqual(await orders.result('alone'), ['tx', undefined], 'the run with one signal');
-    expectEqual((await orders.result('first')).toSorted(), ['plain', 'tx'], 'the run with two');
+    expectEqual(await orders.result('first'), ['tx', 'plain'], 'the run with two');
     await client.transaction((tx) => orders.signal('alone', 'payment', 'late', { tx }));
     await relays.resume();
     await until('the relays to finish', async () => {

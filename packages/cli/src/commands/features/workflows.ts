@@ -115,8 +115,7 @@ const stopping = (how: 'cancel' | 'terminate', outcome: string): Action['run'] =
     const isChanged = await workflow[how](id!);
     const { state } = await findRun(workflow, id!);
     if (!isChanged) throw new Error(`run ${id} has already finished: it is ${state}`);
-    const note = state === 'stuck' ? '; it is stuck, so redrive or terminate it' : '';
-    return { message: `run ${id} of workflow ${workflow.name}: ${outcome}${note}`, object: { id, state } };
+    return { message: `run ${id} of workflow ${workflow.name}: ${outcome}`, object: { id, state } };
   });
 
 const actions: readonly Action[] = [

@@ -65,11 +65,25 @@ export class JobTable {
   readonly tables: Tables;
   /** The name of the queue, as a parameter. */
   readonly queue: Buffer;
+  /** Set if it concerns only one job. See `forJob`. */
+  #seq: number | undefined;
 
   constructor(query: Query, tables: Tables, queue: string) {
     this.query = query;
     this.tables = tables;
     this.queue = bytes(queue);
+  }
+
+  /**
+   * Returns a table for a transaction that changes one job, and reaches it by its primary key. Through the index of ids,
+   * MariaDB would also lock the gap before the job, and block other jobs from being added until the commit.
+   */
+  async forJob(id: string): Promise<JobTable> {
+    const sql = `select seq from ${this.tables.queueJob} force index (by_id) where id = ? limit 1`;
+    const [row] = (await this.query(sql, [bytes(id)])).rows;
+    const table = new JobTable(this.query, this.tables, this.queue.toString());
+    table.#seq = row && Number(row['seq']);
+    return table;
   }
 
   /** What follows `from` to read one stage in index order. Its parameter is the queue. */
@@ -80,8 +94,9 @@ export class JobTable {
 
   /** What follows `from` to read the given jobs in order. `parameters` returns its parameters. */
   joined(given: Given): string {
-    const index = given.by === 'seq' ? 'primary' : 'by_id';
-    return `${tableOf(given)} straight_join ${this.tables.queueJob} force index (${index}) on ${given.by} = wanted where queue = ?`;
+    const index = given.by === 'seq' || this.#seq !== undefined ? 'primary' : 'by_id';
+    const only = this.#seq === undefined ? '' : ` and seq = ${this.#seq}`;
+    return `${tableOf(given)} straight_join ${this.tables.queueJob} force index (${index}) on ${given.by} = wanted${only} where queue = ?`;
   }
 
   parameters(given: Given): unknown[] {

@@ -69,13 +69,21 @@ function insert(
   ]);
   const columns = ['claim', 'new_position', 'read_position', 'new_record', 'read_record'];
   const given: Given = { by: 'id', columns, rows };
+  // MariaDB may run a subquery whose result it does not need. Looking for a missing record would lock a gap, and in a
+  // transaction that would block the writes of other jobs.
+  const conditions = [HELD];
+  if (writes.some(({ position }) => position > 0)) conditions.push(hasRecords(table, 'new_position'));
+  if (writes.some(({ lastRead }) => lastRead !== undefined)) {
+    const stored = recordAt(table, 'stored_record.record', 'inbox', 'read_position');
+    conditions.push(`(read_position < 0 or ${stored} = ${only ? '?' : 'read_record'})`);
+  }
   const sql = `${INSERT} into ${table.tables.queueList} (job, list, position, record)
-select id, 'journal', new_position, ${only ? '?' : 'new_record'} from ${table.joined(given)} and ${HELD}
-and ${hasRecords(table, 'new_position')}
-and (read_position < 0 or ${recordAt(table, 'stored_record.record', 'inbox', 'read_position')} = ${only ? '?' : 'read_record'})
+select id, 'journal', new_position, ${only ? '?' : 'new_record'} from ${table.joined(given)} and ${conditions.join(' and ')}
 for update ${onDuplicate}`;
   const parameters = table.parameters(given);
-  return table.query(sql, only ? [bytes(only.record), ...parameters, bytes(only.lastRead?.record ?? '')] : parameters);
+  if (only !== undefined) parameters.unshift(bytes(only.record));
+  if (only?.lastRead !== undefined) parameters.push(bytes(only.lastRead.record));
+  return table.query(sql, parameters);
 }
 
 /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */

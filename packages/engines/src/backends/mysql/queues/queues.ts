@@ -98,7 +98,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     claim: QueueClaim,
     result: string | undefined,
   ): Promise<boolean> {
-    const table = this.#table(queue, queryWithin(tx));
+    const table = await this.#table(queue, queryWithin(tx)).forJob(claim.id);
     return (await settle(table, [{ ...claim, kind: 'complete', result }], randomId(this.#options.env))).length === 0;
   }
 
@@ -107,7 +107,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   }
 
   async appendWithin(tx: MysqlClient, queue: string, write: JournalWrite): Promise<boolean> {
-    return journals.appendWithin(this.#table(queue, queryWithin(tx)), write);
+    return journals.appendWithin(await this.#table(queue, queryWithin(tx)).forJob(write.id), write);
   }
 
   async post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
