@@ -182,11 +182,20 @@ export type {
 } from './ports/backend.ts';
 export type { Capability } from './ports/capabilities.ts';
 export type { DueAnswer, DueQuery, DueWork } from './ports/due-work.ts';
-export type { InboxWrite, JournalPage, JournalRead, JournalStore, JournalWrite } from './ports/journal-store.ts';
+export type {
+  InboxResult,
+  InboxSignals,
+  InboxWrite,
+  JournalPage,
+  JournalRead,
+  JournalStore,
+  JournalWrite,
+} from './ports/journal-store.ts';
 export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';
 export type {
   ClaimedQueueJob,
   FinishedJobState,
+  ListLengths,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
