@@ -14,7 +14,7 @@ const TRUSTED_INPUT = [
   /^cluster\/src\/node\/(?:survivor|origin)\.ts/,
   /^cluster\/src\/core\/machine\/range\.ts/,
   /^dashboard\/src\/page\/cluster\/keys\//,
-  /^gateways\/src\/http\/live\//,
+  /^dashboard\/src\/cluster\/api\//,
   /^gateways\/src\/redis\/consistent\/core-keys\.ts/,
   /^gateways\/src\/etcd\/(?:audit\/changes|http1\/probes)\.ts/,
   /^scenarios\/src\/core\/oracle\/answers\.ts/,

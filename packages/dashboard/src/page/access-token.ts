@@ -4,20 +4,23 @@
  */
 const KEY = 'quorate-token';
 
-function takeToken(): string | null {
+let token: string | null = null;
+
+/** Reads the token from the URL, or else from local storage. Call it once, when the page loads. */
+export function takeAccessToken(): void {
   const url = new URL(location.href);
-  const token = url.searchParams.get('token');
+  token = url.searchParams.get('token');
   try {
-    if (token === null) return localStorage.getItem(KEY);
+    if (token === null) {
+      token = localStorage.getItem(KEY);
+      return;
+    }
     localStorage.setItem(KEY, token);
     url.searchParams.delete('token');
     history.replaceState(null, '', url);
   } catch {
     // The browser blocks local storage, so the token stays in the URL.
   }
-  return token;
 }
 
-const token = takeToken();
-
-export const TOKEN_HEADERS: Readonly<Record<string, string>> = token === null ? {} : { 'x-quorate-token': token };
+export const tokenHeaders = (): Record<string, string> => (token === null ? {} : { 'x-quorate-token': token });

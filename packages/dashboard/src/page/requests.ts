@@ -1,6 +1,6 @@
 /** Requests go to the page's own path and differ only in their query, so the page works wherever it is mounted. */
 import type { Action, Failure, Params, Session, View } from '../views.ts';
-import { TOKEN_HEADERS } from './access-token.ts';
+import { tokenHeaders } from './access-token.ts';
 import type { Route } from './views/route.ts';
 
 /** Longer than the server's own timeouts, which have better messages. */
@@ -20,7 +20,7 @@ export class RequestError extends Error {
 export async function request<T>(method: 'GET' | 'POST', query: Params): Promise<T> {
   const response = await fetch(`${location.origin}${location.pathname}?${new URLSearchParams(query)}`, {
     method,
-    headers: { 'x-quorate-dashboard': '1', ...TOKEN_HEADERS },
+    headers: { 'x-quorate-dashboard': '1', ...tokenHeaders() },
     redirect: 'manual',
     signal: AbortSignal.timeout(TIMEOUT_MS),
   }).catch(() => {

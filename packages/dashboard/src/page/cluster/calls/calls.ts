@@ -1,5 +1,5 @@
 /** HTTP requests from the dashboard to the node that serves it. */
-import { TOKEN_HEADERS } from '../../access-token.ts';
+import { tokenHeaders } from '../../access-token.ts';
 
 /** The node responded with an error status. A write may still have been applied: see `describeWriteFailure`. */
 export class ResponseError extends Error {
@@ -54,7 +54,7 @@ async function parseResponse(response: Response): Promise<unknown> {
 
 export async function read<T>(path: string, timeoutMs: number = TIMEOUT_MS): Promise<T> {
   return (await parseResponse(
-    await fetch(`${NODE}/${path}`, { headers: TOKEN_HEADERS, signal: AbortSignal.timeout(timeoutMs) }),
+    await fetch(`${NODE}/${path}`, { headers: tokenHeaders(), signal: AbortSignal.timeout(timeoutMs) }),
   )) as T;
 }
 
@@ -64,7 +64,7 @@ export async function post<T>(path: string, body: object, timeoutMs: number = 2 
   try {
     const response = await fetch(`${NODE}/${path}`, {
       method: 'POST',
-      headers: TOKEN_HEADERS,
+      headers: tokenHeaders(),
       body: JSON.stringify(body),
       signal,
     });
