@@ -10,6 +10,7 @@ export { IDLE_POLL_MS, type WaitLoop } from './runtime/async/wait-loop.ts';
 export { attach } from './runtime/attach.ts';
 export type { Context } from './runtime/context.ts';
 export type { Running } from './runtime/declarations.ts';
+export { checkDurable } from './runtime/durability.ts';
 export { isOutage, isTransient } from './runtime/errors/classify.ts';
 export { invalid, messageOf, shown } from './runtime/errors/engine-error.ts';
 export {

@@ -22,16 +22,14 @@ export function testSessions(port: () => number): void {
     return { pool, tx, shared: mysql(pool) };
   };
 
-  test('warns once about a connection that was returned to the pool with an open transaction', async () => {
+  test('does not acknowledge a write on a connection that was returned to the pool with an open transaction', async () => {
     const { pool, shared } = await opened('left_open');
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await shared.once('a', () => 1);
     await shared.backend.records.put('a', Uint8Array.of(1), 0n);
-    expect(warn).not.toHaveBeenCalled();
     await pool.query('begin');
-    for (const key of ['b', 'c']) await shared.backend.records.put(key, Uint8Array.of(1), 0n);
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('inside a transaction'), {
-      code: 'QUORATE_POOL',
+    await expect(shared.backend.records.put('b', Uint8Array.of(1), 0n)).rejects.toMatchObject({
+      message: expect.stringContaining('inside a transaction'),
+      outcome: 'unknown',
     });
   });
 

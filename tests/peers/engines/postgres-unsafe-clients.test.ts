@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
-import postgresJs from 'postgres';
+import type postgresJs from 'postgres';
 import postgresJs3 from 'postgres-3';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
 const programs = postgresPrograms();
@@ -27,22 +27,38 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     return shared;
   }
 
-  function warnings() {
-    const spy = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    onTestFinished(() => spy.mockRestore());
-    return spy;
-  }
-
-  test('a connection in a failed transaction is skipped, and one in an open transaction causes a warning', async () => {
-    const [pool, warn] = [new pg.Pool(settings()), warnings()];
-    const shared = await withFailedTransaction(pool);
+  test('a connection in a failed transaction is skipped', async () => {
+    const shared = await withFailedTransaction(new pg.Pool(settings()));
     expect(await shared.locks()).toEqual([]);
-    expect(warn).not.toHaveBeenCalled();
-    await pool.query('begin');
-    await shared.locks();
-    expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('inside a transaction'), {
-      code: 'QUORATE_POOL',
-    });
+  });
+
+  test.each(['answered', 'on its way'])(
+    'a connection whose begin was %s is skipped, and left as it is',
+    async (state) => {
+      const pool = new pg.Pool({ ...settings(), max: 4 });
+      onTestFinished(() => pool.end());
+      const shared = postgres(pool);
+      await shared.prepare();
+      const connection = await pool.connect();
+      const begun = connection.query('begin');
+      if (state === 'answered') await begun;
+      connection.release();
+      await shared.queue(state).add(1);
+      await shared.once(state, () => 'first');
+      await using held = await shared.lock(`open ${state}`).acquire();
+      expect(await connection.query('savepoint open; rollback')).toHaveLength(2);
+      expect(await shared.queue(state).counts()).toMatchObject({ waiting: 1 });
+      expect(await shared.once(state, () => 'second')).toBe('first');
+      expect(await shared.locks(held.name)).toHaveLength(1);
+    },
+  );
+
+  test('a pool whose connections are all in a transaction is refused', async () => {
+    const pool = new pg.Pool({ ...settings(), max: 2 });
+    onTestFinished(() => pool.end());
+    const shared = postgres(pool);
+    await Promise.all([pool.query('begin'), pool.query('begin')]);
+    await expect(shared.prepare()).rejects.toThrow('roll back before release()');
   });
 
   test('once works on a connection that was left in a failed transaction', async () => {
@@ -71,20 +87,14 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     },
   );
 
-  test("with postgres.js 3, only the application's own transaction causes a warning", async () => {
-    const warn = warnings();
-    const counts: number[] = [];
-    for (const connect of [postgresJs, postgresJs3 as unknown as typeof postgresJs]) {
-      const sql = connect({ ...settings(), onnotice() {} });
-      onTestFinished(() => sql.end());
-      const shared = postgres(sql);
-      await shared.prepare();
-      const [outbox, message] = [shared.outbox(), { key: 'k', body: 1 }];
-      await shared.once(`order ${counts.length}`, (tx) => outbox.send(tx, message));
-      counts.push(warn.mock.calls.length);
-      await sql.begin((tx) => outbox.send(tx, message));
-      counts.push(warn.mock.calls.length);
-    }
-    expect(counts).toEqual([0, 0, 0, 1]);
+  test("with postgres.js 3, only the application's own transaction is refused", async () => {
+    const sql = (postgresJs3 as unknown as typeof postgresJs)({ ...settings(), onnotice() {} });
+    onTestFinished(() => sql.end());
+    const shared = postgres(sql);
+    await shared.prepare();
+    const [outbox, message] = [shared.outbox(), { key: 'k', body: 1 }];
+    await shared.once('order', (tx) => outbox.send(tx, message));
+    await shared.transaction((tx) => outbox.send(tx, message));
+    await expect(sql.begin((tx) => outbox.send(tx, message))).rejects.toThrow('postgres.js 3');
   });
 });

@@ -14,7 +14,7 @@ export function redisPrograms(): string[] {
   return [...found.values()];
 }
 
-/** A Redis or Valkey server without persistence. */
+/** A Redis or Valkey server with an append-only file that it never syncs. */
 export class RedisServer extends OwnServer {
   #program = '';
   #settings: readonly string[] = [];
@@ -30,7 +30,18 @@ export class RedisServer extends OwnServer {
 
   /** Starts the server, or restarts it after `kill`. */
   async begin(): Promise<void> {
-    const own = ['--bind', this.host, '--port', String(this.port), '--save', '', '--appendonly', 'no'];
+    const own = [
+      '--bind',
+      this.host,
+      '--port',
+      String(this.port),
+      '--save',
+      '',
+      '--appendonly',
+      'yes',
+      '--appendfsync',
+      'no',
+    ];
     await this.spawn(this.#program, [...own, ...this.#settings]);
   }
 

@@ -282,6 +282,37 @@ function testServer(program: string): void {
     await small.stop();
   });
 
+  test('without persistence, work is refused on a new prefix, but locks work and a used prefix is accepted', async () => {
+    const small = await RedisServer.start(program, '--appendonly', 'no');
+    const client = new Redis(small.port, '127.0.0.1');
+    try {
+      await redis(client)
+        .lock('x')
+        .run(() => {});
+      const shared = redis(client);
+      await shared.prepare();
+      expect(await shared.queues()).toEqual([]);
+      const calls = [
+        () => shared.queue('q').add(1),
+        () => shared.stream('s').append([{ key: 'k', body: 1 }]),
+        () => shared.workflow('w', async () => {}).start('1', undefined),
+        () => shared.sagas('s', [{ name: 'a', run: () => expect.unreachable() }]).run('1', 0),
+        () => shared.once('k', () => expect.unreachable()),
+      ];
+      for (const call of calls) await expect(call()).rejects.toThrow('set appendonly to yes');
+      await redis(client, { prefix: 'used', persistence: 'accept' }).queue('q').add(1);
+      await redis(client, { prefix: 'used' }).queue('q').add(2);
+      await client.config('SET', 'appendonly', 'yes');
+      await shared.queue('q').add(1);
+      await client.config('SET', 'appendonly', 'no');
+      await redis(client).queue('q').add(2);
+      await shared.close();
+    } finally {
+      client.disconnect();
+      await small.stop();
+    }
+  });
+
   test('a server that is full of expired results recovers, and a token is checked without a scan', async () => {
     const small = await RedisServer.start(program);
     const client = new Redis(small.port, '127.0.0.1');

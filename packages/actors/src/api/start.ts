@@ -2,6 +2,7 @@ import type { Coordinator } from '@quorate/engines';
 import {
   attach,
   type Context,
+  checkDurable,
   checkFrom,
   checkKnown,
   invalid,
@@ -60,6 +61,7 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
   const start = async (): Promise<ActorsHandle> => {
     const hosted = settings.clientOnly ? [] : entries.map(([, type]) => type);
     await declareActors(context, settings.group, hosted, running);
+    await checkDurable(context);
     const byName = new Map(entries.map(([, type]) => [type.name, type]));
     return handleOf(context, await ActorSystem.start(context, byName, settings, network), entries, stopping);
   };

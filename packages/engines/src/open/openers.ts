@@ -5,7 +5,7 @@ import { type Access, type ClusterAddress, type CommandAccess, installed, type O
 import { uriForMysql2 } from './mysql-uri.ts';
 import { withPg, withPostgresJs } from './postgres-clients.ts';
 import { withIoredis, withNodeRedis } from './redis-clients.ts';
-import { OpenError, sqlitePathOf } from './url.ts';
+import { OpenError, parseBackendUrl, sqlitePathOf } from './url.ts';
 
 function expectOneHost({ host }: URL, where: string): void {
   if (host.includes(',')) throw new OpenError(`the backend URL takes one address ${where}`);
@@ -58,7 +58,16 @@ async function openPostgres(access: Access): Promise<Opened> {
   return { shared: postgres(client, { ...options, ...prepares, ...schema }), close };
 }
 
-async function openRedis({ url, prefix, timeoutMs, tls, command, options }: Access): Promise<Opened> {
+/** Separates the parameters that are options of Quorate from those that the driver reads. */
+function splitParameters(given: URL, names: readonly string[]): { url: URL; own: Record<string, string> } {
+  const own = Object.fromEntries([...given.searchParams].filter(([name]) => names.includes(name)));
+  if (Object.keys(own).length === 0) return { url: given, own };
+  const others = new URLSearchParams([...given.searchParams].filter(([name]) => !names.includes(name)));
+  return { url: parseBackendUrl(`${given.href.split('?')[0]}?${others}`), own };
+}
+
+async function openRedis({ url: given, prefix, timeoutMs, tls, command, options }: Access): Promise<Opened> {
+  const { url, own } = splitParameters(given, ['eviction', 'persistence']);
   expectOneHost(url, 'for Redis; for a cluster, use any node');
   const { redis } = await import('../backends/redis/index.ts');
   const [name, library] = installed(['ioredis', 'redis']);
@@ -76,11 +85,13 @@ async function openRedis({ url, prefix, timeoutMs, tls, command, options }: Acce
   });
   // A command stores nothing that eviction could lose.
   const eviction = command && { eviction: 'accept' as const };
-  return { shared: redis(client, { ...options, ...eviction, ...(prefix !== undefined && { prefix }) }), close };
+  return { shared: redis(client, { ...options, ...eviction, ...own, ...(prefix !== undefined && { prefix }) }), close };
 }
 
 async function openMysql(access: Access): Promise<Opened> {
-  const { url, prefix, timeoutMs, command, options } = access;
+  const { prefix, timeoutMs, command, options } = access;
+  const { url, own } = splitParameters(access.url, ['singleWriter']);
+  const singleWriter = own['singleWriter'] === 'true';
   refuseTls(access, 'ssl-ca=FILE');
   expectOneHost(url, 'for MySQL');
   const { mysql } = await import('../backends/mysql/index.ts');
@@ -99,7 +110,7 @@ async function openMysql(access: Access): Promise<Opened> {
       ),
     );
   return {
-    shared: mysql(pool, { ...options, ...(prefix !== undefined && { database: prefix }) }),
+    shared: mysql(pool, { ...options, singleWriter, ...(prefix !== undefined && { database: prefix }) }),
     close: () => pool.end(),
   };
 }

@@ -287,6 +287,11 @@ export interface Backend<Tx = never> extends DueWork {
   /** Creates the schema. Must be idempotent. */
   prepare?(): Promise<void>;
   /**
+   * Rejects if the server would lose accepted work in a restart. It is called before a saga, an actor or an idempotency
+   * key is stored, and returns undefined once it has succeeded.
+   */
+  checkDurable?(): Promise<void> | undefined;
+  /**
    * On a connection pool: keeps a connection for renewals and commits during `forMs`, even if the application occupies
    * all others. A later call with the same `id` replaces this one, and 0 ends it.
    */

@@ -4,7 +4,6 @@
  */
 import type { ConnectionOptions } from 'node:tls';
 import { EngineError, type EngineErrorReason, invalid, truncate } from '../../runtime/errors/engine-error.ts';
-import type { Warnings } from '../../runtime/warnings.ts';
 import { Endpoints, type HttpRequest, type HttpResponse } from '../net/endpoints.ts';
 import { reasonOfHttpRefusal } from '../support/server-refusals.ts';
 
@@ -76,8 +75,8 @@ export class ConsulClient {
   /** Whether Consul itself has ever responded, which shows that the address is right. */
   #hasResponded = false;
 
-  constructor({ endpoints, token, tls }: ConsulAccess, warnings?: Warnings) {
-    this.#endpoints = new Endpoints('Consul', endpoints, 'http://127.0.0.1:8500', tls, SOCKETS_MAX, warnings);
+  constructor({ endpoints, token, tls }: ConsulAccess) {
+    this.#endpoints = new Endpoints('Consul', endpoints, 'http://127.0.0.1:8500', tls, SOCKETS_MAX);
     this.#headers = token === undefined ? {} : { 'x-consul-token': headerOf(token) };
   }
 

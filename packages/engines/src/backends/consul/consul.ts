@@ -5,7 +5,6 @@ import { invalid } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkAbove, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import { Warnings } from '../../runtime/warnings.ts';
 import { SweptRecords } from '../support/swept-records.ts';
 import { ConsulClient } from './client.ts';
 import { ConsulLeases } from './consul-leases.ts';
@@ -53,7 +52,7 @@ export class ConsulBackend implements Backend {
       throw invalid('prefix must not be empty, or keys could collide with those of other programs');
     checkAbove('ttlMinMs', ttlMinMs, 0);
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'unfair', watch: 'hint', ttlMinMs };
-    const client = new ConsulClient({ endpoints, token, tls }, new Warnings(options));
+    const client = new ConsulClient({ endpoints, token, tls });
     const leases = new ConsulLeases(client, prefix, options.env ?? processEnv());
     const parts = { client, leases, prefix };
     this.#client = client;

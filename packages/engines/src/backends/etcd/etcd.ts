@@ -45,7 +45,7 @@ export class EtcdBackend extends KeyspaceEngine {
     if ((username === undefined) !== (password === undefined))
       throw invalid('username and password must be set together');
     const credentials = username === undefined ? undefined : { username, password: password! };
-    const json = new JsonKeyspace(endpoints, credentials, tls, new Warnings(options));
+    const json = new JsonKeyspace(endpoints, credentials, tls);
     super('etcd', json, { ...keyspace, env }, TTL_MIN_MS);
     this.#keyspace = json;
   }

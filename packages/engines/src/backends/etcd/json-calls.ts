@@ -1,7 +1,6 @@
 /** Requests to etcd's JSON gateway: authentication, retries and the translation of errors. */
 import type { ConnectionOptions } from 'node:tls';
 import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
-import type { Warnings } from '../../runtime/warnings.ts';
 import { Endpoints, type HttpRequest, type HttpResponse } from '../net/endpoints.ts';
 import { reasonInServerText, reasonOfHttpRefusal } from '../support/server-refusals.ts';
 
@@ -82,13 +81,8 @@ export class JsonCalls {
   #hasResponded = false;
   #silentSince: number | undefined;
 
-  constructor(
-    endpoints: readonly string[],
-    credentials?: EtcdCredentials,
-    tls?: ConnectionOptions,
-    warnings?: Warnings,
-  ) {
-    this.#endpoints = new Endpoints('etcd', endpoints, 'http://127.0.0.1:2379', tls, undefined, warnings);
+  constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
+    this.#endpoints = new Endpoints('etcd', endpoints, 'http://127.0.0.1:2379', tls);
     this.#credentials = credentials;
   }
 

@@ -3,7 +3,6 @@
  * and zero values are omitted.
  */
 import type { ConnectionOptions } from 'node:tls';
-import type { Warnings } from '../../runtime/warnings.ts';
 import {
   type ChangeBatch,
   type Condition,
@@ -43,13 +42,8 @@ export class JsonKeyspace implements Keyspace {
   readonly #calls: JsonCalls;
   #isFindingWay = false;
 
-  constructor(
-    endpoints: readonly string[],
-    credentials?: EtcdCredentials,
-    tls?: ConnectionOptions,
-    warnings?: Warnings,
-  ) {
-    this.#calls = new JsonCalls(endpoints, credentials, tls, warnings);
+  constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
+    this.#calls = new JsonCalls(endpoints, credentials, tls);
   }
 
   disconnect(): void {

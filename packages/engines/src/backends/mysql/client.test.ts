@@ -3,6 +3,9 @@ import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { type MysqlClient, mysql } from './index.ts';
 
+/** Leaves out the statement that checks for several writers. */
+const UNCHECKED = { singleWriter: true };
+
 test.each([
   ['nothing', undefined, 'client must be a pool of mysql2'],
   ['a client of PostgreSQL', { query: () => {}, totalCount: 0 }, 'pass it to postgres()'],
@@ -77,7 +80,8 @@ test.each([
     if (asked % 2 === 1) throw Object.assign(new Error('as it is'), { errno, sqlState });
     return [{ affectedRows: 1 }, undefined];
   };
-  const renewed = (client: object): Promise<boolean> => mysql(client as MysqlClient).backend.leases.renew('x', 1n, 1);
+  const renewed = (client: object): Promise<boolean> =>
+    mysql(client as MysqlClient, UNCHECKED).backend.leases.renew('x', 1n, 1);
   expect(await renewed({ query, getConnection() {} })).toBe(true);
   await expect(renewed({ query })).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
   expect(asked).toBe(3);
@@ -86,7 +90,7 @@ test.each([
 test("the application's row format does not affect results", async () => {
   const asked: unknown[] = [];
   const query = async (...parameters: unknown[]): Promise<unknown> => asked.push(parameters) && [[], []];
-  await mysql({ query } as unknown as MysqlClient).backend.records.get('x');
+  await mysql({ query } as unknown as MysqlClient, UNCHECKED).backend.records.get('x');
   const form = { rowsAsArray: false, nestTables: false, typeCast: expect.any(Function) };
   expect(asked).toEqual([[{ sql: expect.any(String), values: [Buffer.from('x')], ...form }]]);
 });
@@ -120,7 +124,7 @@ test('a message that a proxy has sent outside the transaction is reported as app
 });
 
 test('a connection that breaks on a large value mentions max_allowed_packet', async () => {
-  const { records } = mysql({ query: () => Promise.reject(new Error('write ECONNRESET')) }).backend;
+  const { records } = mysql({ query: () => Promise.reject(new Error('write ECONNRESET')) }, UNCHECKED).backend;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toThrow('max_allowed_packet is above 2000002');
   await expect(records.put('x', new Uint8Array(1), 0n)).rejects.toThrow(/ECONNRESET$/);
 });
@@ -138,7 +142,7 @@ test.each([
 ])('a disconnect on a megabyte with a max_allowed_packet of %i is %s', async (most, code) => {
   const query = async ({ sql }: { sql: string }) =>
     sql.includes('@@max_allowed_packet') ? [[{ most }]] : Promise.reject(new Error('write ECONNRESET'));
-  const { records } = mysql({ query, getConnection() {} } as never).backend;
+  const { records } = mysql({ query, getConnection() {} } as never, UNCHECKED).backend;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toMatchObject({ code });
 });
 

@@ -15,6 +15,8 @@ import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
+import { Precondition } from '../../runtime/async/precondition.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
@@ -27,7 +29,7 @@ import { listenForErrors } from '../support/error-listener.ts';
 import { MysqlActors } from './actors.ts';
 import { type MysqlClient, type MysqlPool, type MysqlPromiseClient, type Query, queryOf, unwrapped } from './client.ts';
 import { queryWithin, writeWithin } from './driver/in-transaction.ts';
-import { watchOpenTransactions } from './driver/open-transactions.ts';
+import { outsideTransactions } from './driver/open-transactions.ts';
 import { adaptMysqlPool } from './driver/pool-adapter.ts';
 import { MysqlDue } from './due.ts';
 import { MysqlExpiry } from './expiry.ts';
@@ -42,17 +44,22 @@ import { MysqlOutboxes } from './outboxes.ts';
 import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
-import { checkDurability, warnIfMultiPrimary } from './server-checks.ts';
+import { checkDurability, refuseSeveralWriters } from './server-checks.ts';
 import { MysqlStreams } from './streams.ts';
 import { MysqlTransactions, poolOf } from './transactions.ts';
 import { LocalWakeups } from './wakeups.ts';
 
-const OPTIONS: Names<MysqlOptions> = { database: true, ...BACKEND_OPTIONS };
+const OPTIONS: Names<MysqlOptions> = { database: true, singleWriter: true, ...BACKEND_OPTIONS };
 
 /** Options of {@link mysql}. */
 export interface MysqlOptions extends BackendOptions {
   /** The database that holds Quorate's tables. Defaults to that of the connection. */
   readonly database?: string;
+  /**
+   * Declares that all instances connect to the same member of a Galera or multi-primary Group Replication cluster,
+   * which is otherwise refused. Default false.
+   */
+  readonly singleWriter?: boolean;
 }
 
 /** The backend behind {@link mysql}. */
@@ -84,20 +91,24 @@ export class MysqlBackend implements Backend<MysqlClient> {
 
   constructor(client: MysqlClient, options: MysqlOptions = {}) {
     checkKnown('mysql', options, OPTIONS);
-    const { database, env = processEnv() } = options;
+    const { database, singleWriter = false, env = processEnv() } = options;
+    if (typeof singleWriter !== 'boolean')
+      throw invalid(`singleWriter must be true or false, not ${shown(singleWriter)}`);
     const tables = tablesIn(database);
     const warnings = new Warnings(options);
-    const poolQuery = watchOpenTransactions(client, queryOf(client, 'client'), warnings);
+    const uncheckedQuery = queryOf(client, 'client');
+    const oneWriter = new Precondition(() => refuseSeveralWriters(uncheckedQuery));
+    oneWriter.isMet = singleWriter;
+    const poolQuery = oneWriter.before(outsideTransactions(client, uncheckedQuery));
     const connection = new LeaseConnection(env, client, warnings, () => adaptMysqlPool(client));
     const queryIn = (lane: Lane): Query =>
-      watchOpenTransactions(client, queryOf(client, 'client', connection.route(lane)), warnings);
+      oneWriter.before(outsideTransactions(client, queryOf(client, 'client', connection.route(lane))));
     const query = queryIn('other');
     const expiry = new MysqlExpiry(env, warnings, query, tables);
     this.#query = query;
     this.#connection = connection;
     this.#prepare = async () => {
       await checkDurability(poolQuery, warnings);
-      await warnIfMultiPrimary(poolQuery, warnings);
       await prepareSchema(poolQuery, database);
       expiry.recheck();
     };
@@ -109,7 +120,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
     // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
     const limits = metered(client, poolQuery);
     this.meters = new MysqlMeters(limits.query, tables, limits.pool);
-    this.transactions = new MysqlTransactions({ env, warnings, client, tables, expiry });
+    this.transactions = new MysqlTransactions({ env, oneWriter, client, tables, expiry });
     this.outboxes = new MysqlOutboxes({
       tables,
       query,

@@ -1,17 +1,25 @@
-import { expect, test, vi } from 'vitest';
-import { Warnings } from '../../runtime/warnings.ts';
-import { warnIfMultiPrimary } from './server-checks.ts';
+import { expect, test } from 'vitest';
+import { type MysqlClient, mysql } from './index.ts';
+
+function serverWith(name: string, value: string): MysqlClient {
+  const query = async ({ sql }: { sql: string }) => [sql.startsWith('show') ? [{ name, value }] : [], []];
+  return { query, getConnection: () => Promise.reject(new Error('not expected')) } as unknown as MysqlClient;
+}
 
 test.each([
-  ['wsrep_on', 'ON', 1],
-  ['wsrep_on', 'OFF', 0],
-  ['group_replication_single_primary_mode', 'OFF', 1],
-  ['group_replication_single_primary_mode', 'ON', 0],
-])('a server with %s %s causes %i warnings', async (name, value, count) => {
-  const warn = vi.fn();
-  await warnIfMultiPrimary(
-    async () => ({ rows: [{ name, value }], count: 1, id: 0n }),
-    new Warnings({ onWarning: warn }),
-  );
-  expect(warn).toHaveBeenCalledTimes(count);
+  ['wsrep_on', 'ON'],
+  ['group_replication_single_primary_mode', 'OFF'],
+])('a server with %s %s is refused, also without prepare(), unless singleWriter is set', async (name, value) => {
+  const shared = mysql(serverWith(name, value));
+  await expect(shared.prepare()).rejects.toThrow('singleWriter');
+  await expect(shared.locks()).rejects.toThrow('singleWriter');
+  await expect(shared.once('k', () => expect.unreachable())).rejects.toThrow('singleWriter');
+  expect(await mysql(serverWith(name, value), { singleWriter: true }).locks()).toEqual([]);
+});
+
+test.each([
+  ['wsrep_on', 'OFF'],
+  ['group_replication_single_primary_mode', 'ON'],
+])('a server with %s %s is used', async (name, value) => {
+  expect(await mysql(serverWith(name, value)).locks()).toEqual([]);
 });

@@ -1,5 +1,6 @@
-/** Checks of the server's configuration, which `prepare()` runs. */
-import { invalid } from '../../runtime/errors/engine-error.ts';
+/** Checks of the server's configuration. */
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 import { warnOfLostWrites } from '../sql/durability-warning.ts';
 import type { Query } from './client.ts';
@@ -24,15 +25,17 @@ const CLUSTER_MODE = `show variables where variable_name in ('wsrep_on', 'group_
 const MULTI_PRIMARY = ['wsrep_on,ON', 'group_replication_single_primary_mode,OFF'];
 
 /**
- * The members of a multi-primary cluster do not see each other's row locks. This is only a warning, because most such
- * clusters are used through a single member, which the client cannot detect.
+ * The members of a multi-primary cluster do not see each other's row locks. Most such clusters are used through a single
+ * member, but only the application can know that.
  */
-export async function warnIfMultiPrimary(query: Query, warnings: Warnings): Promise<void> {
+export async function refuseSeveralWriters(query: Query): Promise<void> {
   // A proxy may not support this statement.
-  const { rows } = await query(CLUSTER_MODE).catch(() => ({ rows: [] }));
+  const { rows } = await query(CLUSTER_MODE).catch((error: unknown) =>
+    isTransient(error) || Object(error).reason === 'login-rejected' ? Promise.reject(error) : { rows: [] },
+  );
   if (!rows.some((row) => MULTI_PRIMARY.includes(Object.values(row).join()))) return;
-  warnings.emit(
-    'QUORATE_SEVERAL_WRITERS',
-    'MySQL: every member of this cluster accepts writes: connect all instances to the same member, or guard() will not fence and the work of once() may start twice',
+  throw new EngineError(
+    'refused',
+    'MySQL: every member of this cluster accepts writes (wsrep_on, or group_replication_single_primary_mode = OFF), so guard() would not fence and the work of once() could run twice: connect all instances to the same member, and set { singleWriter: true }',
   );
 }

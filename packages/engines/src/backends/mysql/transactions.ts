@@ -15,18 +15,19 @@ import {
   type TransactionWork,
   undoing,
 } from '../../ports/transactions.ts';
+import type { Precondition } from '../../runtime/async/precondition.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import type { Warnings } from '../../runtime/warnings.ts';
 import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, queryOf } from './client.ts';
 import { queryWithin } from './driver/in-transaction.ts';
-import { watchOpenTransactions } from './driver/open-transactions.ts';
 import { abortedBy, faultOf, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
+import { outsideTransactions } from './driver/open-transactions.ts';
 import type { MysqlExpiry } from './expiry.ts';
 import { bytes, INSERT, NEXT_VERSION, sharedLock } from './expressions.ts';
 import { recordIn } from './records.ts';
 import { CLAIMS, type Tables } from './schema.ts';
+import { refuseSeveralWriters } from './server-checks.ts';
 
 interface PoolConnection extends MysqlPromiseClient {
   readonly connection?: {
@@ -64,7 +65,7 @@ export function poolOf(client: MysqlClient): Pool {
 
 export interface TransactionOptions {
   readonly env: EngineEnv;
-  readonly warnings: Warnings;
+  readonly oneWriter: Precondition;
   readonly client: MysqlClient;
   readonly tables: Tables;
   readonly expiry: MysqlExpiry;
@@ -74,7 +75,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly faultOf: typeof faultOf = faultOf;
   readonly #client: MysqlClient;
   readonly #env: EngineEnv;
-  readonly #warnings: Warnings;
+  readonly #oneWriter: Precondition;
   readonly #expiry: MysqlExpiry;
   readonly #record: string;
   /** The value of each call's placeholder row. It tells the call from a retry that has got the same connection. */
@@ -84,8 +85,8 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   /** A locking read, because under `serializable` a plain one would wait for the holder of a claim. */
   readonly #anyClaim: string;
 
-  constructor({ env, warnings, client, tables: { claim, record }, expiry }: TransactionOptions) {
-    this.#warnings = warnings;
+  constructor({ env, oneWriter, client, tables: { claim, record }, expiry }: TransactionOptions) {
+    this.#oneWriter = oneWriter;
     this.#expiry = expiry;
     this.#client = client;
     this.#env = env;
@@ -101,14 +102,14 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
 
   async run<T>(work: TransactionWork<MysqlClient, T>): Promise<T> {
     const pool = poolOf(this.client);
-    const connection = await translatingErrors(() => pool.getConnection());
+    const connection = await this.#oneWriter.before(() => translatingErrors(() => pool.getConnection()))();
     const query = queryOf(connection, 'client');
     const scope = new TransactionScope();
     const tx = scoped(scope, connection, ['query', 'execute', 'prepare'], abortedBy);
     let isEnded = false;
     let wasReadOnly = false;
     try {
-      await watchOpenTransactions(this.client, query, this.#warnings)('set autocommit = 0');
+      await outsideTransactions(this.client, query)('set autocommit = 0');
       await query(`savepoint ${BEGUN}`);
       const result = await work(tx, scope).finally(scope.end);
       await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
@@ -151,6 +152,9 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   /** Two names that share a row only exclude each other briefly. */
   async claim(tx: MysqlClient, name: string): Promise<boolean> {
     const query = queryWithin(tx);
+    // The pool may have no other connection for the check.
+    if (!this.#oneWriter.isMet) await refuseSeveralWriters(queryOf(tx, 'tx'));
+    this.#oneWriter.isMet = true;
     if ((await query(this.#claim, [bytes(name)])).count > 0) return true;
     if ((await query(this.#anyClaim)).count > 0) return false;
     throw new EngineError('not-prepared', 'the table quorate_claim is empty: call prepare() again');

@@ -46,22 +46,17 @@ test.each([consul, etcd])('close() of $name leaves none of its own connections o
   server.close();
 });
 
-test('the tls option with a plain address raises a warning', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  for (const address of ['https://a:1', 'b:2']) new Endpoints('it', [address], 'example', {});
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('use https://b:2'), { code: 'QUORATE_WITHOUT_TLS' }]]);
+test('the tls option with a plain address is refused', () => {
+  expect(() => new Endpoints('it', ['https://a:1', 'b:2'], 'example', {})).toThrow('use https://b:2');
 });
 
-test('an address with a path raises a warning, unless requests go there anyway', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  for (const address of ['a:1', 'a:1/', 'a:1/v3', 'http://b:2/staging']) new Endpoints('it', [address], 'example');
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('path /staging'), { code: 'QUORATE_PATH_NOT_USED' }]]);
+test('an address with a path is refused, unless requests go there anyway', () => {
+  const addresses = ['a:1', 'a:1/', 'a:1/v3', 'http://b:2/staging'];
+  expect(() => new Endpoints('it', addresses, 'example')).toThrow('path /staging');
 });
 
-test('an address with a query raises a warning that does not contain it', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  new Endpoints('it', ['a:1?token=secret'], 'example');
-  expect(warn.mock.calls[0]?.[0]).toContain('/?… is ignored');
+test('an address with a query is refused with an error that does not contain it', () => {
+  expect(() => new Endpoints('it', ['a:1?token=secret'], 'example')).toThrow('/?…, because');
 });
 
 test('a renewal does not wait behind a burst of other requests', async () => {

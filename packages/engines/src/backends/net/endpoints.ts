@@ -14,7 +14,6 @@ import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { EngineError, invalid, messageOf, shownAddress } from '../../runtime/errors/engine-error.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { Warnings } from '../../runtime/warnings.ts';
 import { AddressBook } from './address-book.ts';
 import { certificateFault, parsedOnce } from './certificates.ts';
 import { ConnectionQueue } from './connection-queue.ts';
@@ -82,7 +81,6 @@ export class Endpoints {
     example: string,
     tls?: ConnectionOptions,
     socketsMax: number = SOCKETS_MAX,
-    warnings: Warnings = new Warnings(),
   ) {
     this.#service = service;
     this.#tls = tls && parsedOnce(tls);
@@ -92,15 +90,15 @@ export class Endpoints {
     this.#urls = endpoints.map((endpoint) => parsed(endpoint, example));
     for (const url of this.#urls) this.#queues.set(url, new ConnectionQueue(processEnv(), socketsMax));
     const plain = this.#urls.find(({ protocol }) => protocol === 'http:');
-    if (tls !== undefined && plain !== undefined) {
-      const warning = `${service}: the connection to ${plain.host} does not use TLS, although tls is set: use https://${plain.host}`;
-      warnings.emit('QUORATE_WITHOUT_TLS', warning);
-    }
+    if (tls !== undefined && plain !== undefined)
+      throw invalid(
+        `${service}: tls is set, but the endpoint ${plain.host} would not use it: use https://${plain.host}, or remove tls`,
+      );
     const nested = this.#urls.find(({ pathname, search }) => !/^\/(v\d+\/?)?$/.test(pathname + search));
-    if (nested !== undefined) {
-      const warning = `${service}: the path ${nested.pathname}${nested.search && '?…'} is ignored, and requests go to the root of ${nested.host}: use the prefix option to separate applications`;
-      warnings.emit('QUORATE_PATH_NOT_USED', warning);
-    }
+    if (nested !== undefined)
+      throw invalid(
+        `${service}: an endpoint cannot have the path ${nested.pathname}${nested.search && '?…'}, because requests go to the root of ${nested.host}: use the prefix option to separate applications`,
+      );
     const options = { keepAlive: true, maxSockets: socketsMax, lookup: this.#book.lookup };
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }

@@ -6,6 +6,7 @@ import { ORM_ADVICE, rejectingQueryFor } from '../sql/foreign-clients.ts';
 import { has } from '../sql/pool.ts';
 import type { Route } from '../sql/reserved-connection.ts';
 import { watchCancels } from './driver/cancelled-waits.ts';
+import { OpenTransactions } from './driver/open-transactions.ts';
 import { isPglite, isPgliteDatabase, sendToPglite } from './driver/pglite.ts';
 import { rowsOfPgResult, withOriginalNames } from './driver/rows.ts';
 import { isRepeatable, stillConflicting, translatingErrors } from './errors.ts';
@@ -68,8 +69,13 @@ export function queryOf(client: PostgresClient, what: string, options: QueryOpti
   if (rejecting !== undefined) return rejecting;
   const sendOn = isPostgresJs ? sendingWithPostgresJs(client, options) : sendingWithPg(client, options);
   const { route } = options;
+  const openTransactions = OpenTransactions.of(client);
+  const sendVia: Send = (connection, text, params) =>
+    connection === client && openTransactions !== undefined
+      ? openTransactions.send((chosen) => sendOn(chosen as PostgresClient, text, params))
+      : sendOn(connection, text, params);
   const send: Query = (text, params) =>
-    route?.((connection) => sendOn(connection, text, params)) ?? sendOn(client, text, params);
+    route?.((connection) => sendVia(connection, text, params)) ?? sendVia(client, text, params);
   return isPool(client)
     ? (text, params) => translatingErrors(() => repeatOnConflict(() => send(onPrimary(text), params)))
     : (text, params) => translatingErrors(() => send(onPrimary(text), params));

@@ -40,7 +40,7 @@ import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
 import { adaptPgPool } from './driver/pg-pool-adapter.ts';
 import type { PgliteClient, PgliteDatabase } from './driver/pglite.ts';
 import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
-import { warnOfBinary, watchOpenTransactions } from './driver/unsafe-clients.ts';
+import { refuseBinary } from './driver/unsafe-clients.ts';
 import { PostgresDue } from './due.ts';
 import { MICROSECONDS } from './expressions.ts';
 import { PostgresKvStore } from './kv/store.ts';
@@ -116,8 +116,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     const warnings = new Warnings(options);
     warnIfMisread(warnings, 'prepares', prepares, Boolean(prepares));
     const poolQuery = queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares) });
-    watchOpenTransactions(client, warnings);
-    warnOfBinary(client, warnings);
+    refuseBinary(client);
     const connection = new LeaseConnection(
       env,
       client,

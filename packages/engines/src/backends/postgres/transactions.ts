@@ -15,6 +15,7 @@ import { has } from '../sql/pool.ts';
 import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type PgClient, type PostgresClient, type Query, queryOf } from './client.ts';
 import { isInTransaction, queryWithin } from './driver/in-transaction.ts';
+import { connectOutsideTransaction } from './driver/open-transactions.ts';
 import { isPgliteDatabase, withPglite } from './driver/pglite.ts';
 import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { expectCommitted } from './driver/rows.ts';
@@ -166,7 +167,7 @@ async function begin(query: Query): Promise<void> {
 }
 
 async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<PostgresClient, T>): Promise<T> {
-  const client = await translatingErrors(() => pool.connect());
+  const client = await translatingErrors(() => connectOutsideTransaction(pool));
   const query = queryOf(client, 'client');
   const scope = new TransactionScope();
   // A query on a broken connection does not report the cause. Without a listener, the event would also end the process.

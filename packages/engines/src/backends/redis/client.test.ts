@@ -5,6 +5,8 @@ import { connectionsOf } from './client.ts';
 import { type NodeRedisClient, type RedisClient, redis } from './index.ts';
 
 const MEMORY = 'maxmemory:0\r\nmaxmemory_policy:noeviction\r\n';
+/** Leaves out the script that checks persistence. */
+const UNCHECKED = { persistence: 'accept' } as const;
 
 /** A fake client of `redis` whose server reports this memory configuration, and then replies as instructed. */
 function clientOf(memory: string, answer: () => Promise<unknown> = async () => 1): NodeRedisClient {
@@ -18,7 +20,9 @@ test.each(["READONLY You can't write against a read only replica.", 'ERR Script 
   async (message) => {
     const renameNX = vi.fn(() => Promise.reject(new Error('ERR no such key')));
     const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(message))), masters: [], renameNX };
-    await expect(redis(cluster).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(redis(cluster, UNCHECKED).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({
+      code: 'unavailable',
+    });
     const [[from, to]] = renameNX.mock.calls as unknown as [[string, string]];
     expect([from, to]).toEqual([expect.stringContaining('x'), from]);
   },
@@ -99,7 +103,7 @@ test('a script that the server does not know is sent in full', async () => {
       return 1;
     },
   };
-  expect(await redis(client).backend.leases.renew('x', 1n, 1)).toBe(true);
+  expect(await redis(client, UNCHECKED).backend.leases.renew('x', 1n, 1)).toBe(true);
   expect(sent).toEqual(['evalsha', 'eval']);
 });
 
@@ -118,10 +122,26 @@ test('a server that may evict any key is refused, until that is changed or accep
   expect(await renew()).toBe(true);
 });
 
-test('a server that may evict locks is used with a warning', async () => {
-  const warned = new Promise<Error>((resolve) => process.once('warning', resolve));
-  await redis(clientOf('maxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n')).prepare();
-  expect((await warned).message).toContain('evicts held locks');
+test('a server that may evict locks is refused, unless a warning is requested', async () => {
+  const client = clientOf('maxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n');
+  await expect(redis(client).prepare()).rejects.toThrow('evicts held locks');
+  const onWarning = vi.fn();
+  await redis(client, { eviction: 'warn', onWarning }).prepare();
+  expect(onWarning).toHaveBeenCalledOnce();
+});
+
+test('every primary of a cluster is checked for eviction, through both clients', async () => {
+  const replies = [MEMORY, 'maxmemory:1000\r\nmaxmemory_policy:allkeys-lru\r\n'];
+  const nodes = replies.map((reply, port) => ({
+    address: `node:${port}`,
+    options: { host: 'node', port },
+    call: async () => reply,
+    sendCommand: async () => reply,
+  }));
+  const ioredis = { isCluster: true, call: async () => MEMORY, nodes: () => nodes };
+  const nodeRedis = { ...clientOf(MEMORY), masters: nodes, nodeClient: async (node: object) => node };
+  for (const client of [ioredis, nodeRedis])
+    await expect(redis(client).prepare()).rejects.toThrow('node node:1 evicts');
 });
 
 test('an auto-pipelining ioredis cluster gets each script in its own pipeline', async () => {
@@ -136,7 +156,7 @@ test('an auto-pipelining ioredis cluster gets each script in its own pipeline', 
     call: () => Promise.reject(new Error('All keys in the pipeline should belong to the same slots allocation group')),
     pipeline: () => ({ call: () => ({ exec: async () => [outcomes.shift()] }) }),
   };
-  const { leases } = redis(cluster, { eviction: 'accept' }).backend;
+  const { leases } = redis(cluster, { eviction: 'accept', persistence: 'accept' }).backend;
   expect(await leases.renew('x', 1n, 1)).toBe(true);
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'refused' });
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
@@ -228,7 +248,7 @@ test.each([
     };
     const server = Object.assign(new EventEmitter(), clientOf(MEMORY, refuse), { status });
     const client = isCluster ? { ...clientOf(MEMORY, refuse), status, nodes: () => [server] } : server;
-    await expect(redis(client).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
+    await expect(redis(client, UNCHECKED).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ outcome });
   }
 });
 

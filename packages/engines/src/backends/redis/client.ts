@@ -136,7 +136,7 @@ function pointToMaster(client: RedisClient, key: string): void {
   if (cluster.masters !== undefined) cluster.renameNX?.(key, key).catch(() => {});
 }
 
-const isCluster = (client: RedisClient): boolean =>
+export const isCluster = (client: RedisClient): boolean =>
   (client as { isCluster?: unknown }).isCluster === true || 'masters' in client;
 
 /**

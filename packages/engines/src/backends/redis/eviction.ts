@@ -3,21 +3,26 @@
  * often disabled.
  */
 
+import { waitAtMost } from '@quorate/env/async';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
-import { codeOf, type Run, scriptOf } from './client.ts';
+import { codeOf, type IoredisClient, isCluster, type RedisClient, type Run, scriptOf } from './client.ts';
 
 /** KEYS: any key, which selects the node in a cluster. */
 const MEMORY = scriptOf(`return redis.call('info', 'memory')`);
 
-/**
- * Returns what a full server evicts: `nothing`, only `leases`, which have a TTL, or `everything`. Undefined if this
- * user may not ask, or the reply is incomplete.
- */
-async function readEviction(
-  run: Run,
-  keys: readonly string[],
-): Promise<{ loses: 'nothing' | 'leases' | 'everything'; policy: string } | undefined> {
+/** A node that takes longer to report its policy is not checked, so that it cannot block the others. */
+const NODES_MAX_MS = 2000;
+
+interface Eviction {
+  /** What a full server evicts. Leases are among the keys that have a TTL. */
+  readonly loses: 'nothing' | 'leases' | 'everything';
+  readonly policy: string;
+}
+
+/** Undefined if this user may not ask, or the reply is incomplete. */
+async function readEviction(run: Run, keys: readonly string[]): Promise<Eviction | undefined> {
   if (keys.length === 0) return undefined;
   let memory: string;
   try {
@@ -30,6 +35,10 @@ async function readEviction(
     if (retryable || !isAdmitted || reason === 'scripts-unsupported') throw error;
     return readEviction(run, keys.slice(1));
   }
+  return evictionIn(memory);
+}
+
+function evictionIn(memory: string): Eviction | undefined {
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';
   const bound = /^maxmemory:(\d+)/m.exec(memory)?.[1];
   if (bound === '0' || policy === 'noeviction') return { loses: 'nothing', policy };
@@ -53,16 +62,53 @@ export async function checkEviction(
 ): Promise<void> {
   if (reaction === 'accept') return;
   const eviction = await readEviction(run, keys);
-  if (eviction === undefined) return warnings.emit('QUORATE_REDIS_EVICTION', UNCHECKED);
-  const { loses, policy } = eviction;
+  if (eviction === undefined) warnings.emit('QUORATE_REDIS_EVICTION', UNCHECKED);
+  else react(eviction, 'this server', reaction, warnings);
+}
+
+/** The parts of the cluster clients of ioredis and `redis` that reach single nodes. */
+interface ClusterClient {
+  nodes?(role: 'master'): readonly (IoredisClient & { readonly options: { host?: string; port?: number } })[];
+  readonly masters?: readonly { readonly address?: string }[];
+  nodeClient?(node: object): Promise<{ sendCommand(command: string[]): Promise<unknown> }>;
+}
+
+/** Checks every primary of a cluster, because queues, streams and rate limits are spread over all of them. */
+export async function checkClusterEviction(
+  env: EngineEnv,
+  client: RedisClient,
+  reaction: OnEviction | undefined,
+  warnings: Warnings,
+): Promise<void> {
+  const cluster = client as ClusterClient;
+  if (reaction === 'accept' || !isCluster(client)) return;
+  const replies = new Map<string | undefined, unknown>();
+  const asking =
+    cluster.masters?.map(async (node) =>
+      replies.set(node.address, await (await cluster.nodeClient!(node)).sendCommand(['INFO', 'memory'])),
+    ) ??
+    cluster
+      .nodes?.('master')
+      .map(async (node) => replies.set(`${node.options.host}:${node.options.port}`, await node.call('info', 'memory')));
+  await waitAtMost(env, NODES_MAX_MS, Promise.allSettled(asking ?? []));
+  for (const [address, reply] of replies) {
+    const eviction = evictionIn(String(reply));
+    if (eviction !== undefined) react(eviction, `the node ${address}`, reaction, warnings);
+  }
+}
+
+function react(
+  { loses, policy }: Eviction,
+  server: string,
+  reaction: OnEviction | undefined,
+  warnings: Warnings,
+): void {
   if (loses === 'nothing') return;
   const what =
     loses === 'leases'
       ? 'held locks, which others can then acquire, and expiring values, whose keys stay listed until they expire'
       : 'queued jobs, locks, records and logs';
-  const message = `Redis: when its memory is full, this server evicts ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
-  // Fenced writes stay safe if only leases are evicted.
-  if ((reaction ?? (loses === 'leases' ? 'warn' : 'refuse')) === 'warn')
-    return warnings.emit('QUORATE_REDIS_EVICTION', message);
-  throw new EngineError('refused', `${message}, or set { eviction: 'warn' }`);
+  const message = `Redis: when its memory is full, ${server} evicts ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
+  if (reaction === 'warn') return warnings.emit('QUORATE_REDIS_EVICTION', message);
+  throw new EngineError('refused', `${message}, or accept that with { eviction: 'accept' }`);
 }

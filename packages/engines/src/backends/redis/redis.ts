@@ -6,6 +6,7 @@ import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
+import { Precondition } from '../../runtime/async/precondition.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
@@ -17,9 +18,10 @@ import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
 import { epochOf, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
 import { RedisDue } from './due.ts';
-import { checkEviction, type OnEviction } from './eviction.ts';
+import { checkClusterEviction, checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
+import { checkPersistence } from './persistence.ts';
 import { RedisQueues } from './queues/queues.ts';
 import { RedisActors } from './redis-actors.ts';
 import { RedisLeases } from './redis-leases.ts';
@@ -29,7 +31,13 @@ import { RedisSharing } from './sharing/redis-sharing.ts';
 import { RedisStreams } from './streams/streams.ts';
 import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
-const OPTIONS: Names<RedisOptions> = { prefix: true, eviction: true, subscriber: true, ...BACKEND_OPTIONS };
+const OPTIONS: Names<RedisOptions> = {
+  prefix: true,
+  eviction: true,
+  persistence: true,
+  subscriber: true,
+  ...BACKEND_OPTIONS,
+};
 
 /** Options of {@link redis}. */
 export interface RedisOptions extends BackendOptions {
@@ -40,9 +48,14 @@ export interface RedisOptions extends BackendOptions {
   readonly prefix?: string;
   /**
    * What to do if the server's `maxmemory-policy` can evict keys: `refuse`, `warn` or `accept`. Checked once, before
-   * the first call. The default is `refuse` for `allkeys-*` policies and `warn` for `volatile-*` policies.
+   * the first call. Default `refuse`.
    */
   readonly eviction?: OnEviction;
+  /**
+   * What to do if the server has neither an append-only file nor a replica when an empty prefix is first used: `refuse`
+   * jobs, events, workflows, sagas, actors and idempotency keys, or `accept` that a crash loses them. Default `refuse`.
+   */
+  readonly persistence?: 'refuse' | 'accept';
   /**
    * A dedicated pub/sub connection, such as `client.duplicate()`, so that lock waiters and queue workers are notified
    * instead of polling. Its user needs access to the channels `{<prefix>}:turns` and `{<prefix>}:queues`. None by
@@ -74,7 +87,8 @@ export class RedisBackend implements Backend {
   readonly queues: QueueStore;
   readonly streams: StreamStore;
   readonly actors: ActorStore;
-  readonly #check: () => Promise<void>;
+  readonly #usable: Precondition;
+  readonly #durable: Precondition;
   readonly #asksInfo: boolean;
   readonly #run: Run;
   readonly #due: RedisDue;
@@ -84,23 +98,25 @@ export class RedisBackend implements Backend {
 
   constructor(client: RedisClient, options: RedisOptions = {}) {
     checkKnown('redis', options, OPTIONS);
-    const { prefix = 'quorate', eviction, subscriber, env = processEnv() } = options;
+    const { prefix = 'quorate', eviction, persistence = 'refuse', subscriber, env = processEnv() } = options;
     if (eviction !== undefined && !['refuse', 'warn', 'accept'].includes(eviction))
       throw invalid(`eviction must be 'refuse', 'warn' or 'accept', not ${shown(eviction)}`);
+    if (persistence !== 'refuse' && persistence !== 'accept')
+      throw invalid(`persistence must be 'refuse' or 'accept', not ${shown(persistence)}`);
     const keys = keysIn(prefix);
     const warnings = new Warnings(options);
     routeWarnings(options, client, subscriber);
     const ask = runOf(client);
-    // A user that only shares data may have access to the keys of stores alone.
-    this.#check = memoized(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction, warnings));
-    let isChecked = false;
-    const run: Run = (...request) =>
-      isChecked
-        ? ask(...request)
-        : this.#check().then(() => {
-            isChecked = true;
-            return ask(...request);
-          });
+    this.#usable = new Precondition(async () => {
+      // A user that only shares data may have access to the keys of stores alone.
+      await checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction, warnings);
+      await checkClusterEviction(env, client, eviction, warnings);
+      if (persistence === 'refuse') await checkPersistence(ask, prefix, 'other');
+    });
+    const run: Run = this.#usable.before(ask);
+    this.#durable = new Precondition(async () => {
+      if (persistence === 'refuse') await checkPersistence(run, prefix, 'work');
+    });
     this.#asksInfo = eviction !== 'accept';
     this.#run = run;
     this.#keys = keys;
@@ -114,6 +130,8 @@ export class RedisBackend implements Backend {
     const queues = new RedisQueues(env, run, prefix, subscriber);
     this.queues = queues;
     this.streams = new RedisStreams(env, run, prefix, subscriber);
+    queues.add = this.#durable.before(queues.add.bind(queues));
+    this.streams.append = this.#durable.before(this.streams.append.bind(this.streams));
     this.#due = new RedisDue({ run, prefix, keys, queues, asksInfo: this.#asksInfo });
     this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);
   }
@@ -126,23 +144,15 @@ export class RedisBackend implements Backend {
     return Number(await this.#run(NOW, [this.#keys.last]));
   }
 
-  /** Checks the server and creates nothing. Rejects if its eviction policy is refused, or a proxy ignores hash tags. */
+  checkDurable(): Promise<void> | undefined {
+    return this.#durable.isMet ? undefined : this.#durable.before(async () => {})();
+  }
+
+  /** Checks the server. Rejects if its eviction policy is refused, or a proxy ignores hash tags. */
   async prepare(): Promise<void> {
-    await this.#check();
+    await this.#usable.check();
     if (this.#asksInfo) await checkOneServer(this.#run, this.#keys);
   }
-}
-
-/** Runs `work` once for all callers. After a failure, the next caller tries again. */
-function memoized(work: () => Promise<void>): () => Promise<void> {
-  let done: Promise<void> | undefined;
-  return () => {
-    done ??= work().catch((error: unknown) => {
-      done = undefined;
-      throw error;
-    });
-    return done;
-  };
 }
 
 /** A coordinator that also offers the shared data, presence and pub/sub of `startNode({ core: false })`, on Redis. */

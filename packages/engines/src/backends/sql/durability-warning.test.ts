@@ -7,10 +7,13 @@ const onPostgres = (commits: string) =>
 
 /** Responds only to the query for the settings. */
 const onMysql = (flushes: number, syncs: number) =>
-  mysql({
-    query: async ({ sql }: { sql: string }) =>
-      sql.includes('@@autocommit') ? [[{ autocommit: 1, flushes, syncs }], []] : Promise.reject(new Error('away')),
-  } as never);
+  mysql(
+    {
+      query: async ({ sql }: { sql: string }) =>
+        sql.includes('@@autocommit') ? [[{ autocommit: 1, flushes, syncs }], []] : Promise.reject(new Error('away')),
+    } as never,
+    { singleWriter: true },
+  );
 
 test.each([
   ['synchronous_commit off', onPostgres('off'), 1],

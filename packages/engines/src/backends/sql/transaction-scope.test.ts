@@ -41,7 +41,8 @@ test('a query is refused after its transaction has ended, on MySQL', async () =>
     release: () => {},
     destroy: () => {},
   };
-  const transactions = mysql({ query, getConnection: async () => connection }).backend.transactions!;
+  const transactions = mysql({ query, getConnection: async () => connection }, { singleWriter: true }).backend
+    .transactions!;
   const [tx, bound, statement] = await transactions.run(async (given) => {
     const own = given as typeof connection;
     return [own, own.query.bind(own), await own.prepare()] as const;

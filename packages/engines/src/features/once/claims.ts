@@ -2,6 +2,7 @@
 import { Instant } from '@quorate/patterns/base';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { checkDurable } from '../../runtime/durability.ts';
 import { EngineError, inProgress } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
@@ -45,6 +46,8 @@ export async function claimKey<Tx>(
   request: KeyRequest,
   options: LockOptions,
 ): Promise<ReplyOrClaim<Tx>> {
+  const checking = checkDurable(context, options.timeoutMs);
+  if (checking !== undefined) await checking;
   // A claim takes several requests. If a burst sent all its first ones to a pool, the later ones would time out behind
   // them, and so would lease renewals.
   const limiter = context.limiters.pool('claim');

@@ -6,6 +6,7 @@ import { backoff } from '../../runtime/async/retry.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { type Definition, replacementOf } from '../../runtime/declarations.ts';
+import { checkDurable } from '../../runtime/durability.ts';
 import { isTooLarge, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
@@ -125,6 +126,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const wasClosing = closing.aborted;
     let mayHaveStarted = false;
     const findOrStart = async (): Promise<SagaResult<R> | undefined> => {
+      const checking = checkDurable(this.#context);
+      if (checking !== undefined) await orAborted(checking, signal);
       const finding = this.#definition.limiter.run(() => findResult(this.#definition, id, digest));
       const found = await orAborted(wasClosing ? finding : orAborted(finding, closed), signal);
       mayHaveStarted = !wasClosing;

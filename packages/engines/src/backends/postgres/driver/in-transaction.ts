@@ -4,7 +4,7 @@ import { has } from '../../sql/pool.ts';
 import { isControl } from '../../sql/transaction-scope.ts';
 import { isPool, type PostgresClient, type Query, queryOf } from '../client.ts';
 import { notInTransaction } from '../errors.ts';
-import { warnOfVersion3 } from './unsafe-clients.ts';
+import { refuseVersion3 } from './unsafe-clients.ts';
 
 /** Returns the query function for a transaction of the application. */
 export type QueryWithin = (tx: PostgresClient) => Query;
@@ -31,7 +31,7 @@ export const isInTransaction = (client: PostgresClient): boolean => statusOf(cli
 export function queryWithin(tx: PostgresClient, warnings: Warnings): Query {
   const query = queryOf(tx, 'tx', { warnings });
   if (isPool(tx)) throw notInTransaction();
-  warnOfVersion3(tx, warnings);
+  refuseVersion3(tx);
   const isReserved = has(tx, 'unsafe') && !has(tx, 'savepoint');
   return async (text, params) => {
     // Check before the statement, because its writes could not be undone. `begin` may still be in flight.

@@ -3,6 +3,7 @@ import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { connectionsMax, spareConnections } from '../../sql/pool.ts';
 import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
 import type { PgClient, PostgresClient } from '../client.ts';
+import { connectOutsideTransaction } from './open-transactions.ts';
 
 interface PoolClient extends PgClient {
   on(event: 'error' | 'end', listener: () => void): unknown;
@@ -46,7 +47,7 @@ export function adaptPgPool(client: PostgresClient): PoolAdapter<PostgresClient>
   const [size, queue] = [connectionsMax(client), pool._pendingQueue];
   if (size === undefined || !Array.isArray(queue)) return undefined;
   const borrow = async (onUnusable: () => void): Promise<Checkout<PostgresClient>> =>
-    new PgCheckout(await pool.connect(), onUnusable);
+    new PgCheckout(await connectOutsideTransaction(pool), onUnusable);
   return {
     size,
     get isEnding() {

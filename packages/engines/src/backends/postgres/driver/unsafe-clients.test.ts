@@ -1,22 +1,14 @@
-import { expect, test, vi } from 'vitest';
-import { Warnings } from '../../../runtime/warnings.ts';
-import { warnOfBinary, warnOfVersion3 } from './unsafe-clients.ts';
+import { expect, test } from 'vitest';
+import { refuseBinary, refuseVersion3 } from './unsafe-clients.ts';
 
-test('a reserved connection causes a warning only with postgres.js 3', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnOfVersion3({ query() {}, release() {} }, new Warnings());
-  warnOfVersion3({ unsafe() {}, release() {}, batch() {} }, new Warnings());
-  expect(warn).not.toHaveBeenCalled();
-  warnOfVersion3({ unsafe() {}, release() {} }, new Warnings());
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('sql.reserve()'), { code: 'QUORATE_POOL' });
+test('a reserved connection is refused only with postgres.js 3', () => {
+  refuseVersion3({ query() {}, release() {} });
+  refuseVersion3({ unsafe() {}, release() {}, batch() {} });
+  expect(() => refuseVersion3({ unsafe() {}, release() {} })).toThrow('sql.reserve()');
 });
 
-test.each([
-  [{ options: { binary: true } }, 1],
-  [{ binary: true }, 1],
-  [{ options: {}, binary: false }, 0],
-])('a client with %o causes %i warnings', (client, count) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnOfBinary(client, new Warnings());
-  expect(warn).toHaveBeenCalledTimes(count);
+test('a client with the binary option is refused', () => {
+  refuseBinary({ options: {}, binary: false });
+  for (const client of [{ options: { binary: true } }, { binary: true }])
+    expect(() => refuseBinary(client)).toThrow('binary option');
 });
