@@ -230,7 +230,7 @@ export const FEATURES: readonly Feature[] = [
       yields: 'Each request arrives in an I/O callback of its own.',
     },
     async start({ shared, name, handle }) {
-      const app = new Hono().onError((error, c) => c.json(error, 500)).use(idempotency(shared));
+      const app = new Hono().onError((error, c) => c.json(error, 500)).use(idempotency(shared, { sender: () => '' }));
       app.post('/', async (c) => c.json([await handle(c.req.header('input')!)]));
       return { submit: (input) => post(app, { input, 'idempotency-key': `${name}-${input}` }) };
     },

@@ -231,7 +231,9 @@ describe.skipIf(LACKS_SQLITE)('SQLite transactions', () => {
     expect(() => shared.within({} as never)).toThrow(/with an ORM, pass the connection/);
     expect(() => sqlite(inMemory)).toThrow(/use memory\(\)/);
     expect(() => sqlite(':memory:')).toThrow(/use memory\(\)/);
-    expect(() => idempotency(shared, { transaction: true })).toThrow(/synchronous.*remove the transaction option/);
+    expect(() => idempotency(shared, { sender: () => '', transaction: true })).toThrow(
+      /synchronous.*remove the transaction option/,
+    );
     await expect(shared.once('a', () => 1, { tx: db })).rejects.toThrow(/use shared\.within\(tx\)\.once/);
     expect(() => memory().within(db as never)).toThrow(expect.objectContaining({ code: 'unsupported' }));
     for (const each of [other, inMemory]) each.close();

@@ -74,7 +74,7 @@ test.each([
   await using shared = memory();
   const paid: string[] = [];
   const app = new Hono()
-    .use(idempotency(shared))
+    .use(idempotency(shared, { sender: () => '' }))
     .post('/', async (context) => context.json(paid.push(await context.req.text())))
     .onError((_error, context) => context.text('', 500));
   const headers = { 'idempotency-key': 'k', 'content-length': '6' };

@@ -7,7 +7,9 @@ import { stream, streamSSE } from 'hono/streaming';
 import { expect, test } from 'vitest';
 
 function served(handler: Handler): (signal?: AbortSignal) => Promise<Response> {
-  const app = new Hono().use('/payments/*', idempotency(memory(), { ttlMs: 300 })).post('/payments/7/refund', handler);
+  const app = new Hono()
+    .use('/payments/*', idempotency(memory(), { sender: () => '', ttlMs: 300 }))
+    .post('/payments/7/refund', handler);
   return async (signal) =>
     app.request('/payments/7/refund', { method: 'POST', headers: { 'idempotency-key': 'k' }, signal: signal ?? null });
 }
@@ -98,7 +100,7 @@ test('a response that bypassed Hono is not replayed as a success', async () => {
 });
 
 test('a response whose clone() returns itself also reaches the first client', async () => {
-  const app = new Hono().use(idempotency(memory())).post('/', () => {
+  const app = new Hono().use(idempotency(memory(), { sender: () => '' })).post('/', () => {
     const answer = new Response('paid');
     return Object.assign(answer, { clone: () => answer });
   });

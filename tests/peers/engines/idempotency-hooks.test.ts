@@ -45,7 +45,7 @@ test.each(['after the route', 'without await', 'before a plugin that hooks route
     let paid = 0;
     const route = (options: object) => void app.post('/', options, async () => ++paid);
     if (how === 'after the route') route({ preHandler: signIn });
-    const registered = app.register(idempotency(memory()));
+    const registered = app.register(idempotency(memory(), { sender: () => '' }));
     if (how === 'without await') route({ preHandler: signIn });
     await registered;
     if (how === 'before a plugin that hooks routes') {
@@ -64,9 +64,8 @@ test.each(['after the route', 'without await', 'before a plugin that hooks route
 
 test('in Fastify, the options may also be passed to register', async () => {
   const app = fastify();
-  await app.register(idempotency(memory()), {
+  await app.register(idempotency(memory(), { sender: ({ headers }: FastifyRequest) => String(headers['user']) }), {
     required: true,
-    sender: ({ headers }: FastifyRequest) => headers['user'],
   });
   app.post('/', async ({ headers }) => headers['user']);
   const post = (headers: Record<string, string>) => app.inject({ method: 'POST', url: '/', headers });
@@ -84,14 +83,14 @@ test('in Fastify, it also covers routes that were added earlier', async () => {
   const app = fastify();
   let paid = 0;
   app.post('/', async () => ++paid);
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   for (let i = 0; i < 2; i++) expect((await app.inject({ method: 'POST', url: '/', headers: KEY })).body).toBe('1');
 });
 
 test("a handler that continues after Fastify's handlerTimeout is not started again", async () => {
   const app = fastify({ handlerTimeout: 200 });
   let begun = 0;
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   app.post('/', () => sleep(600, ++begun));
   const post = async () => (await app.inject({ method: 'POST', url: '/', headers: KEY })).statusCode;
   expect([await post(), await post(), begun]).toEqual([503, 500, 1]);
@@ -100,7 +99,7 @@ test("a handler that continues after Fastify's handlerTimeout is not started aga
 test('a handler that continues after connect-timeout has responded is not started again', async () => {
   const app = express();
   let begun = 0;
-  app.use(idempotency(memory()));
+  app.use(idempotency(memory(), { sender: () => '' }));
   app.post('/', (request, response) => {
     begun += 1;
     Object.assign(request, { timedout: true });
@@ -117,7 +116,7 @@ test('a body that Express 4 has defaulted to {} is compared as its route reads i
     request.body = {};
     next();
   });
-  app.use(idempotency(memory()));
+  app.use(idempotency(memory(), { sender: () => '' }));
   app.post('/', express.urlencoded(), (request, response) => void response.json(paid.push(request.body.amount)));
   const post = await served(app);
   const pay = (amount: string) => post(new URLSearchParams({ amount }));
@@ -127,7 +126,7 @@ test('a body that Express 4 has defaulted to {} is compared as its route reads i
 test('Fastify compares the body as received, even if a preHandler changes it', async () => {
   const app = fastify();
   let count = 0;
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   const preHandler = async ({ body }: FastifyRequest) => void Object.assign(body as object, { to: ++count });
   app.post('/', { preHandler }, async () => 'paid');
   const post = async (to: string) =>
@@ -152,7 +151,7 @@ test('Fastify runs no onSend hook for a replay, and warns about that on a route 
   let sent = 0;
   app.addHook('preHandler', async (request) => void Object.assign(request, { pg: {} }));
   app.addHook('onSend', async () => void sent++);
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   app.post('/', async () => 'paid');
   for (const _ of [1, 2]) await app.inject({ method: 'POST', url: '/', headers: KEY });
   expect([sent, warn.mock.calls.map(([text]) => text)]).toEqual([1, [expect.stringContaining('pg.transact()')]]);
@@ -161,7 +160,7 @@ test('Fastify runs no onSend hook for a replay, and warns about that on a route 
 test('Fastify warns when middleware handles a request, but not when it rejects one', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const app = fastify();
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   app.decorate('use', () => {});
   app.addHook('onRequest', ({ url }, { raw }, done) =>
     url === '/' ? done() : raw.writeHead(Number(url.slice(1))).end(),
@@ -176,7 +175,7 @@ test('Fastify warns when middleware handles a request, but not when it rejects o
 });
 
 test('a response is delivered even if its handler then closes the connection', async () => {
-  const app = express().use(idempotency(memory()));
+  const app = express().use(idempotency(memory(), { sender: () => '' }));
   const ended = vi.fn();
   app.post('/', ({ socket }, response) => {
     response.sendStatus(201);

@@ -11,7 +11,7 @@ test('the 503 for a request rejected during shutdown is not reused for a request
   const post = async (key: string): Promise<number> =>
     (await app.request('/', { method: 'POST', headers: { 'idempotency-key': key } })).status;
   let rejected: number | undefined;
-  const app = new Hono().use(idempotency(shared)).post('/', async (c) => {
+  const app = new Hono().use(idempotency(shared, { sender: () => '' })).post('/', async (c) => {
     void shared.close();
     rejected = await post('second');
     return shared.lock('stock').run(() => c.text('done'));
@@ -27,7 +27,7 @@ test('a request with a fake socket, as in a serverless function, reaches its han
   });
   const shared = memory();
   const response = new ServerResponse(request);
-  const error = await new Promise((next) => void idempotency(shared)(request, response, next));
+  const error = await new Promise((next) => void idempotency(shared, { sender: () => '' })(request, response, next));
   expect(error).toBeUndefined();
   response.end();
   await shared.close();

@@ -19,7 +19,7 @@ describe('a request without a complete response', () => {
   /** Resolves when the last response closes. The handler itself does not listen for that event. */
   let closed: Promise<unknown>;
   const served = async (handle: (response: ServerResponse, count: number) => void): Promise<string> => {
-    const answering = idempotency(memory());
+    const answering = idempotency(memory(), { sender: () => '' });
     let count = 0;
     const server = createServer((request, response) => {
       closed = once(response, 'close');

@@ -28,7 +28,7 @@ async function served(options: Options, handle: Handler) {
     if (!options.http2) onFinished(raw, () => {});
     closed ??= once(raw, 'close').then(() => sleep(1));
   });
-  await app.register(idempotency(shared));
+  await app.register(idempotency(shared, { sender: () => '' }));
   const result = new Promise((resolve) => {
     app.post('/', (asked, reply) => resolve(handle(reply.hijack().raw, asked, closed)));
   });
@@ -157,7 +157,9 @@ test.each([
   [3, 500],
 ])('with answerMaxBytes %i, four bytes are sent, and a retry gets %i', async (answerMaxBytes, status) => {
   await using shared = memory();
-  const app = new Hono().use(idempotency(shared, { answerMaxBytes })).post('/', (context) => context.text('four'));
+  const app = new Hono()
+    .use(idempotency(shared, { sender: () => '', answerMaxBytes }))
+    .post('/', (context) => context.text('four'));
   expect(await (await app.request('/', POST)).text()).toBe('four');
   expect((await app.request('/', POST)).status).toBe(status);
 });
@@ -165,7 +167,7 @@ test.each([
 test('a Hono stream that has accessed the Node.js response may have stopped early', async () => {
   await using shared = memory();
   const client = new AbortController();
-  const app = new Hono().use(idempotency(shared)).post('/', (context) =>
+  const app = new Hono().use(idempotency(shared, { sender: () => '' })).post('/', (context) =>
     streamText(context, async (stream) => {
       await stream.write('[1');
       client.abort();
@@ -199,7 +201,7 @@ test.each([
     await using shared = memory();
     let charges = 0;
     const app = express()
-      .use(idempotency(shared, { keepsAll }))
+      .use(idempotency(shared, { sender: () => '', keepsAll }))
       .post('/', () => {
         charges += 1;
         throw Object.assign(new Error('too much mail'), { status: 429, headers: { 'retry-after': '5' } });
@@ -221,7 +223,7 @@ test.each([
   async (status, coding) => {
     await using shared = memory();
     const headers = { ...coding, 'content-length': '900' };
-    const app = new Hono().use(idempotency(shared, { keepsAll: true }));
+    const app = new Hono().use(idempotency(shared, { sender: () => '', keepsAll: true }));
     app.post('/', () => new Response(gzipSync('rows'), { status, headers }));
     await app.request('/', POST);
     expect((await app.request('/', POST)).status).toBe(500);

@@ -24,7 +24,7 @@ const frameworks: Record<string, (next: () => string) => Promise<Ask>> = {
       response.set({ 'x-request-id': number, 'cache-control': 'no-store' }).append('set-cookie', `csrf=${number}`);
       go();
     });
-    app.use(idempotency(memory()));
+    app.use(idempotency(memory(), { sender: () => '' }));
     app.post('/', (_request, response) => {
       response.append('set-cookie', 'cart=7').set('cache-control', 'private').end();
     });
@@ -39,7 +39,7 @@ const frameworks: Record<string, (next: () => string) => Promise<Ask>> = {
       const number = next();
       reply.headers({ 'x-request-id': number, 'cache-control': 'no-store', 'set-cookie': `csrf=${number}` });
     });
-    await app.register(idempotency(memory()));
+    await app.register(idempotency(memory(), { sender: () => '' }));
     app.post('/', (_request, reply) => reply.headers({ 'set-cookie': 'cart=7', 'cache-control': 'private' }).send());
     const url = await app.listen({ port: 0, host: '127.0.0.1' });
     onTestFinished(() => app.close());
@@ -55,7 +55,7 @@ const frameworks: Record<string, (next: () => string) => Promise<Ask>> = {
       context.header('cache-control', 'no-store');
       return go();
     });
-    app.use(idempotency(memory()));
+    app.use(idempotency(memory(), { sender: () => '' }));
     app.post('/', (context) => {
       context.header('set-cookie', 'cart=7', { append: true });
       context.header('cache-control', 'private');
@@ -85,7 +85,7 @@ describe.each(['left to the handler', 'handed on'])('a body that is %s as a stre
   async function served(read: (stream: Readable) => Promise<unknown> = buffer) {
     const app = fastify();
     app.addContentTypeParser('*', (_request, stream, done) => done(null, how === 'handed on' ? stream : undefined));
-    await app.register(idempotency(memory()));
+    await app.register(idempotency(memory(), { sender: () => '' }));
     app.post('/', async ({ raw }) => String(await read(raw)));
     onTestFinished(() => app.close());
     return async (chunks: readonly string[], type: string = 'text/csv') => {
@@ -148,7 +148,7 @@ test.each<[string, (amount: string) => unknown]>([
 ])('a body that is parsed to %s is compared', async (_what, parse) => {
   const app = fastify();
   app.addContentTypeParser('*', { parseAs: 'string' }, async (_request: unknown, text: string) => parse(text));
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   app.post('/', async () => 'paid');
   onTestFinished(() => app.close());
   const headers = { ...POST.headers, 'content-type': 'a/b' };
@@ -170,7 +170,7 @@ test.each<[string, (bytes: Buffer) => object]>([
     Object.assign(request, { body: {} }, filesOf(await buffer(request)));
     go();
   });
-  app.use(idempotency(memory()));
+  app.use(idempotency(memory(), { sender: () => '' }));
   app.post('/', (_request, response) => void response.end());
   const server = app.listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
@@ -182,7 +182,7 @@ test.each<[string, (bytes: Buffer) => object]>([
 
 test('in Hono, a form that earlier middleware has read is compared', async () => {
   const app = new Hono();
-  app.use((context, go) => context.req.formData().then(go), idempotency(memory()));
+  app.use((context, go) => context.req.formData().then(go), idempotency(memory(), { sender: () => '' }));
   app.post('/', (context) => context.text('paid'));
   const ask = async (text: string) => {
     const body = new FormData();
@@ -193,12 +193,15 @@ test('in Hono, a form that earlier middleware has read is compared', async () =>
 });
 
 test.each(['buffer', 'string'] as const)('a form that is read as a %s matches with another boundary', async (as) => {
-  const raw = express().use(express[as === 'buffer' ? 'raw' : 'text']({ type: 'multipart/*' }), idempotency(memory()));
+  const raw = express().use(
+    express[as === 'buffer' ? 'raw' : 'text']({ type: 'multipart/*' }),
+    idempotency(memory(), { sender: () => '' }),
+  );
   await using server = raw.post('/', (_request, response) => void response.end()).listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   await using app = fastify();
   app.addContentTypeParser('multipart/form-data', { parseAs: as }, (_request, body, done) => done(null, body));
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   await app.post('/', async () => '').listen({ port: 0, host: '127.0.0.1' });
   for (const { port } of [server.address(), app.server.address()] as AddressInfo[]) {
     const post = async (amount: string): Promise<number> => {
@@ -211,7 +214,7 @@ test.each(['buffer', 'string'] as const)('a form that is read as a %s matches wi
 });
 
 test('a form value may contain the boundary', async () => {
-  const app = new Hono().use(idempotency(memory())).post('/', (context) => context.text('paid'));
+  const app = new Hono().use(idempotency(memory(), { sender: () => '' })).post('/', (context) => context.text('paid'));
   const headers = { ...POST.headers, 'content-type': 'multipart/form-data; boundary=0' };
   const post = async (amount: number): Promise<number> =>
     (await app.request('/', { ...POST, headers, body: `--0\r\n\r\n${amount}\r\n--0--\r\n` })).status;
@@ -232,7 +235,7 @@ test.each<[string, (reply: FastifyReply) => unknown]>([
   async (_kind, answerOf) => {
     await using app = fastify();
     const leaving = new AbortController();
-    await app.register(idempotency(memory()));
+    await app.register(idempotency(memory(), { sender: () => '' }));
     app.post('/', async (_request, reply) => {
       await new Promise((resolve) => [reply.raw.once('close', resolve), leaving.abort()]);
       return answerOf(reply);
@@ -252,7 +255,9 @@ test.each(['throws', 'destroys'])(
     const { records } = shared.backend;
     const put = records.put.bind(records);
     records.put = (...given) => new Promise((resolve) => setTimeout(resolve, 50)).then(() => put(...given));
-    const app = express().set('env', 'test').use(idempotency(shared));
+    const app = express()
+      .set('env', 'test')
+      .use(idempotency(shared, { sender: () => '' }));
     app.post('/', (_request, response) => {
       response.write('paid 10');
       response.end('00');
@@ -269,7 +274,7 @@ test.each(['throws', 'destroys'])(
 test('the response that Fastify substitutes for an aborted stream is not replayed', async () => {
   const app = fastify();
   onTestFinished(() => app.close());
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   app.post('/', async (_request, reply) => {
     first.destroy();
     await once(reply.raw, 'close');
@@ -284,7 +289,7 @@ test('the response that Fastify substitutes for an aborted stream is not replaye
 });
 
 test('in Hono, a response that had to be buffered loses its chunked Transfer-Encoding', async () => {
-  const app = new Hono().use(idempotency(memory())).post('/', () => {
+  const app = new Hono().use(idempotency(memory(), { sender: () => '' })).post('/', () => {
     const answer = new Response('paid', { headers: { 'transfer-encoding': 'chunked' } });
     return Object.assign(answer, { clone: () => answer });
   });
@@ -297,7 +302,7 @@ test.each([{}, { 'idempotency-key': { type: 'integer' } }])(
   async (properties) => {
     await using app = fastify();
     let paid = 0;
-    await app.register(idempotency(memory()));
+    await app.register(idempotency(memory(), { sender: () => '' }));
     app.post(
       '/',
       { schema: { headers: { type: 'object', properties, additionalProperties: false } } },
@@ -313,7 +318,7 @@ test.each([
   ['4', 200],
 ])('in Hono, four bytes with a Content-Length of %s are replayed as %i', async (length, status) => {
   const leaving = new AbortController();
-  const app = new Hono().use(idempotency(memory())).post('/', ({ req }) => {
+  const app = new Hono().use(idempotency(memory(), { sender: () => '' })).post('/', ({ req }) => {
     // The length decides, even though the handler has looked at the abort signal.
     if (!req.raw.signal.aborted && status === 200) leaving.abort();
     const body = Readable.toWeb(Readable.from([Buffer.from('pa'), Buffer.from('id')]));
@@ -325,7 +330,7 @@ test.each([
 
 test('in Express, a status of 503 is not stored even when passed as a string', async () => {
   const statuses = ['503', '200'];
-  const app = express().use(idempotency(memory()));
+  const app = express().use(idempotency(memory(), { sender: () => '' }));
   app.post('/', (_request, response) => void response.writeHead(statuses.shift() as never).end());
   await using server = app.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -336,7 +341,7 @@ test('in Express, a status of 503 is not stored even when passed as a string', a
 test('in Fastify, a stream returned after its client has disconnected counts as interrupted if it is shorter than declared', async () => {
   await using app = fastify();
   const leaving = new AbortController();
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   app.post('/', async (_request, reply) => {
     await new Promise((resolve) => [reply.raw.once('close', resolve), leaving.abort()]);
     return reply.header('content-length', 10).send(new Response('paid').body);

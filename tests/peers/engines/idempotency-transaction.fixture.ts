@@ -20,7 +20,7 @@ const OPTIONS = { transaction: true };
 const frameworks: Record<string, (shared: Shared, handler: Handler) => Promise<Post>> = {
   async Express(shared, handler) {
     const app = express().set('env', 'test');
-    app.post('/', idempotency(shared, OPTIONS), async (request, response) => {
+    app.post('/', idempotency(shared, { sender: () => '', ...OPTIONS }), async (request, response) => {
       response.status(await handler(requestTransaction(shared, request) as Queryable)).write('pa');
       response.end('id');
     });
@@ -32,7 +32,7 @@ const frameworks: Record<string, (shared: Shared, handler: Handler) => Promise<P
   },
   async Fastify(shared, handler) {
     const app = fastify({ forceCloseConnections: true });
-    await app.register(idempotency(shared, OPTIONS));
+    await app.register(idempotency(shared, { sender: () => '', ...OPTIONS }));
     app.post('/', async (request, reply) => {
       reply.code(await handler(requestTransaction(shared, request) as Queryable));
       return 'paid';
@@ -43,7 +43,7 @@ const frameworks: Record<string, (shared: Shared, handler: Handler) => Promise<P
   },
   async Hono(shared, handler) {
     const app = new Hono().onError((_error, c) => c.text('failed', 500));
-    app.post('/', idempotency(shared, OPTIONS), async (c) =>
+    app.post('/', idempotency(shared, { sender: () => '', ...OPTIONS }), async (c) =>
       c.text('paid', (await handler(requestTransaction(shared, c) as Queryable)) as 201),
     );
     return async (headers) => app.request('/', { method: 'POST', headers });

@@ -26,11 +26,14 @@ afterEach(async () => {
   for (const close of open.splice(0)) await close();
 });
 
-const frameworks: Record<string, (shared: Coordinator, options: IdempotencyOptions, pay: Pay) => Promise<Ask>> = {
+const frameworks: Record<
+  string,
+  (shared: Coordinator, options: Partial<IdempotencyOptions>, pay: Pay) => Promise<Ask>
+> = {
   async Express(shared, options, pay) {
     const app = express();
     app.use(express.json());
-    app.use('/payments', idempotency(shared, options));
+    app.use('/payments', idempotency(shared, { sender: () => '', ...options }));
     app.post('/payments', async (request, response) => {
       const [status, id] = await pay(request.body);
       response.status(status).location(`/payments/${id}`).json({ id });
@@ -45,7 +48,7 @@ const frameworks: Record<string, (shared: Coordinator, options: IdempotencyOptio
   },
   async Fastify(shared, options, pay) {
     const app = fastify();
-    await app.register(idempotency(shared, options));
+    await app.register(idempotency(shared, { sender: () => '', ...options }));
     app.post<{ Body: Payment }>('/payments', async (request, reply) => {
       const [status, id] = await pay(request.body);
       return reply.code(status).header('location', `/payments/${id}`).send({ id });
@@ -67,7 +70,7 @@ const frameworks: Record<string, (shared: Coordinator, options: IdempotencyOptio
   },
   async Hono(shared, options, pay) {
     const app = new Hono();
-    app.use('/payments', idempotency(shared, options));
+    app.use('/payments', idempotency(shared, { sender: () => '', ...options }));
     app.post('/payments', async (context) => {
       const [status, id] = await pay(await context.req.json());
       return context.json({ id }, status as 201, { location: `/payments/${id}` });
@@ -79,7 +82,7 @@ const frameworks: Record<string, (shared: Coordinator, options: IdempotencyOptio
 
 describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) => {
   async function served(
-    options: IdempotencyOptions,
+    options: Partial<IdempotencyOptions>,
     pay: Pay,
   ): Promise<(key?: string, amount?: number) => Promise<Response>> {
     const ask = await serve(memory(), options, pay);
@@ -111,19 +114,6 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect(await shown(second)).toEqual([201, '/payments/1', 'application/json', { id: 1 }]);
     expect([first, second].map(({ headers }) => headers.get('idempotent-replayed'))).toEqual([null, 'true']);
     expect([await other.json(), paid]).toEqual([{ id: 2 }, 2]);
-  });
-
-  test.each(['authorization', 'cookie'])('a response is not replayed for a different %s header', async (header) => {
-    let paid = 0;
-    const ask = await serve(memory(), {}, async () => [201, ++paid]);
-    const statuses: number[] = [];
-    for (const user of ['ann', 'bob', 'ann']) {
-      const headers = { 'content-type': 'application/json', 'idempotency-key': 'a', [header]: `id=${user}` };
-      const response = await ask('/payments', { method: 'POST', headers, body: '{"amount":5}' });
-      await response.text();
-      statuses.push(response.status);
-    }
-    expect([statuses, paid]).toEqual([[201, 422, 201], 1]);
   });
 
   test('responds 409 while the first request is in progress, and 422 to a different body', async () => {
@@ -191,11 +181,10 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     expect([await answers[3]!.json(), paid]).toEqual([{ id: 1 }, 2]);
   });
 
-  test('a sender that is an object, whose fields may change, causes one warning', async () => {
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const ask = await served({ sender: () => ({ id: 1 }) as never }, async () => [201, 1]);
-    await Promise.all([ask('a'), ask('b')]);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('return its id'), { code: 'QUORATE_IDEMPOTENCY' }]]);
+  test('a sender that is an object, whose fields may change, is refused', async () => {
+    const pay = vi.fn<Pay>();
+    await (await served({ sender: () => ({ id: 1 }) as never }, pay))('a');
+    expect(pay).not.toHaveBeenCalled();
   });
 
   test('responds 503 without running the handler when the engine is unavailable', async () => {
@@ -277,7 +266,7 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
 
 test('Express without an earlier body parser gets an error, because a different body could not be detected', async () => {
   const app = express();
-  app.use(idempotency(memory()));
+  app.use(idempotency(memory(), { sender: () => '' }));
   app.use(
     ((error, _request, response, _next) =>
       void response.status(500).send(error.message)) as express.ErrorRequestHandler,
@@ -297,7 +286,7 @@ test.each([
   ['trailer', 'x-sum'],
   ['transfer-encoding', 'chunked'],
 ])('a response with %s gets no additional Content-Length', async (name, value) => {
-  const answering = idempotency(memory());
+  const answering = idempotency(memory(), { sender: () => '' });
   const server = createServer(
     (request, response) => void answering(request, response, () => response.setHeader(name, value).end('paid')),
   );
@@ -312,11 +301,11 @@ test.each([
 test('keepMs is rejected at setup if the engine cannot expire records', () => {
   const shared = memory();
   Object.assign(shared.backend.records, { expire: undefined });
-  expect(() => idempotency(shared, { keepMs: 1000 })).toThrow('remove keepMs');
+  expect(() => idempotency(shared, { sender: () => '', keepMs: 1000 })).toThrow('remove keepMs');
 });
 
 test("headers passed to Node.js's writeHead are stored with the response", async () => {
-  const answering = idempotency(memory());
+  const answering = idempotency(memory(), { sender: () => '' });
   const server = createServer(
     (request, response) =>
       void answering(request, response, () => response.writeHead(201, { location: '/payments/1' }).end('paid')),
@@ -336,7 +325,7 @@ test("headers passed to Node.js's writeHead are stored with the response", async
 const POST = { method: 'POST', headers: { 'idempotency-key': 'a' } } as const;
 
 test('changes that other middleware makes to an outgoing response are not stored, and are applied again', async () => {
-  const answering = idempotency(memory());
+  const answering = idempotency(memory(), { sender: () => '' });
   const server = createServer((request, response) => {
     const { write, writeHead } = response;
     if (request.headers['accept'] === 'loud') {
@@ -367,7 +356,7 @@ test('changes that other middleware makes to an outgoing response are not stored
 describe('Fastify', () => {
   const served = async (add: (app: FastifyInstance) => void): Promise<FastifyInstance> => {
     const app = fastify();
-    await app.register(idempotency(memory()));
+    await app.register(idempotency(memory(), { sender: () => '' }));
     add(app);
     open.push(() => app.close());
     return app;
@@ -430,7 +419,7 @@ test('Fastify recognises a form whose parts have circular references', async () 
     fields['files'] = [{ type: 'file', filename: 'a.txt', fields }];
     return fields;
   });
-  await app.register(idempotency(memory()));
+  await app.register(idempotency(memory(), { sender: () => '' }));
   app.post('/', async () => 'stored');
   open.push(() => app.close());
   const headers = { ...POST.headers, 'content-type': 'multipart/form-data' };
@@ -445,8 +434,8 @@ describe('Hono', () => {
     const app = new Hono();
     const shared = memory();
     // Registered twice: for all routes, and again for one of them.
-    app.use(idempotency(shared));
-    app.use('/', idempotency(shared, { required: true }));
+    app.use(idempotency(shared, { sender: () => '' }));
+    app.use('/', idempotency(shared, { sender: () => '', required: true }));
     app.onError((error, context) => context.text(error.message, 500));
     app.post('/', handler);
     return app;

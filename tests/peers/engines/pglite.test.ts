@@ -62,10 +62,12 @@ test("jobs, messages and fencing join PGlite's own transactions, and need one", 
 });
 
 test('the middleware runs concurrent requests in transactions, and replays their responses', async () => {
-  const app = new Hono().use(idempotency(shared, { transaction: true })).post('/:id', async (context) => {
-    await requestTransaction(shared, context).query('insert into orders values ($1)', [context.req.param('id')]);
-    return context.text('created', 201);
-  });
+  const app = new Hono()
+    .use(idempotency(shared, { sender: () => '', transaction: true }))
+    .post('/:id', async (context) => {
+      await requestTransaction(shared, context).query('insert into orders values ($1)', [context.req.param('id')]);
+      return context.text('created', 201);
+    });
   const post = async (id: string): Promise<number> =>
     (await app.request(`/${id}`, { method: 'POST', headers: { 'idempotency-key': id } })).status;
   const statuses = [...(await Promise.all([post('http1'), post('http2')])), await post('http1')];

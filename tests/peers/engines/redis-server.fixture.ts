@@ -14,10 +14,11 @@ export function redisPrograms(): string[] {
   return [...found.values()];
 }
 
-/** A Redis or Valkey server with an append-only file that it never syncs. */
+/** A Redis or Valkey server that reports an append-only file, but does not load it in a restart. */
 export class RedisServer extends OwnServer {
   #program = '';
   #settings: readonly string[] = [];
+  #hasStarted = false;
 
   /** Starts a server with additional `settings`, such as `--maxmemory`, `5mb`. */
   static async start(program: string, ...settings: string[]): Promise<RedisServer> {

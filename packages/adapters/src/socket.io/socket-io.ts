@@ -1,4 +1,5 @@
 /** A Socket.IO adapter that connects servers through shared pub/sub channels. */
+import { withoutControls } from '@quorate/patterns/base';
 import { Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
 import { AckTracker } from './ack-tracker.ts';
 import { fromText, toText } from './messages.ts';
@@ -441,7 +442,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   #warn(what: string, error: unknown): void {
     if (this.#isClosed || hasEnded(error) || performance.now() < (this.#quietUntil.get(what) ?? 0)) return;
     this.#quietUntil.set(what, performance.now() + WARNING_INTERVAL_MS);
-    process.emitWarning(`${what}: ${String(error)}`, { code: 'QUORATE_SOCKET_IO' });
+    process.emitWarning(`${what}: ${withoutControls(String(error))}`, { code: 'QUORATE_SOCKET_IO' });
   }
 }
 
@@ -456,9 +457,12 @@ function textOf(message: (ClusterMessage | ClusterResponse) & Sequenced): string
     const isOfClients = message.type === MessageType.BROADCAST || message.type === MessageType.BROADCAST_ACK;
     return toText(message, isOfClients ? 'for-clients' : 'for-servers');
   } catch (error) {
-    process.emitWarning(`Cannot serialise a message or socket.data for the other Socket.IO servers: ${String(error)}`, {
-      code: 'QUORATE_SOCKET_IO',
-    });
+    process.emitWarning(
+      `Cannot serialise a message or socket.data for the other Socket.IO servers: ${withoutControls(String(error))}`,
+      {
+        code: 'QUORATE_SOCKET_IO',
+      },
+    );
     throw error;
   }
 }

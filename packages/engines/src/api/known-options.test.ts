@@ -39,7 +39,7 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   limitDispatch: (shared, options) => limitDispatch(shared.limit('x', { perSecond: 1 }), options),
   cron: (shared, options) => shared.cron('x', options, () => {}),
   once: (shared, options) => shared.once('x', () => 1, options),
-  idempotency: (shared, options) => idempotency(shared, options),
+  idempotency: (shared, options) => idempotency(shared, { sender: () => '', ...options }),
   cache: (shared, options) => shared.cache('x', () => 1, options),
   'cache.get': (shared, options) => shared.cache('x', () => 1, { freshMs: 1 }).get('x', options),
   settings: (shared, options) => shared.settings('x', {}, options),
@@ -119,7 +119,7 @@ test('a boolean option passed as a string that means the opposite raises a warni
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const client = { query: async () => ({ rows: [], rowCount: 0 }) } as PostgresClient;
   for (const given of [true, false, undefined, 'true', 'false'] as never[]) {
-    idempotency(memory(), { required: given });
+    idempotency(memory(), { sender: () => '', required: given });
     postgres(client, { prepares: given });
   }
   expect(warn.mock.calls.map(([text]) => text)).toEqual([

@@ -1,4 +1,5 @@
 /** Reports problems that no caller would otherwise see. Every warning of this package goes through this class. */
+import { withoutControls } from '@quorate/patterns/base';
 import { type ErrorDetails, errorDetailsOf, formatErrorDetails } from './errors/error-details.ts';
 import { stateOf } from './process/shared-state.ts';
 
@@ -67,14 +68,15 @@ export class Warnings {
    *
    * @param error The failure that the warning reports: a thrown value, or its `ErrorDetails`.
    */
-  emit(code: WarningCode, message: string, error?: unknown): void {
+  emit(code: WarningCode, text: string, error?: unknown): void {
+    const message = withoutControls(text);
     const options = this.#options;
     const errorDetails = error === undefined ? undefined : errorDetailsOf(error);
     const fields = { code, ...(errorDetails && { errorDetails }) };
     const toProcess = (): void =>
       globalThis.process?.emitWarning?.(message, {
         code,
-        ...(errorDetails && { detail: formatErrorDetails(errorDetails) }),
+        ...(errorDetails && { detail: formatErrorDetails(errorDetails, withoutControls) }),
       });
     if (options.logger === undefined && options.onWarning === undefined) return toProcess();
     try {

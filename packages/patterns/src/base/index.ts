@@ -17,5 +17,6 @@ export { shownValue } from './shown-value.ts';
 export { textKey } from './text-key.ts';
 export { hintFor, objectionToNames } from './unknown-names.ts';
 export { expectWellFormed, wellFormedKey } from './well-formed.ts';
+export { withoutControls } from './without-controls.ts';
 export { withoutPasswords } from './without-passwords.ts';
 export { withoutStack } from './without-stack.ts';

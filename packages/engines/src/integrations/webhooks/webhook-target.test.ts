@@ -30,9 +30,12 @@ test('matches the signature of the published example', () => {
 test('posts the body as JSON, signed with each secret over its id and timestamp', async () => {
   const { sent, fetch } = receiver(204);
   const other = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
-  await webhookTarget(async ({ key }) => ({ url: `https://${key}.example/in`, secret: [secret, other], fetch }))(
-    message,
-  );
+  await webhookTarget(async ({ key }) => ({
+    url: `https://${key}.example/in`,
+    secret: [secret, other],
+    fetch,
+    allowPrivateAddresses: true,
+  }))(message);
   const [url, { method, headers, body }] = sent[0]!;
   expect([url, method, body, headers['webhook-id']]).toEqual(['https://ann.example/in', 'POST', '{"total":20}', 'm1']);
   const sign = (text: string): string =>

@@ -3,12 +3,13 @@ import { createHmac } from 'node:crypto';
 import { reasonOf } from '@quorate/patterns/base';
 import { retryAfterMs } from '@quorate/patterns/resilience';
 import type { Deliver, Delivery } from '../../features/outbox/delivery.ts';
-import { EngineError, invalid, shownAddress } from '../../runtime/errors/engine-error.ts';
+import { EngineError, invalid, shown, shownAddress } from '../../runtime/errors/engine-error.ts';
 import { discardBody } from '../../runtime/handlers/outcome.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkFunction, checkKnown, type Names, warnOfIgnored } from '../../runtime/validation/arguments.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
 import { Warnings } from '../../runtime/warnings.ts';
+import { guardedFetch, isPrivateAddress, PrivateAddressError, refusePrivateHost } from './public-fetch.ts';
 
 /** The destination of a webhook. */
 export interface WebhookReceiver {
@@ -21,6 +22,11 @@ export interface WebhookReceiver {
   readonly secret: string | readonly string[];
   /** The function that sends the request. It is called without `this`. Defaults to the global `fetch`. */
   readonly fetch?: WebhookFetch;
+  /**
+   * Whether `url` may lead to a loopback, link-local or private address. Default true for a fixed receiver, and false for
+   * one that is chosen per message.
+   */
+  readonly allowPrivateAddresses?: boolean;
 }
 
 /** The part of `fetch` that is used. */
@@ -33,7 +39,9 @@ export type WebhookFetch = (
   readonly body?: { cancel(): Promise<void> } | null;
 }>;
 
-const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true };
+const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true, allowPrivateAddresses: true };
+
+const publicFetch = guardedFetch(isPrivateAddress);
 
 const HINTS = new Map([
   ['fetch failed: Error', ' (fetch reports HTTP status 407 this way)'],
@@ -47,7 +55,8 @@ const HINTS = new Map([
  * Status 2xx counts as delivered, and 410 dead-letters the message immediately. Other statuses are retried, honouring
  * `Retry-After`.
  *
- * @param to The receiver, or a function that returns the receiver of each message.
+ * @param to The receiver, or a function that returns the receiver of each message. A message whose
+ * receiver has a private address is then dead-lettered, unless that sets `allowPrivateAddresses`.
  * @example
  * void shared.outbox().relay(webhookTarget({ url: 'https://example.com/hooks', secret }));
  */
@@ -60,7 +69,11 @@ export function webhookTarget<M = unknown>(
   if (typeof to !== 'function') checkReceiver(to);
   return async (delivery) => {
     const { id, body, signal } = delivery;
-    const { url: given, keys, fetch } = checkReceiver(typeof to === 'function' ? await to(delivery) : to);
+    const receiver = typeof to === 'function' ? await to(delivery) : to;
+    const { url: given, keys } = checkReceiver(receiver);
+    const allowsPrivate = receiver.allowPrivateAddresses ?? typeof to !== 'function';
+    const fetch = receiver.fetch ?? (allowsPrivate ? (globalThis.fetch as WebhookFetch) : publicFetch);
+    if (!allowsPrivate && receiver.fetch !== undefined) await refusePrivateHost(given);
     const { url, login } = withoutLogin(given);
     const timestamp = String(Math.floor(processEnv().clock.wall() / 1000));
     const text = toJsonText(body);
@@ -82,6 +95,7 @@ export function webhookTarget<M = unknown>(
       // Not awaited, because cancelling waits for any clone of the body, which may never be read.
       void discardBody(response);
     } catch (cause) {
+      if (cause instanceof PrivateAddressError) throw cause;
       // node-fetch quotes the URL, whose path may be a secret.
       const why = reasonOf(cause).replaceAll(href, host);
       const hint = HINTS.get(why) ?? '';
@@ -100,15 +114,17 @@ export function webhookTarget<M = unknown>(
 export const signature = (key: Uint8Array, id: string, timestamp: string, text: string): string =>
   `v1,${createHmac('sha256', key).update(`${id}.${timestamp}.${text}`).digest('base64')}`;
 
-function checkReceiver(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetch: WebhookFetch } {
+function checkReceiver(receiver: WebhookReceiver): { url: string; keys: Buffer[] } {
   checkKnown('webhookTarget', receiver, RECEIVER);
-  const { url, secret, fetch = globalThis.fetch as WebhookFetch } = receiver ?? {};
+  const { url, secret, fetch, allowPrivateAddresses = false } = receiver ?? {};
   if (!URL.canParse(url) || !/^https?:/i.test(url))
     throw invalid(`url must be an http or https URL, not ${shownAddress(url)}`);
-  checkFunction('fetch', fetch);
+  if (fetch !== undefined) checkFunction('fetch', fetch);
+  if (typeof allowPrivateAddresses !== 'boolean')
+    throw invalid(`allowPrivateAddresses must be true or false, not ${shown(allowPrivateAddresses)}`);
   const keys = [secret].flat().map((each) => keyOf(each, url));
   if (keys.length === 0) throw invalid('secret must contain at least one secret');
-  return { url, keys, fetch };
+  return { url, keys };
 }
 
 /**

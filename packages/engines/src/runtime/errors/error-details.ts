@@ -67,11 +67,19 @@ export function errorFromDetails({ name, message, code, stack, cause, errors, fi
 }
 
 /** Formats details for a log, a terminal or a page: the stack, followed by those of the causes. */
-export function formatErrorDetails({ name, message, code, stack = '', cause, errors = [] }: ErrorDetails): string {
+export function formatErrorDetails(
+  { name, message, code, stack = '', cause, errors = [] }: ErrorDetails,
+  escapeLine: (line: string) => string = String,
+): string {
   const heading = `${name}${code === undefined ? '' : ` [${code}]`}: ${message}`;
-  const frames = stack.split('\n').filter((line) => /^\s+at |@.*:\d+$/.test(line));
-  const causes = [...errors, ...(cause ? [cause] : [])].map((each) => `Caused by ${formatErrorDetails(each)}`);
-  return [heading, ...frames, ...causes].join('\n');
+  // The stack begins with the message, whose lines may look like frames.
+  const frames = (message.includes('\n') ? stack.replace(message, '') : stack)
+    .split('\n')
+    .filter((line) => /^\s+at |@.*:\d+$/.test(line));
+  const causes = [...errors, ...(cause ? [cause] : [])].map(
+    (each) => `Caused by ${formatErrorDetails(each, escapeLine)}`,
+  );
+  return [...[heading, ...frames].map(escapeLine), ...causes].join('\n');
 }
 
 function describe(error: unknown, length: number, seen: Set<unknown>): ErrorDetails {

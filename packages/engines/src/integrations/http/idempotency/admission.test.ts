@@ -11,6 +11,7 @@ import { storeResponse } from './completion.ts';
 import type { IdempotencyOptions } from './options.ts';
 import { groupHeaders, type HttpResponse } from './response/http-response.ts';
 
+const ANYONE = { sender: () => '' };
 const payment = () => ({ method: 'POST', url: '/payments', key: 'a', body: '', exchange: {}, request: undefined });
 
 test.each<[number, HttpResponse['headers'], string]>([
@@ -31,12 +32,12 @@ test.each<[number, HttpResponse['headers'], string]>([
     const shared = memory();
     const outcomes: string[] = [];
     using _ = observe((kind) => (outcome) => kind === 'once' && outcomes.push(outcome));
-    const first = await admit(shared, payment(), {});
+    const first = await admit(shared, payment(), ANYONE);
     if (first === undefined || 'response' in first) return expect.fail('the key is new');
     await storeResponse(first.claim, { status, headers, body: new Uint8Array() });
     await Promise.resolve();
     expect(outcomes).toEqual([expected]);
-    const second = await admit(shared, payment(), {});
+    const second = await admit(shared, payment(), ANYONE);
     expect(second).toMatchObject(expected === 'done' ? { response: { status } } : { claim: {} });
   },
 );
@@ -53,21 +54,23 @@ test.each<[string, string | undefined, string, Uint8Array]>([
   ['unknown', undefined, 'unchanged', Buffer.from('paid')],
 ])('a response in %s is replayed for Accept-Encoding %s %s', async (coding, acceptEncoding, how, body) => {
   const shared = memory();
-  const first = await admit(shared, payment(), {});
+  const first = await admit(shared, payment(), ANYONE);
   if (first === undefined || 'response' in first) return expect.fail('the key is new');
   const coded = ['Content-Encoding', coding] as const;
   await storeResponse(first.claim, { status: 201, headers: [coded], body });
   const replayed = ['idempotent-replayed', 'true'];
   const expected =
     how === 'decoded' ? { headers: [replayed], body: Buffer.from('paid') } : { headers: [coded, replayed], body };
-  expect(await admit(shared, { ...payment(), acceptEncoding }, {})).toEqual({ response: { status: 201, ...expected } });
+  expect(await admit(shared, { ...payment(), acceptEncoding }, ANYONE)).toEqual({
+    response: { status: 201, ...expected },
+  });
 });
 
 test('the checks for a start marker that never appears become rarer', () =>
   simulated(async (shared, env, backend) => {
     const lost = new EngineError('unavailable', 'the connection broke', { outcome: 'unknown' });
     const put = vi.spyOn(backend.records, 'put').mockRejectedValueOnce(lost);
-    await expect(admit(shared, payment(), {})).rejects.toMatchObject({ status: 503 });
+    await expect(admit(shared, payment(), ANYONE)).rejects.toMatchObject({ status: 503 });
     await sleep(env, 900_000);
     expect(put.mock.calls.length).toBeLessThan(30);
   }));
@@ -80,9 +83,9 @@ test('a request that never started can be retried, however late its start marker
       void sleep(env, 3000).then(() => put(key, value, revision));
       return Promise.reject(new EngineError('unavailable', 'Query read timeout', { outcome: 'unknown' }));
     };
-    await expect(admit(shared, payment(), {})).rejects.toMatchObject({ status: 503 });
+    await expect(admit(shared, payment(), ANYONE)).rejects.toMatchObject({ status: 503 });
     await sleep(env, 5000);
-    expect(await admit(shared, payment(), {})).toHaveProperty('claim');
+    expect(await admit(shared, payment(), ANYONE)).toHaveProperty('claim');
     await shared.close({ timeoutMs: 1 });
   }));
 
@@ -92,15 +95,15 @@ test('errors from another copy of the package are recognised', async () => {
   vi.spyOn(shared.requestKeys, 'claim').mockImplementation((...given) =>
     claim(...given).catch((error: EngineError) => Promise.reject(Object.assign(new Error(error.message), error))),
   );
-  await admit(shared, payment(), {});
-  expect(await admit(shared, payment(), {})).toMatchObject({ response: { status: 409 } });
+  await admit(shared, payment(), ANYONE);
+  expect(await admit(shared, payment(), ANYONE)).toMatchObject({ response: { status: 409 } });
   await shared.close({ timeoutMs: 0 });
 });
 
-test('a middleware without sender before one with sender causes a warning', async () => {
+test('a middleware that shares keys before one with a sender causes a warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const [shared, request] = [memory(), payment()];
-  for (const options of [{}, { sender: () => 'ann' }]) await admit(shared, request, options);
+  for (const options of [ANYONE, { sender: () => 'ann' }]) await admit(shared, request, options);
   expect(warn.mock.calls).toEqual([
     [expect.stringContaining('keys are not scoped per sender'), { code: 'QUORATE_IDEMPOTENCY' }],
   ]);
@@ -109,15 +112,16 @@ test('a middleware without sender before one with sender causes a warning', asyn
 
 test('a request is not admitted again because a replica lags behind', async () => {
   await using shared = memory();
-  const first = await admit(shared, payment(), {});
+  const first = await admit(shared, payment(), ANYONE);
   await storeResponse((first as { claim: never }).claim, { status: 201, headers: [], body: new Uint8Array(0) });
   vi.spyOn(shared.backend.records, 'get').mockResolvedValueOnce(undefined).mockResolvedValueOnce(undefined);
-  for (const status of [409, 201]) expect(await admit(shared, payment(), {})).toMatchObject({ response: { status } });
+  for (const status of [409, 201])
+    expect(await admit(shared, payment(), ANYONE)).toMatchObject({ response: { status } });
 });
 
 test('a retry that sends its key twice is replayed, with headers that are valid in HTTP/2', async () => {
   const shared = memory();
-  const first = await admit(shared, { ...payment(), key: '"b,c"' }, {});
+  const first = await admit(shared, { ...payment(), key: '"b,c"' }, ANYONE);
   if (first === undefined || 'response' in first) return expect.fail('the key is new');
   const headers = [
     ['Upgrade', 'h2c'],
@@ -125,7 +129,9 @@ test('a retry that sends its key twice is replayed, with headers that are valid 
     ['content-language', 'en'],
   ] as const;
   await storeResponse(first.claim, { status: 201, headers, body: new Uint8Array() });
-  const { response } = (await admit(shared, { ...payment(), key: '"b,c", "b,c"' }, {})) as { response: HttpResponse };
+  const { response } = (await admit(shared, { ...payment(), key: '"b,c", "b,c"' }, ANYONE)) as {
+    response: HttpResponse;
+  };
   expect(Object.fromEntries(groupHeaders(response))).toEqual({
     'content-language': 'de, en',
     'idempotent-replayed': 'true',
@@ -136,22 +142,22 @@ test.each(['order,7', '"a,\\"b"', '"a,b";v=1', '7'])(
   'the key %s is unchanged if its header is repeated',
   async (key) => {
     await using shared = memory();
-    const first = await admit(shared, { ...payment(), key }, {});
+    const first = await admit(shared, { ...payment(), key }, ANYONE);
     await storeResponse((first as { claim: never }).claim, { status: 201, headers: [], body: new Uint8Array(0) });
     for (const lines of [`${key}, ${key}`, `${key},${key},${key}`])
-      expect(await admit(shared, { ...payment(), key: lines }, {})).toMatchObject({ response: { status: 201 } });
+      expect(await admit(shared, { ...payment(), key: lines }, ANYONE)).toMatchObject({ response: { status: 201 } });
   },
 );
 
 test('a Retry-After that earlier middleware sets on every response does not free the key', async () => {
   const [shared, preset] = [memory(), [['retry-after', '5']] as const];
-  const first = await admit(shared, { ...payment(), preset }, {});
+  const first = await admit(shared, { ...payment(), preset }, ANYONE);
   if (first === undefined || 'response' in first) return expect.fail('the key is new');
   await storeResponse(first.claim, { status: 500, headers: preset, body: new Uint8Array() });
-  expect(await admit(shared, payment(), {})).toMatchObject({ response: { status: 500 } });
+  expect(await admit(shared, payment(), ANYONE)).toMatchObject({ response: { status: 500 } });
 });
 
-test.each<[IdempotencyOptions, IdempotencyOptions, string[]]>([
+test.each<[Partial<IdempotencyOptions>, Partial<IdempotencyOptions>, string[]]>([
   [{ sender: () => 'ann' }, { required: true }, []],
   [{ keepMs: 500 }, { keepMs: 9000, keepsAll: true }, ['keepMs, keepsAll: ignored']],
   [{ keepsAll: true }, { keepsAll: false }, ['keepsAll: ignored']],
@@ -160,27 +166,19 @@ test.each<[IdempotencyOptions, IdempotencyOptions, string[]]>([
   await using shared = memory();
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const request = payment();
-  for (const admission of [await admit(shared, request, outer), await admit(shared, request, inner)])
+  for (const admission of [
+    await admit(shared, request, { ...ANYONE, ...outer }),
+    await admit(shared, request, { ...ANYONE, ...inner }),
+  ])
     if (admission !== undefined && 'claim' in admission) await admission.claim.key.drop();
   expect(warn.mock.calls.map(([text]) => text)).toEqual(expected.map((text) => expect.stringContaining(text)));
-});
-
-test('an inner middleware without sender keeps the senders of an outer one apart', async () => {
-  await using shared = memory();
-  for (const who of ['ann', 'bob']) {
-    const request = payment();
-    for (const admission of [await admit(shared, request, { sender: () => who }), await admit(shared, request, {})]) {
-      if (admission === undefined || 'response' in admission) return expect.fail(`${who} has not paid yet`);
-      await storeResponse(admission.claim, { status: 200, headers: [], body: Buffer.from(who) });
-    }
-  }
 });
 
 test('two coordinators on one backend that claim the same request cause a warning', () =>
   simulated(async (shared, env, backend) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const request = payment();
-    for (const each of [shared, new Coordinator(backend, env)]) await admit(each, request, {});
+    for (const each of [shared, new Coordinator(backend, env)]) await admit(each, request, ANYONE);
     expect(warn.mock.lastCall?.[0]).toContain('the same coordinator');
   }));
 

@@ -27,7 +27,7 @@ export interface IncomingRequest {
   /** The `Idempotency-Key` header. */
   readonly key: string | undefined;
   readonly acceptEncoding?: string | undefined;
-  /** These headers identify the caller if there is no `sender`. */
+  /** Earlier releases stored a digest of these headers with a response that had no `sender`. */
   readonly credentials?: readonly [authorization: unknown, cookie: unknown] | undefined;
   /** The owner of the request's `Exchange`. */
   readonly exchange: object;
@@ -83,8 +83,7 @@ async function admitWithKey<Tx>(
   const { layers } = exchange;
   exchange.hasSeenKey = true;
   if (key === '' || key.length > KEY_MAX_CHARS) return { response: INVALID_KEY };
-  // Senders that an outer layer has told apart stay apart.
-  const sender = (await senderOf(shared, request, options)) ?? layers.find(({ hasSender }) => hasSender)?.name ?? '';
+  const sender = await senderOf(request, options);
   const name = storageKey(sender, key);
   const layer = { shared, name, options, hasSender: sender !== '' };
   for (const outer of layers) {
@@ -92,16 +91,12 @@ async function admitWithKey<Tx>(
     if (conflict !== undefined) warnOnce(shared, conflict);
   }
   if (layers.some((outer) => claimsSameKey(outer, layer))) return undefined;
-  // Credentials are not part of the record's name, or a retry with a refreshed token would run the handler again.
-  // The name salts the digest, so that stored records do not reveal which requests had the same credentials.
-  const isIdentified = options.sender !== undefined || layer.hasSender;
-  const caller = isIdentified ? undefined : fingerprintOf([name, ...(request.credentials ?? [undefined, undefined])]);
   try {
     const claim = withCodec(shared.context.values, await claimName(shared, name, request, options));
-    if (typeof claim === 'string') return { response: await replay(replayOf(claim), request, caller) };
+    if (typeof claim === 'string') return { response: await replay(replayOf(claim), request, name) };
     layers.push(layer);
     return {
-      claim: { ...requestClaim(shared, request, options, claim), caller, uploadRead: request.upload?.follow() },
+      claim: { ...requestClaim(shared, request, options, claim), uploadRead: request.upload?.follow() },
     };
   } catch (error) {
     const code = isEngineError(error) ? error.code : undefined;
@@ -157,22 +152,17 @@ const callDirectly = <T>(handler: () => T): T => handler();
 
 async function replay(
   stored: StoredResponse,
-  { upload, acceptEncoding }: IncomingRequest,
-  caller: string | undefined,
+  { upload, acceptEncoding, credentials = [undefined, undefined] }: IncomingRequest,
+  name: string,
 ): Promise<HttpResponse> {
   const { upload: firstUpload, caller: firstCaller, ...response } = stored;
-  if (caller !== undefined && firstCaller !== undefined && caller !== firstCaller) return OTHER_CREDENTIALS;
+  if (firstCaller !== undefined && firstCaller !== fingerprintOf([name, ...credentials])) return OTHER_CREDENTIALS;
   const hasOtherBody = firstUpload !== undefined && upload !== undefined && !(await upload.isSameAs(firstUpload));
   if (!hasOtherBody) return forAcceptEncoding(response, acceptEncoding);
   return firstUpload.mayBeCut === true ? INTERRUPTED : OTHER_REQUEST;
 }
 
-async function senderOf<Tx>(
-  shared: Coordinator<Tx>,
-  { request }: IncomingRequest,
-  options: IdempotencyOptions,
-): Promise<unknown> {
-  if (options.sender === undefined) return undefined;
+async function senderOf({ request }: IncomingRequest, options: IdempotencyOptions): Promise<unknown> {
   const sender: unknown = await options.sender(request);
   if (typeof sender === 'bigint') return String(sender);
   const text: string | undefined = JSON.stringify(sender);
@@ -182,10 +172,7 @@ async function senderOf<Tx>(
       `sender must return a string, such as a user id, not ${shown(sender)}: add the idempotency middleware after authentication, and return '' for anonymous requests`,
     );
   if (text.startsWith('{'))
-    warnOnce(
-      shared,
-      'sender returned an object, so a retry runs again if any of its fields has changed: return its id instead',
-    );
+    throw invalid('sender returned an object, so a retry would run again if any of its fields changed: return its id');
   return sender;
 }
 

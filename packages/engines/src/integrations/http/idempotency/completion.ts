@@ -35,15 +35,13 @@ export interface RequestClaim {
   readonly keepsAll: boolean;
   readonly preset: HeaderList;
   readonly uploadRead?: (() => UploadRead | undefined) | undefined;
-  /** A digest of the request's credentials. Undefined if `sender` identifies the caller. */
-  readonly caller?: string | undefined;
 }
 
-function keep({ key, bodyMaxBytes, preset, caller, uploadRead }: RequestClaim, response: HttpResponse): Promise<void> {
+function keep({ key, bodyMaxBytes, preset, uploadRead }: RequestClaim, response: HttpResponse): Promise<void> {
   const upload = uploadRead?.();
-  const fallback = storedForm({ ...TOO_LARGE, upload, caller });
+  const fallback = storedForm({ ...TOO_LARGE, upload });
   const fits = response === INTERRUPTED || response.body.length <= bodyMaxBytes;
-  return key.keep(fits ? storedForm({ ...withoutPreset(preset, response), upload, caller }) : fallback, fallback);
+  return key.keep(fits ? storedForm({ ...withoutPreset(preset, response), upload }) : fallback, fallback);
 }
 
 /**

@@ -10,7 +10,12 @@ const RECORD = 'request ["","key"]';
 const FINGERPRINT = fingerprintOf(['POST', '/checkout', '']);
 
 /** Sends one request. Returns 'handled' if the handler ran, the body of a replay, or the status of a refusal. */
-async function post(shared: Coordinator, authorization?: string, cookie?: string, options: IdempotencyOptions = {}) {
+async function post(
+  shared: Coordinator,
+  authorization?: string,
+  cookie?: string,
+  options: IdempotencyOptions = { sender: () => '' },
+) {
   const credentials = [authorization, cookie] as const;
   const request = { method: 'POST', url: '/checkout', key: 'key', body: '', exchange: {}, request: authorization };
   const admission = (await admit(shared, { ...request, credentials }, options))!;
@@ -20,18 +25,15 @@ async function post(shared: Coordinator, authorization?: string, cookie?: string
   return 'handled';
 }
 
-test('without sender, a response is replayed only for the same Authorization and Cookie headers', async () => {
+test('a response that an earlier version stored without sender is replayed only for its credentials', async () => {
   await using shared = memory();
-  expect(await post(shared, 'ann', 'sid=1')).toBe('handled');
+  const claim = await shared.claim(RECORD, FINGERPRINT);
+  if (typeof claim === 'string') return expect.fail('the key is new');
+  const caller = fingerprintOf([RECORD, 'ann', 'sid=1']);
+  await claim.keep(JSON.stringify({ status: 201, headers: [], body: btoa('invoice'), caller }));
   expect(await post(shared, 'bob', 'sid=1')).toBe(422);
-  expect(await post(shared, 'ann', 'sid=2')).toBe(422);
   expect(await post(shared)).toBe(422);
   expect(await post(shared, 'ann', 'sid=1')).toBe('invoice');
-});
-
-test('the response to an anonymous request is not replayed for a request with credentials', async () => {
-  await using shared = memory();
-  expect([await post(shared), await post(shared, 'ann'), await post(shared)]).toEqual(['handled', 422, 'invoice']);
 });
 
 test.each([

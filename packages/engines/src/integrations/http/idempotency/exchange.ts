@@ -34,11 +34,11 @@ class Transactions extends Map<object, unknown> {}
 export const transactionsOf = (request: object): Map<object, unknown> => stateOf(request, Transactions);
 
 /**
- * Returns the transaction that `idempotency(shared, { transaction: true })` has opened for a request. Pass the request
+ * Returns the transaction that `idempotency(shared, { sender, transaction: true })` has opened for a request. Pass the request
  * in Express and Fastify, and the context in Hono. Do not commit it or roll it back.
  *
  * @example
- * app.post('/payments', idempotency(shared, { transaction: true }), async (req, res) => {
+ * app.post('/payments', idempotency(shared, { sender, transaction: true }), async (req, res) => {
  *   const tx = requestTransaction(shared, req);
  *   await tx.query('insert into payments (amount) values ($1)', [req.body.amount]);
  *   res.status(201).end();
@@ -50,6 +50,6 @@ export function requestTransaction(shared: object, request: object): unknown {
   const tx = transactionsOf(Object(request)).get(shared);
   if (tx !== undefined) return tx;
   throw invalid(
-    'this request has no transaction: only POST and PATCH requests behind idempotency(shared, { transaction: true }) have one',
+    'this request has no transaction: only POST and PATCH requests behind idempotency(shared, { sender, transaction: true }) have one',
   );
 }

@@ -27,7 +27,7 @@ export function storageKey(sender: unknown, key: string): string {
 
 /** Options of {@link clearIdempotencyKey}. */
 export interface ClearIdempotencyKeyOptions {
-  /** What the middleware's `sender` returned for the request. Omit it if the middleware has no `sender`. */
+  /** What the middleware's `sender` returned for the request. Default `''`. */
   readonly sender?: string | number | bigint | undefined;
 }
 

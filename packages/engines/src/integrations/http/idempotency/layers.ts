@@ -26,6 +26,6 @@ export function conflictBetween(outer: Layer, inner: Layer): string | undefined 
     if (ignored.length === 0) return undefined;
     return `${ignored.join(', ')}: ignored, because another idempotency middleware runs first: ${advice}`;
   }
-  if (options.sender === undefined || !inner.hasSender || outer.hasSender) return undefined;
-  return `an idempotency middleware without sender runs before one with sender, so keys are not scoped per sender: ${advice}`;
+  if (!inner.hasSender || outer.hasSender) return undefined;
+  return `an idempotency middleware that shares keys among all callers runs before one with a sender, so keys are not scoped per sender: ${advice}`;
 }

@@ -11,14 +11,14 @@ import { checkIdempotencyOptions, type IdempotencyOptions, OPTION_NAMES } from '
 // biome-ignore lint/suspicious/noExplicitAny: the types of three frameworks, of which none is imported
 export type IdempotencyMiddleware = (...parameters: any[]) => any;
 
-const UNKNOWN_FRAMEWORK = 'idempotency(shared) must be passed to use() of Express or Hono, or to register() of Fastify';
+const UNKNOWN_FRAMEWORK = 'idempotency() must be passed to use() of Express or Hono, or to register() of Fastify';
 
 /**
  * Creates middleware that makes POST and PATCH requests with an `Idempotency-Key` header safe to retry. A retry
  * receives the stored response, on any instance, and the handler does not run again.
  *
  * It responds with 409 while the first request is in progress. It responds with 422 if the key was used for a different
- * request or, without `sender`, with different credentials.
+ * request.
  *
  * Responses are stored for seven days, except those with which the handler invites a retry: 408, 425, 429, 503, and
  * errors with `Retry-After`.
@@ -30,21 +30,21 @@ const UNKNOWN_FRAMEWORK = 'idempotency(shared) must be passed to use() of Expres
 // biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
 export function idempotency<Tx, R = any>(
   shared: Coordinator<Tx>,
-  options: IdempotencyOptions<R> = {},
+  options: IdempotencyOptions<R>,
 ): IdempotencyMiddleware {
   checkKnown('idempotency', options, OPTION_NAMES);
   if (typeof (shared as Partial<Coordinator<Tx>> | undefined)?.clearOnce !== 'function')
     throw invalid(
       `idempotency() needs a coordinator from postgres(), redis() or another backend, not ${shown(shared)}`,
     );
-  checkIdempotencyOptions(shared, options);
+  checkIdempotencyOptions(shared, options ?? {});
   const handle = async (first: unknown, second: unknown, third: unknown): Promise<unknown> => {
     if (typeof (first as Partial<FastifyLike> | undefined)?.addHook === 'function')
       return addFastifyHooks(shared, withRegisterOptions(shared, options, second), first as FastifyLike);
     // A Fastify hook receives a reply instead of the Node.js response.
     if (typeof (second as { hijack?: unknown } | undefined)?.hijack === 'function')
       throw invalid(
-        'idempotency(shared) is a Fastify plugin, not a hook: call await app.register(idempotency(shared)) in the scope of the routes',
+        'idempotency() is a Fastify plugin, not a hook: call await app.register(idempotency(shared, options)) in the scope of the routes',
       );
     if (typeof third === 'function')
       return handleExpress(shared, options, first as ExpressRequest, second as ServerResponse, third as Next);
@@ -57,7 +57,10 @@ export function idempotency<Tx, R = any>(
   const middleware: IdempotencyMiddleware = (first, second, third) => {
     // Throw synchronously, because Elysia would only log a rejection and serve requests unprotected.
     if (second === undefined && typeof Object(first).addHook !== 'function') throw invalid(UNKNOWN_FRAMEWORK);
-    if (!isRestifyRequest(Object(first))) return handle(first, second, third);
+    const isFastify = typeof Object(first).addHook === 'function' || typeof Object(second).hijack === 'function';
+    if (isFastify || typeof third !== 'function') return handle(first, second, third);
+    // h3 ignores `next(error)` and runs the route if it gets a promise.
+    if (!isRestifyRequest(Object(first))) return void handle(first, second, third).catch(third);
     // restify continues when a promise resolves, even after a response. It counts a request as open until `next`.
     let hasContinued = false;
     const next: Next = (error) => {

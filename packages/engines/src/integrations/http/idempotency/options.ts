@@ -12,11 +12,10 @@ export interface IdempotencyOptions<R = any> {
    * Returns the caller's identity, such as a user id, so that each caller has separate keys. It receives the request in
    * Express and Fastify, and the context in Hono.
    *
-   * By default all callers share the keys, and a response is replayed only for the same `Authorization` and `Cookie`
-   * headers; other requests get 422. Set `sender` if those headers can change between retries, or if callers are
-   * identified by something else, such as an API key header.
+   * Required, because a caller could otherwise receive the response of another. To share keys among all callers, return
+   * `''`.
    */
-  readonly sender?: ((request: R) => string | Promise<string>) | undefined;
+  readonly sender: (request: R) => string | Promise<string>;
   /**
    * Runs each POST and PATCH request in a transaction, which the handler gets from `requestTransaction()`. It commits
    * together with the stored response, before that is sent. A status of 400 or more, an error or a crash rolls it back,
@@ -65,7 +64,11 @@ export function checkIdempotencyOptions<Tx>(shared: Coordinator<Tx>, options: Id
   for (const name of ['keepsAll', 'transaction', 'rerunAfterCrash'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       throw invalid(`${name} must be true or false, not ${shown(options[name])}`);
-  if (sender !== undefined) checkFunction('sender', sender);
+  if (sender === undefined)
+    throw invalid(
+      "idempotency() needs the option sender, or one caller could receive the response of another: pass a function that returns the authenticated user's id, or () => '' to share keys among all callers",
+    );
+  checkFunction('sender', sender);
   if (ttlMs !== undefined) checkAbove('ttlMs', ttlMs, 0);
   retentionFor(shared.backend, keepMs);
   if (answerMaxBytes !== undefined && answerMaxBytes !== Number.POSITIVE_INFINITY)

@@ -13,11 +13,15 @@ import type { IdempotencyOptions } from './options.ts';
 
 const DAY_MS = 86_400_000;
 
-const start = async (shared: Coordinator, options: IdempotencyOptions = {}) =>
-  (await admit(shared, { method: 'POST', url: '/pay', key: 'k', body: '', exchange: {}, request: {} }, options))!;
+const start = async (shared: Coordinator, options: Partial<IdempotencyOptions> = {}) =>
+  (await admit(
+    shared,
+    { method: 'POST', url: '/pay', key: 'k', body: '', exchange: {}, request: {} },
+    { sender: () => '', ...options },
+  ))!;
 
 /** Returns 'handled' if the handler ran, and otherwise the status of the middleware's response. */
-async function post(shared: Coordinator, options?: IdempotencyOptions): Promise<number | 'handled'> {
+async function post(shared: Coordinator, options?: Partial<IdempotencyOptions>): Promise<number | 'handled'> {
   const admission = await start(shared, options);
   if ('response' in admission) return admission.response.status;
   await storeResponse(admission.claim, { status: 201, headers: [], body: new Uint8Array(0) });
@@ -25,7 +29,7 @@ async function post(shared: Coordinator, options?: IdempotencyOptions): Promise<
 }
 
 describe('after a crash during a request', () => {
-  const afterCrash = (options: IdempotencyOptions, check: (shared: Coordinator) => Promise<void>) =>
+  const afterCrash = (options: Partial<IdempotencyOptions>, check: (shared: Coordinator) => Promise<void>) =>
     simulated(async (shared, env, backend) => {
       const link = new PortLink();
       await start(new Coordinator(link.before<never>(backend), env, undefined, { onWarning() {} }), options);
@@ -60,7 +64,7 @@ test('the key of a request that is running on another instance cannot be cleared
 
 test('the transaction option is refused on a backend without transactions', () =>
   simulated(async (shared) => {
-    expect(() => idempotency(shared, { transaction: true })).toThrow('does not support transactions');
+    expect(() => idempotency(shared, { sender: () => '', transaction: true })).toThrow('does not support transactions');
     expect(() => requestTransaction(shared, {})).toThrow('this request has no transaction');
   }));
 

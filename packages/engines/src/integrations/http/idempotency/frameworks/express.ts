@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Coordinator } from '../../../../coordinator.ts';
 import { invalid } from '../../../../runtime/errors/engine-error.ts';
-import { admit, appliesTo, type IncomingRequest, warnOnce } from '../admission.ts';
+import { admit, appliesTo, type IncomingRequest } from '../admission.ts';
 import type { RequestClaim } from '../completion.ts';
 import type { IdempotencyOptions } from '../options.ts';
 import { withFiles } from '../request-body/parsed.ts';
@@ -22,7 +22,7 @@ export type ExpressRequest = IncomingMessage & {
 export type Next = (error?: unknown) => void;
 
 const BODY_NOT_VISIBLE =
-  'the request body was read before the idempotency middleware but is not in req.body, so a different body with the same key gets the first response: assign it to req.body';
+  'the request body was read before the idempotency middleware but is not in req.body, so a different body with the same key would get the first response: assign it to req.body';
 
 /** Captured at load time, because the application's tests may install fake timers later. */
 const { setImmediate } = globalThis;
@@ -45,7 +45,7 @@ export async function handleExpress<Tx>(
       key,
       acceptEncoding: headers['accept-encoding'] as string | undefined,
       credentials: [headers.authorization, headers.cookie] as const,
-      ...(key === undefined ? { body: undefined } : await bodyOf(shared, request)),
+      ...(key === undefined ? { body: undefined } : await bodyOf(request)),
       preset: headerListOf(response.getHeaders()),
       exchange: response,
       request,
@@ -65,10 +65,7 @@ export async function handleExpress<Tx>(
   else claim.run(next);
 }
 
-async function bodyOf<Tx>(
-  shared: Coordinator<Tx>,
-  request: ExpressRequest,
-): Promise<Pick<IncomingRequest, 'body' | 'upload'>> {
+async function bodyOf(request: ExpressRequest): Promise<Pick<IncomingRequest, 'body' | 'upload'>> {
   const type = request.headers['content-type'];
   const files = request.file ?? request.files;
   // express-formidable puts the fields of a form in `fields`.
@@ -78,7 +75,7 @@ async function bodyOf<Tx>(
   const body = await withFiles(withoutBoundary(parsed, type), files);
   // Express 4 sets the body to `{}` if no parser has read it. The route may then read the stream itself.
   const isPlaceholder = body === '{}';
-  if (isPlaceholder && wasReadElsewhere(request)) warnOnce(shared, BODY_NOT_VISIBLE);
+  if (isPlaceholder && wasReadElsewhere(request)) throw invalid(BODY_NOT_VISIBLE);
   const isUnread = isPlaceholder && hasBody(request) && !request.readableDidRead;
   const mayArrive = (!isParsed || isPlaceholder) && mayHaveUnannouncedBody(request);
   return { body, upload: isUnread || mayArrive ? new Upload(request, type) : undefined };

@@ -9,7 +9,7 @@ test('compression is disabled after the client has left, because its stream woul
   await using shared = memory();
   const client = new AbortController();
   await using server = createServer((request, response) =>
-    idempotency(shared)(request, response, async () => {
+    idempotency(shared, { sender: () => '' })(request, response, async () => {
       const before = request.headers['accept-encoding'];
       client.abort();
       await once(response, 'close');
@@ -30,7 +30,7 @@ test.each<[string, string | null, (response: ServerResponse) => void]>([
 ])('the header %s is %s with and without a key, and in a replay', async (name, value, respond) => {
   await using shared = memory();
   await using server = createServer((request, response) =>
-    idempotency(shared)(request, response, () => respond(response)),
+    idempotency(shared, { sender: () => '' })(request, response, () => respond(response)),
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -72,7 +72,7 @@ test('a 503 that follows output to a disconnected client does not free the key',
   const client = new AbortController();
   await using server = createServer((request, response) => {
     const left = once(response, 'close');
-    idempotency(shared)(request, response, async () => {
+    idempotency(shared, { sender: () => '' })(request, response, async () => {
       if (client.signal.aborted) return response.end('done again');
       client.abort();
       await left;
