@@ -61,11 +61,12 @@ describe.skipIf(programs === undefined)("the application's PostgreSQL pool", () 
       seesQueue: false,
       open(max, onWarning) {
         const sql = (connect as typeof postgresJs)({ ...settings(), max, onnotice() {}, backoff: () => 0.05 });
+        const shared = postgres(sql, { onWarning });
         return {
-          shared: postgres(sql, { onWarning }) as never,
+          shared: shared as never,
           blocked: async () => sql.unsafe(BLOCKED),
           query: async () => sql.unsafe('select 1'),
-          transaction: (work) => sql.begin((tx) => work(tx as never)),
+          transaction: (work) => shared.transaction((tx) => work(tx as never)),
           end: () => sql.end(),
         };
       },

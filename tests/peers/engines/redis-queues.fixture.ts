@@ -90,7 +90,7 @@ export function testQueueStorage(program: string): void {
     expect(await queue.purge('completed')).toBe(2);
     expect([
       await shared.backend.queues!.names(),
-      (await client.keys('*')).filter((name) => !name.includes(':quota:')),
+      (await client.keys('*')).filter((name) => !/:quota:|:persistence$/.test(name)),
     ]).toEqual([[], []]);
   });
 

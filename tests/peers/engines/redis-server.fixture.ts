@@ -31,19 +31,11 @@ export class RedisServer extends OwnServer {
 
   /** Starts the server, or restarts it after `kill`. */
   async begin(): Promise<void> {
-    const own = [
-      '--bind',
-      this.host,
-      '--port',
-      String(this.port),
-      '--save',
-      '',
-      '--appendonly',
-      'yes',
-      '--appendfsync',
-      'no',
-    ];
-    await this.spawn(this.#program, [...own, ...this.#settings]);
+    const isRestart = this.#hasStarted;
+    this.#hasStarted = true;
+    const own = ['--bind', this.host, '--port', String(this.port), '--save', '', '--appendfsync', 'no'];
+    await this.spawn(this.#program, [...own, '--appendonly', isRestart ? 'no' : 'yes', ...this.#settings]);
+    if (isRestart && !this.#settings.includes('--appendonly')) await this.ask('config', 'set', 'appendonly', 'yes');
   }
 
   /** Sends one command and returns the raw reply. */
