@@ -39,7 +39,7 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   limitDispatch: (shared, options) => limitDispatch(shared.limit('x', { perSecond: 1 }), options),
   cron: (shared, options) => shared.cron('x', options, () => {}),
   once: (shared, options) => shared.once('x', () => 1, options),
-  idempotency: (shared, options) => idempotency(shared, { sender: () => '', ...options }),
+  idempotency: (shared, options) => idempotency(shared, options),
   cache: (shared, options) => shared.cache('x', () => 1, options),
   'cache.get': (shared, options) => shared.cache('x', () => 1, { freshMs: 1 }).get('x', options),
   settings: (shared, options) => shared.settings('x', {}, options),

@@ -12,7 +12,7 @@ test.each([
 ])('a chunked body "%s" that no parser has read gets %i', async (body, status) => {
   await using shared = memory();
   await using server = createServer((incoming, response) => {
-    void handleExpress(shared, {}, incoming, response, (error) =>
+    void handleExpress(shared, { sender: () => '' }, incoming, response, (error) =>
       response.writeHead(Object(error).status ?? 200).end(),
     );
   });
@@ -34,7 +34,9 @@ test.each([
 ])('over HTTP/2 without a length, the body "%s" and then "%s" gets %i', async (first, second, status) => {
   await using shared = memory();
   const server = http2.createServer((incoming, response) => {
-    void handleExpress(shared, {}, incoming as never, response as never, () => incoming.pipe(response));
+    void handleExpress(shared, { sender: () => '' }, incoming as never, response as never, () =>
+      incoming.pipe(response),
+    );
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const client = http2.connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
