@@ -4,7 +4,16 @@ import http from 'node:http';
 import https from 'node:https';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import type { WebhookFetch } from './webhook-target.ts';
+
+/** The part of `fetch` that is used. */
+export type WebhookFetch = (
+  url: string,
+  request: { method: string; headers: Record<string, string>; body: string; signal: AbortSignal; redirect: 'manual' },
+) => Promise<{
+  readonly status: number;
+  readonly headers?: object;
+  readonly body?: { cancel(): Promise<void> } | null;
+}>;
 
 /** The ranges that IANA lists as not globally reachable, and multicast. */
 const PRIVATE_IPV4 = [

@@ -9,7 +9,15 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkFunction, checkKnown, type Names, warnOfIgnored } from '../../runtime/validation/arguments.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
 import { Warnings } from '../../runtime/warnings.ts';
-import { guardedFetch, isPrivateAddress, PrivateAddressError, refusePrivateHost } from './public-fetch.ts';
+import {
+  guardedFetch,
+  isPrivateAddress,
+  PrivateAddressError,
+  refusePrivateHost,
+  type WebhookFetch,
+} from './public-fetch.ts';
+
+export type { WebhookFetch };
 
 /** The destination of a webhook. */
 export interface WebhookReceiver {
@@ -28,16 +36,6 @@ export interface WebhookReceiver {
    */
   readonly allowPrivateAddresses?: boolean;
 }
-
-/** The part of `fetch` that is used. */
-export type WebhookFetch = (
-  url: string,
-  request: { method: string; headers: Record<string, string>; body: string; signal: AbortSignal; redirect: 'manual' },
-) => Promise<{
-  readonly status: number;
-  readonly headers?: object;
-  readonly body?: { cancel(): Promise<void> } | null;
-}>;
 
 const RECEIVER: Names<WebhookReceiver> = { url: true, secret: true, fetch: true, allowPrivateAddresses: true };
 
