@@ -50,7 +50,7 @@ import type { EngineEnv } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
 import type { CoordinatorOptions } from './runtime/options.ts';
-import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './runtime/validation/arguments.ts';
+import { checkFrom, checkKnown, checkName, type Names, refuseIgnored } from './runtime/validation/arguments.ts';
 import type { StoredInput, StoredValue } from './runtime/values/stored.ts';
 
 export type { CloseOptions };
@@ -205,7 +205,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   cron(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
     const extra: unknown = arguments[3];
-    warnOfIgnored(this.#context.warnings, extra, 'cron() takes its options with the schedule, before the handler');
+    refuseIgnored(extra, 'cron() takes its options with the schedule, before the handler');
     return begin(this.#context, undefined, options, () => Job.start(this.#context, name, options, work));
   }
 
@@ -322,7 +322,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
     // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    warnOfIgnored(this.#context.warnings, arguments[1], 'outbox() takes only a name; pass options to relay()');
+    refuseIgnored(arguments[1], 'outbox() takes only a name; pass options to relay()');
     return new Outbox(this.#context, name);
   }
 

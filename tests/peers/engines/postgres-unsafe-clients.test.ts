@@ -53,6 +53,23 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     },
   );
 
+  test("work is refused in a transaction whose search_path leads to a tenant's tables", async () => {
+    const pool = new pg.Pool(settings());
+    onTestFinished(() => pool.end());
+    const shared = postgres(pool);
+    await shared.prepare();
+    await pool.query('create schema tenant');
+    await postgres(pool, { schema: 'tenant' }).prepare();
+    const sendWith = (path: string) =>
+      shared.transaction(async (tx) => {
+        await tx.query(`set local search_path = ${path}`);
+        await shared.outbox('tenants').send(tx, { key: 'k', body: 1 });
+      });
+    await expect(sendWith('tenant, public')).rejects.toThrow('set the schema option');
+    await sendWith('public, tenant');
+    await pool.query('drop schema tenant cascade');
+  });
+
   test('a pool whose connections are all in a transaction is refused', async () => {
     const pool = new pg.Pool({ ...settings(), max: 2 });
     onTestFinished(() => pool.end());

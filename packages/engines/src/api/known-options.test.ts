@@ -96,15 +96,11 @@ test('inherited or undefined properties do not count as unknown options', async 
   await shared.limit('x', { perSecond: 1 }).acquire(new AbortController());
 });
 
-test('options passed to a call that takes none raise a warning that says where they belong', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+test('options passed to a call that takes none are refused with an error that says where they belong', async () => {
   await using shared = memory();
-  await Reflect.apply(shared.cron, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
-  Reflect.apply(shared.outbox, shared, ['o', { pollMs: 5 }]);
-  expect(warn.mock.calls.map(([said]) => said)).toEqual([
-    expect.stringMatching(/^attemptsMax: ignored.* with the schedule/),
-    expect.stringMatching(/^pollMs: ignored.* relay/),
-  ]);
+  const cron = async () => Reflect.apply(shared.cron, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
+  await expect(cron()).rejects.toThrow(/^attemptsMax: .* with the schedule/);
+  expect(() => Reflect.apply(shared.outbox, shared, ['o', { pollMs: 5 }])).toThrow(/^pollMs: .* relay/);
 });
 
 test('an invalid duration is refused by name', async () => {
@@ -115,17 +111,10 @@ test('an invalid duration is refused by name', async () => {
   );
 });
 
-test('a boolean option passed as a string that means the opposite raises a warning', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+test('a boolean option passed as a string that means the opposite is refused', () => {
   const client = { query: async () => ({ rows: [], rowCount: 0 }) } as PostgresClient;
-  for (const given of [true, false, undefined, 'true', 'false'] as never[]) {
-    idempotency(memory(), { sender: () => '', required: given });
-    postgres(client, { prepares: given });
-  }
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([
-    expect.stringMatching(/^required .*true.* is treated as false/),
-    expect.stringMatching(/^prepares .*false.* is treated as true/),
-  ]);
+  expect(() => idempotency(memory(), { sender: () => '', required: 'true' as never })).toThrow('required must be');
+  expect(() => postgres(client, { prepares: 'false' as never })).toThrow('prepares must be');
 });
 
 test('inherited options, such as the getters of a class, are used', () =>

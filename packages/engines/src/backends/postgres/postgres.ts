@@ -17,7 +17,7 @@ import type { StreamStore } from '../../ports/stream-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
+import { checkKnown, type Names, refuseMisread, warnIfInherited } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
@@ -55,6 +55,7 @@ import { PostgresOutboxes } from './outboxes.ts';
 import { PostgresQueues } from './queues/queues.ts';
 import { expiryTableCheck, PostgresRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
+import { SearchPathCheck } from './search-path.ts';
 import { PostgresStreams } from './streams/streams.ts';
 import { PostgresTransactions } from './transactions.ts';
 import { Wakeups } from './wakeups.ts';
@@ -114,7 +115,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     checkKnown('postgres', options, OPTIONS);
     const { schema, prepares, subscriber, env = processEnv() } = options;
     const warnings = new Warnings(options);
-    warnIfMisread(warnings, 'prepares', prepares, Boolean(prepares));
+    refuseMisread('prepares', prepares, Boolean(prepares));
     const poolQuery = queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares) });
     refuseBinary(client);
     const connection = new LeaseConnection(
@@ -134,7 +135,11 @@ export class PostgresBackend implements Backend<PostgresClient> {
       new PostgresRecords(within(tx), tablesWithin, hasExpiryTable, isPool(client) ? records : undefined);
     this.#query = query;
     this.#connection = connection;
-    this.#prepare = () => prepareSchema(poolQuery, { schema, needsWaitQueues: subscriber !== undefined, warnings });
+    const searchPath = new SearchPathCheck(env, within);
+    this.#prepare = async () => {
+      await prepareSchema(poolQuery, { schema, needsWaitQueues: subscriber !== undefined, warnings });
+      if (schema === undefined && isPool(client)) await searchPath.learn(poolQuery);
+    };
     this.migration = migrationScript(schema);
     this.leases = new PostgresLeases({ env, warnings, client, connection, tables, prepares, subscriber });
     this.records = records;
@@ -160,6 +165,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     this.queues = new PostgresQueues({ env, warnings, client, connection, tables, wakeups, prepares });
     const consumerQuery = queryOf(client, 'client', { warnings, route });
     this.streams = new PostgresStreams({ query: unprepared, consumerQuery, within, tables, wakeups });
+    if (schema === undefined) searchPath.protect(this);
     this.#due = new PostgresDue(queryOf(client, 'client', { warnings, route }), tables, wakeups);
     this.#kvStore = new PostgresKvStore({
       env,

@@ -10,6 +10,7 @@ import type { Context } from '../../runtime/context.ts';
 import { replacementOf } from '../../runtime/declarations.ts';
 import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { whileAwaited } from '../lock/scopes.ts';
+import { forCaller } from './for-caller.ts';
 import { type InvalidationGroup, InvalidationGroups, type Member } from './invalidation/group.ts';
 import { Tombstones } from './invalidation/tombstones.ts';
 import { copyOfKey, recordName, textOfKey } from './key.ts';
@@ -89,7 +90,7 @@ export class Cache<V> {
 
   /**
    * Returns the value of `key`, loading it if necessary. Rejects with the loader's error if no stale value may be used.
-   * While the backend is unreachable, each process loads values for itself.
+   * While the backend is unreachable, each process loads values for itself. Objects and arrays are frozen.
    */
   async get(key: string, options: CacheGetOptions = {}): Promise<V> {
     checkKnown('cache.get', options, GET_OPTIONS);
@@ -107,7 +108,8 @@ export class Cache<V> {
     // After `close`, the first attempt may join a fetch that has been aborted.
     const joinAgain = (error: unknown) => (error instanceof SharedFailure ? Promise.reject(error) : join());
     try {
-      return (await whileAwaited(() => orAborted(isAfterClose ? join().catch(joinAgain) : join(), signal))).value;
+      const { value } = await whileAwaited(() => orAborted(isAfterClose ? join().catch(joinAgain) : join(), signal));
+      return forCaller(value);
     } catch (error) {
       throw unwrapped(error);
     } finally {

@@ -14,7 +14,7 @@ import {
   checkName,
   knownOptions,
   type Names,
-  warnOfIgnored,
+  refuseIgnored,
 } from '../../runtime/validation/arguments.ts';
 import { BATCH_MAX_BYTES, BatchSize, RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
@@ -136,7 +136,7 @@ export class Outbox<Tx = never, M = unknown> {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
       const { key, body, ...unknown } = message ?? {};
       if (body !== undefined && Object.keys(unknown).length > 0)
-        warnOfIgnored(this.#context.warnings, unknown, 'a message has only key and body');
+        refuseIgnored(unknown, 'a message has only key and body');
       const text = values.encode('body', body, RECORD_MAX_BYTES);
       size.add(text);
       return { id: randomId(env), key: checkName(key, 'key'), body: text };

@@ -46,8 +46,8 @@ export class StepAttempt<Tx> {
   readonly #findings: StepFindings;
   /** The lease serves all sagas of this instance and may last for days. A step's listeners must not pile up on it. */
   readonly #controller = new AbortController();
-  /** The function of the `once` call that is in progress or has succeeded. */
-  #onceFunction: unknown;
+  /** Whether a `once` call is in progress or has succeeded. */
+  #hasCalledOnce = false;
   readonly #onceCalls: Promise<unknown>[] = [];
   #hasEnded = false;
 
@@ -63,7 +63,7 @@ export class StepAttempt<Tx> {
   }
 
   get mayHaveWritten(): boolean {
-    return this.#onceFunction !== undefined;
+    return this.#hasCalledOnce;
   }
 
   /** Also waits for `once` calls in progress, whose writes must not follow the next attempt or the compensation. */
@@ -85,7 +85,7 @@ export class StepAttempt<Tx> {
       lease.signal.throwIfAborted();
       return invoke(async () => {
         // A repeated call is like the attempt of another process, whose `once` finds the stored result.
-        this.#onceFunction = undefined;
+        this.#hasCalledOnce = false;
         const result = await work({ signal: this.signal, once: (fn) => this.#once(fn) });
         if (isFailedSaga(result))
           throw notDone('the step', `a saga that is ${result.kind}: throw a SagaRefusal unless it has completed`);
@@ -107,22 +107,18 @@ export class StepAttempt<Tx> {
 
   /**
    * All `once` calls of an attempt have the same key, because numbering them would repeat the work of a step that
-   * retries internally. A second call with different code is rejected. One with the same code gets a warning, because a
-   * retry cannot be told from a loop over several items.
+   * retries internally. A second call is rejected, because such a retry cannot be told from a loop over several items.
    */
   async #once<T>(fn: (tx: Tx) => T | Promise<T>): Promise<T> {
     const [context, lease, key] = [this.#context, this.#lease, this.#key];
     if (this.#hasEnded)
       throw invalid(`${key} called once() after the step had ended, so it did not run: await it inside the step`);
-    const isFirst = this.#onceFunction === undefined;
-    if (isFirst) this.#onceFunction = fn;
-    else {
+    if (this.#hasCalledOnce) {
       const message = `${key} called once() a second time, so it did not run: use one call, or split the step`;
       // The outcome is `unknown` so that the writes of the first call are compensated.
-      if (String(fn) !== String(this.#onceFunction))
-        throw new EngineError('invalid-argument', message, { outcome: 'unknown' });
-      context.warnings.emit('QUORATE_SAGA', message);
+      throw new EngineError('invalid-argument', message, { outcome: 'unknown' });
     }
+    this.#hasCalledOnce = true;
     this.#findings.onceKeys.add(key);
     const fenced = async (tx: Tx): Promise<T> => {
       if (context.backend.transactions !== undefined) await lease.guard(tx);
@@ -130,11 +126,11 @@ export class StepAttempt<Tx> {
       return fn(tx);
     };
     try {
-      const call = isFirst ? this.#onceWhenUnblocked(fenced) : onceIgnoringExpired(context, key, fenced);
+      const call = this.#onceWhenUnblocked(fenced);
       this.#onceCalls.push(call);
       return await call;
     } catch (error) {
-      if (isFirst) this.#onceFunction = undefined;
+      this.#hasCalledOnce = false;
       throw error;
     }
   }

@@ -1,9 +1,10 @@
 import type { DynamicModule, FactoryProvider, Provider } from '@nestjs/common';
-import { LazyModuleLoader, ModulesContainer } from '@nestjs/core';
+import { APP_INTERCEPTOR, LazyModuleLoader, ModulesContainer } from '@nestjs/core';
 import { Coordinator } from '../../index.ts';
 import { attach, checkKnown, invalid, type Names } from '../../internal.ts';
 import { CronRegistry } from './cron-registry.ts';
 import { getQueueToken, getStreamToken, getWorkflowToken } from './decorators.ts';
+import { ErrorObserver } from './error-observer.ts';
 import { Handlers } from './handlers.ts';
 import { Lifecycle, OutermostHooks, OutermostModule } from './lifecycle.ts';
 import type {
@@ -51,6 +52,7 @@ export class QuorateModule {
         ...optionProviders(options),
         distinct(),
         CronRegistry,
+        { provide: APP_INTERCEPTOR, useValue: new ErrorObserver() },
         { provide: Coordinator, inject: [OPTIONS_TOKEN], useFactory: prepared },
         constructed(Handlers, [Coordinator, ModulesContainer, CronRegistry]),
         constructed(Lifecycle, [OPTIONS_TOKEN, Coordinator, Handlers, ModulesContainer, LazyModuleLoader]),

@@ -127,12 +127,8 @@ test('names the host in errors, but not the path', async () => {
   await expect(deliver(message)).rejects.toThrow(/request to shop.example failed$/);
 });
 
-test('warns about options after the receiver', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  Reflect.apply(webhookTarget, undefined, [() => ({}), { attemptsMax: 3 }]);
-  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('attemptsMax: ignored'), {
-    code: 'QUORATE_OPTIONS',
-  });
+test('refuses options after the receiver', () => {
+  expect(() => Reflect.apply(webhookTarget, undefined, [() => ({}), { attemptsMax: 3 }])).toThrow('attemptsMax');
 });
 
 test.each([

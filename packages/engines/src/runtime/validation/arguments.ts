@@ -100,16 +100,19 @@ export function warnIfInherited<O extends object>(warnings: Warnings, options: O
     );
 }
 
-/**
- * Warns if a boolean option is a string that says the opposite of its effect, such as `'false'` from the environment.
- */
-export function warnIfMisread(warnings: Warnings, name: string, given: unknown, isOn: boolean): void {
+/** Refuses a string such as `'false'`, usually from an environment variable, that would have the opposite effect. */
+export function refuseMisread(name: string, given: unknown, isOn: boolean): void {
   if (given === undefined || !(isOn ? /^(false|no|off|0)$/i : /^(true|yes|on|1)$/i).test(String(given))) return;
-  warnings.emit('QUORATE_OPTIONS', `${name} must be true or false: ${shown(given)} is treated as ${isOn}`);
+  throw invalid(`${name} must be true or false, not ${shown(given)}`);
 }
 
-/** Warns about an options object that was passed to a call that takes none. */
-export function warnOfIgnored(warnings: Warnings, given: unknown, advice: string): void {
+/** Refuses an options object that was passed to a call that takes none. */
+export function refuseIgnored(given: unknown, advice: string): void {
+  if (typeof given !== 'object' || given === null || Object.keys(given).length === 0) return;
+  throw invalid(`${Object.keys(given).join(', ')}: not accepted, because ${advice}`);
+}
+
+function warnOfIgnored(warnings: Warnings, given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;
   warnings.once('QUORATE_OPTIONS', `${Object.keys(given).join(', ')}: ignored, because ${advice}`);
 }

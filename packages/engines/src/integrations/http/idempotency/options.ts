@@ -1,7 +1,7 @@
 import type { Coordinator } from '../../../coordinator.ts';
 import { retentionFor } from '../../../features/once/retention.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkAbove, checkFunction, type Names, warnIfMisread } from '../../../runtime/validation/arguments.ts';
+import { checkAbove, checkFunction, type Names, refuseMisread } from '../../../runtime/validation/arguments.ts';
 
 /** Options of the `idempotency` middleware. `R` is the request of Express or Fastify, or the context of Hono. */
 // biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
@@ -60,7 +60,7 @@ export const OPTION_NAMES: Names<IdempotencyOptions> = {
 
 export function checkIdempotencyOptions<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions): void {
   const { required, sender, transaction, ttlMs, keepMs, answerMaxBytes, keepsAll } = options;
-  warnIfMisread(shared.requestKeys.warnings, 'required', required, required === true);
+  refuseMisread('required', required, required === true);
   for (const name of ['keepsAll', 'transaction', 'rerunAfterCrash'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       throw invalid(`${name} must be true or false, not ${shown(options[name])}`);

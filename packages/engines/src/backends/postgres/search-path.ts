@@ -1,0 +1,64 @@
+/**
+ * Without the `schema` option, a transaction's `search_path` may lead to another copy of the tables, such as a tenant's.
+ * No worker reads that copy, so work that is written there is refused.
+ */
+import type { Backend } from '../../ports/backend.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { PostgresClient, Query } from './client.ts';
+import type { QueryWithin } from './driver/in-transaction.ts';
+
+const SCHEMAS = `select count(*)::int as copies,
+  min(relnamespace::regnamespace::text) filter (where oid = to_regclass('quorate_outbox')) as schema
+from pg_class where relname = 'quorate_outbox' and relkind in ('r', 'p')`;
+
+/** While the database has only one copy of the tables, transactions are checked this rarely. */
+const ONE_COPY_MS = 10_000;
+
+export class SearchPathCheck {
+  readonly #env: EngineEnv;
+  readonly #within: QueryWithin;
+  /** The schema that the pool's connections use. Nothing is checked until it is known. */
+  #schema: unknown;
+  #uncheckedUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(env: EngineEnv, within: QueryWithin) {
+    this.#env = env;
+    this.#within = within;
+  }
+
+  async learn(poolQuery: Query): Promise<void> {
+    this.#schema = (await poolQuery(SCHEMAS))[0]?.['schema'];
+  }
+
+  /** Adds the check to the methods that store work in a transaction. */
+  protect({
+    outboxes,
+    queues,
+    streams,
+  }: Required<Pick<Backend<PostgresClient>, 'outboxes' | 'queues' | 'streams'>>): void {
+    const send = outboxes.append.bind(outboxes);
+    const add = queues.add.bind(queues);
+    const append = streams.append.bind(streams);
+    outboxes.append = (tx, outbox, messages) => this.#around(tx, () => send(tx, outbox, messages));
+    queues.add = (queue, jobs, tx) => this.#around(tx, () => add(queue, jobs, tx));
+    streams.append = (stream, events, tx) => this.#around(tx, () => append(stream, events, tx));
+  }
+
+  /** The check follows the write, which therefore keeps its place among the application's statements. */
+  #around<T>(tx: PostgresClient | undefined, write: () => Promise<T>): Promise<T> {
+    if (tx === undefined || this.#schema == null || this.#env.clock.monotonic() < this.#uncheckedUntil) return write();
+    return write().then(async (result) => {
+      const schema = await this.#schemaOf(tx).catch(() => undefined);
+      if (schema == null || schema === this.#schema) return result;
+      const message = `the search_path of this transaction leads to Quorate's tables in ${schema}, but this coordinator reads those in ${this.#schema}: roll back, and set the schema option of postgres()`;
+      throw new EngineError('invalid-argument', message, { outcome: 'unknown' });
+    });
+  }
+
+  async #schemaOf(tx: PostgresClient): Promise<unknown> {
+    const [row] = await this.#within(tx)(SCHEMAS);
+    if (Number(row?.['copies']) === 1) this.#uncheckedUntil = this.#env.clock.monotonic() + ONE_COPY_MS;
+    return row?.['schema'];
+  }
+}

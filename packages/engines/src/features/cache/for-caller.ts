@@ -1,0 +1,21 @@
+import { storedCopy } from '../../runtime/values/format.ts';
+
+/**
+ * Returns a cached value in a form that one caller cannot change for the next. Objects and arrays are frozen, and then
+ * shared. Freezing does not protect a `Date`, a `Map` or bytes, so those are copied, together with what contains them.
+ */
+export function forCaller<V>(value: V): V {
+  if (typeof value !== 'object' || value === null || Object.isFrozen(value)) return value;
+  if (value instanceof Date) return new Date(value.getTime()) as V;
+  const isArray = Array.isArray(value);
+  if (!isArray && Object.prototype.toString.call(value) !== '[object Object]')
+    return storedCopy('the cached value', value, { maxBytes: Number.POSITIVE_INFINITY }) as V;
+  let result = value as Record<string, unknown>;
+  for (const [name, part] of Object.entries(value)) {
+    const own = forCaller(part);
+    if (Object.is(own, part)) continue;
+    if (result === value) result = (isArray ? [...value] : { ...value }) as Record<string, unknown>;
+    result[name] = own;
+  }
+  return Object.freeze(result) as V;
+}
