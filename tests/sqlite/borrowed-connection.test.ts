@@ -94,6 +94,16 @@ describe.skipIf(LACKS_SQLITE)("SQLite on the application's connection", () => {
     }).toEqual({ during: [2], after: [0, 5000] });
   });
 
+  test("synchronous: 'normal' applies to Quorate's writes, but not to those of a callback", async () => {
+    const { db, shared } = await openApplication(newPath(), { synchronous: 'normal' });
+    db.exec(`pragma synchronous = full; pragma trusted_schema = on; create table levels (level);
+      create temp trigger note after insert on quorate_job
+      begin insert into levels select synchronous from pragma_synchronous; end`);
+    await shared.queue('a').add(1);
+    await shared.transaction(() => shared.within(db).add(shared.queue('a'), 2));
+    expect([...column(db, 'select level from levels'), ...column(db, 'pragma synchronous')]).toEqual([1, 2, 2]);
+  });
+
   test('a second coordinator on the connection wakes the workers of the first', async () => {
     const { db, shared } = await openApplication();
     await using second = sqlite(db);

@@ -20,7 +20,7 @@ export class BorrowedSession implements Session {
   readonly #connection: Connection;
   readonly #path: string;
   readonly #synchronous: Synchronous;
-  /** The application's `synchronous` level, while a transaction has raised it. */
+  /** The application's `synchronous` level, while a transaction has changed it. */
   #levelToRestore: number | undefined;
 
   constructor(connection: Connection, path: string, synchronous: Synchronous) {
@@ -33,10 +33,10 @@ export class BorrowedSession implements Session {
     return this.#borrow(() => readSnapshot(this.#connection, work));
   }
 
-  begin(): Connection {
+  begin(runsCallback: boolean): Connection {
     return this.#borrow(() => {
       try {
-        this.#raiseSynchronous();
+        this.#setSynchronous(runsCallback);
         this.#connection.control('begin immediate');
         return this.#connection;
       } catch (error) {
@@ -98,11 +98,11 @@ export class BorrowedSession implements Session {
     return files;
   }
 
-  /** better-sqlite3 defaults to NORMAL, but Quorate acknowledges this commit. */
-  #raiseSynchronous(): void {
+  /** The option applies, except that the application's own writes never get a lower level than it has chosen. */
+  #setSynchronous(runsCallback: boolean): void {
     const level = this.#setting('synchronous');
     const needed = SYNCHRONOUS_LEVELS[this.#synchronous];
-    if (level >= needed) return;
+    if (level === needed || (level > needed && runsCallback)) return;
     this.#connection.exec(`pragma synchronous = ${needed}`);
     this.#levelToRestore = level;
   }

@@ -90,8 +90,8 @@ export class Database implements WriteTarget {
     this.poke();
   }
 
-  begin(): Connection {
-    return this.#session.begin();
+  begin(runsCallback: boolean): Connection {
+    return this.#session.begin(runsCallback);
   }
 
   check(): void {

@@ -20,8 +20,8 @@ export interface Session {
   readonly files: DatabaseFiles | undefined;
   /** Runs `work` on a snapshot of the committed data. */
   read<T>(work: (sql: Sql) => T): T;
-  /** Begins a transaction that has the write lock. */
-  begin(): Connection;
+  /** Begins a transaction that has the write lock. With `runsCallback`, the application writes in it too. */
+  begin(runsCallback: boolean): Connection;
   /** Follows every `begin()` that has succeeded. Rolls the transaction back, unless it was committed. */
   end(): void;
   /** Releases what Quorate has opened. The next transaction opens it again. */

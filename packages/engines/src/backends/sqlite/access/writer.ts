@@ -24,7 +24,7 @@ export const busyDelayMs = (env: EngineEnv, waitedMs: number): number =>
 /** The connection that a {@link Writer} uses. */
 export interface WriteTarget {
   /** Begins a transaction that has the write lock. Throws a `BusyError` if the lock is taken. */
-  begin(): Connection;
+  begin(runsCallback: boolean): Connection;
   /** Called before the commit. If it throws, the transaction is rolled back. */
   check(): void;
   /** Called after each commit or rollback. */
@@ -94,7 +94,7 @@ export class Writer {
   #attempt(): number {
     let sql: Connection;
     try {
-      sql = this.#target.begin();
+      sql = this.#target.begin(this.#queue[0]?.options.isAlone === true);
     } catch (error) {
       if (error instanceof BusyError) return this.#wait(error);
       for (const { reject } of this.#queue.splice(0)) reject(error);
