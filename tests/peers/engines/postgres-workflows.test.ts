@@ -42,6 +42,19 @@ describe.skipIf(programs === undefined)('wf.transaction() on PostgreSQL', () => 
     expect(await rows()).toEqual([1]);
   });
 
+  test('at repeatable read, parallel transactions use no attempts', async () => {
+    const { shared, rows } = await open('parallel', 'n int', '-c default_transaction_isolation=repeatable\\ read');
+    const book = (n: number) => async (tx: pg.PoolClient) =>
+      void (await tx.query(`insert into parallel values (${n})`));
+    const parallel = shared.workflow('parallel', (wf) =>
+      Promise.all([1, 2, 3, 4].map((n) => wf.transaction('book', book(n), { attemptsMax: 1 }))),
+    );
+    parallel.work();
+    await parallel.start('1');
+    await parallel.result('1');
+    expect(await rows()).toEqual([1, 2, 3, 4]);
+  });
+
   test('a commit that fails is recorded as a failure, and one whose response is lost as a success', async () => {
     const { shared, rows } = await open('once', 'n int unique deferrable initially deferred');
     const booking = shared.workflow('booking', async (wf) => {

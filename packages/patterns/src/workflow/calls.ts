@@ -25,6 +25,12 @@ export class Calls<E> {
     this.#agenda = agenda;
   }
 
+  /** Whether no open call can make the function continue: at most, there are waits that nothing awaits. */
+  get areIdle(): boolean {
+    for (const { id, isAwaited } of this.open.values()) if (isAwaited || !isWait(id)) return false;
+    return true;
+  }
+
   nextId({ type, name }: WorkflowCall): WorkflowCallId {
     const occurrence = this.#occurrences.get(name) ?? 0;
     this.#occurrences.set(name, occurrence + 1);

@@ -343,9 +343,11 @@ export class WorkflowReplay<E = unknown> {
     }
     this.#stuck = defect;
     if (defect !== undefined) return [];
-    if (this.#cancelled !== undefined && this.#rejectionRounds > REJECTIONS_MAX && calls.open.size === 0) this.#drop();
+    if (this.#cancelled !== undefined && this.#rejectionRounds > REJECTIONS_MAX && calls.areIdle) this.#drop();
     const turn = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
     if (turn !== undefined) return [{ kind: 'record', entry: turn }];
+    // A wait that was meant to clean up, but has lost a race, must not keep the run open.
+    if (this.#closed !== undefined && calls.areIdle) this.#cancelAll(true);
     // The function reacts to these before any event, so that no signal goes to a receive that it is about to give up.
     const stops = calls.stop(nowMs, this.#closed?.kind === 'returned');
     if (stops.length > 0) return stops;

@@ -36,6 +36,22 @@ test('a step that succeeds in spite of its cancellation returns its result', () 
     expect(deleted).toEqual(['server 1']);
   }));
 
+test('cleanup waits that have lost a race do not keep the run open', () =>
+  simulated(async ({ shared, pass }) => {
+    const orders = shared.workflow('orders', (wf) =>
+      Promise.race([
+        wf.step('tidy', () => pass(1000), CLEANUP),
+        wf.receive('skip', CLEANUP),
+        wf.sleep('limit', DAY, CLEANUP),
+      ]),
+    );
+    orders.work();
+    await orders.start('1');
+    await orders.result('1', { waitMaxMs: 2000 });
+    expect((await orders.get('1'))?.steps.map(({ state }) => state)).toEqual(['abandoned', 'abandoned', 'done']);
+    expect((await orders.replay(['1'])).mismatches).toEqual([]);
+  }));
+
 test('a failure in one branch cancels the others, which clean up before the compensation', () =>
   simulated(async ({ shared, pass }) => {
     const log: string[] = [];

@@ -210,8 +210,6 @@ export class Activation implements StepRun, ParentRun {
       if (this.#writes > 0) await this.#pause.until(Infinity);
       else if (this.journal.isStale && !hasRefreshed) {
         await this.journal.refresh();
-        // The rest of the inbox has not been read, so no event can be put in order.
-        if (this.journal.usage > 1) return this.#oversized();
         hasRefreshed = true;
       } else {
         hasRefreshed = false;

@@ -129,6 +129,11 @@ export class Journal {
     return this.#inbox.length;
   }
 
+  /** The number of records of both lists that are known. */
+  get records(): number {
+    return this.#journal.length + this.#inbox.length;
+  }
+
   /** The fraction of its limits that the run has used. */
   get usage(): number {
     const { entriesMax, sizeMaxBytes } = this.#run.definition;

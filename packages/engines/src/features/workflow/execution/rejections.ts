@@ -5,7 +5,6 @@
  * Workflow code runs only during turns. While one lasts, promise hooks give a handler to each promise that this code
  * creates, including those of its async functions. The application's other promises are not touched.
  */
-import type { PromiseHooks } from 'node:v8';
 
 /** The most that one function keeps. Only the first is reported. */
 const REJECTIONS_MAX = 100;
@@ -49,8 +48,7 @@ const handled = new WeakSet<Promise<unknown>>();
 let current: PromiseOwner | undefined;
 let isObserving = false;
 let stopHooks: (() => void) | undefined;
-let promiseHooks: PromiseHooks | undefined =
-  /* @__PURE__ */ globalThis.process?.getBuiltinModule?.('node:v8')?.promiseHooks;
+let hasHooks = true;
 
 /** Like `then`, but it does not count as a handler of the workflow's own. */
 export function observe(
@@ -88,10 +86,11 @@ const HOOKS = {
 /** Enables the hooks, and returns a function that disables them. They slow down every promise of the process. */
 export function watchPromises(): () => void {
   try {
-    stopHooks = promiseHooks?.createHook(HOOKS) as (() => void) | undefined;
+    const v8 = hasHooks ? globalThis.process?.getBuiltinModule?.('node:v8') : undefined;
+    stopHooks = v8?.promiseHooks.createHook(HOOKS) as (() => void) | undefined;
   } catch {
     // Bun and Deno only declare this API. There, only the promises that derive from calls get a handler.
-    promiseHooks = undefined;
+    hasHooks = false;
   }
   return () => {
     stopHooks?.();

@@ -13,7 +13,7 @@ import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { callSynchronously } from '../../transactions/sync-stores.ts';
 import { type CallEntry, type Entry, keyOf, type RunData, stepKeyOf, storable } from '../storage/format.ts';
 import type { StepRequest, Task } from './function-host.ts';
-import { type ClaimedRun, claimLost, type Reservation } from './journal.ts';
+import { type ClaimedRun, claimLost, type Journal, type Reservation } from './journal.ts';
 import { eventAfter, isConflict } from './step-failure.ts';
 
 const STEP = new Operation('workflow.step');
@@ -27,6 +27,7 @@ const DETACHED_MS = 5000;
 /** What an attempt needs of its run. */
 export interface StepRun extends ClaimedRun {
   readonly data: RunData;
+  readonly journal: Pick<Journal, 'records'>;
   /** Writes an entry now. */
   append(entry: Entry): Promise<void>;
   /** Writes the outcome of an attempt, after those of earlier events. */
@@ -219,7 +220,7 @@ export class StepAttempt implements HandlerRun {
   }
 
   async #transact(work: (tx: unknown, view: object) => unknown): Promise<void> {
-    const { definition, store, ttlMs } = this.#run;
+    const { definition, store, journal, ttlMs } = this.#run;
     const { env, backend } = definition.context;
     const { transactions, syncTransactions } = backend;
     if (syncTransactions !== undefined) {
@@ -234,18 +235,23 @@ export class StepAttempt implements HandlerRun {
     if (slot === undefined)
       throw new EngineError('timed-out', 'no connection became free for the transaction', { reason: 'overloaded' });
     if (this.#interruption !== undefined) throw this.#interruption.reason;
-    const attempt = async (tx: unknown): Promise<void> => {
+    const attempt = async (tx: unknown, recordsBefore: number): Promise<void> => {
       const value = this.#checked(
         await slot.run(async () =>
           awaitOutcome(this.#run.definition.context.env, 'the step', await work(tx, this.#view())),
         ),
       );
       const write = (await this.#reserve()).writeOf(this.#done(value));
-      if (!(await store.port.appendWithin!(tx, store.queue, write, ttlMs))) throw claimLost();
+      if (await store.port.appendWithin!(tx, store.queue, write, ttlMs)) return;
+      if (journal.records === recordsBefore) throw claimLost();
+      // At `repeatable read`, the snapshot hides the later records that this one must follow.
+      const message = 'the run has changed since the transaction began';
+      throw new EngineError('unavailable', message, { reason: 'serialization-failure', outcome: 'not-applied' });
     };
     const send = async (number: number): Promise<void> => {
       await this.#run.prepareTransaction(number > 1);
-      await transactions!.run(attempt);
+      const { records } = journal;
+      await transactions!.run((tx) => attempt(tx, records));
     };
     await retry(env, send, {
       delayMs: 0,
@@ -263,6 +269,8 @@ export class StepAttempt implements HandlerRun {
   }
 
   async #reserve(): Promise<Reservation> {
+    // A callback can outlive its timeout, and the run may have been suspended since.
+    if (this.#hasEnded) throw this.#interruption!.reason;
     const reservation = await this.#run.reserve(this.#request.call);
     if (this.#hasEnded) {
       // The attempt has timed out, and its failure has been recorded.
