@@ -2,12 +2,14 @@
  * The contract suite: every rule of docs/features/runtime.md, applied to every feature that runs the application's
  * code.
  *
- * A new feature adds an entry to features.fixture.ts. A new backend calls `describeContract`.
+ * A new feature adds an entry to features.fixture.ts, and one to values.fixture.ts if it stores values. A new
+ * backend calls `describeContract`.
  */
 import { describe, test } from 'vitest';
 import { type CheckName, FEATURES, type Feature } from './features.fixture.ts';
 import { CHECKS } from './rules.fixture.ts';
 import { type ContractBackend, Trial, type TrialOptions } from './trial.fixture.ts';
+import { describeValues } from './values.fixture.ts';
 
 /** Rejects if the feature breaks the rule. */
 export function verify(
@@ -29,6 +31,7 @@ export function verify(
 
 /** @param only Limits the run to some checks, for a tier that has no time for all of them. */
 export function describeContract(backend: ContractBackend, only?: readonly CheckName[]): void {
+  if (only === undefined) describeValues(backend);
   for (const name of only ?? (Object.keys(CHECKS) as CheckName[])) {
     const { title, needs } = CHECKS[name];
     if (needs !== undefined && !backend.offers.includes(needs)) continue;

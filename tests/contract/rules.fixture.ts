@@ -15,6 +15,7 @@ interface Check {
 
 class PaymentError extends Error {
   readonly code = 'declined';
+  readonly status = 402;
   readonly retryable = false;
 }
 
@@ -84,12 +85,13 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
   },
 
   errors: {
-    title: 'Errors: a failure keeps its class name, message, code, stack and causes',
+    title: 'Errors: a failure keeps its class name, message, code, plain fields, stack and causes',
     async run(trial) {
       expect(await outcomeOf(trial, await trial.start(trial.instance(), chargeCard), 'order')).toMatchObject({
         name: 'PaymentError',
         message: 'the card was declined',
         code: 'declined',
+        fields: { status: 402 },
         stack: expect.stringContaining('chargeCard'),
         cause: { name: 'RangeError', message: 'over the limit' },
       });

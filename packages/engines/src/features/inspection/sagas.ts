@@ -7,7 +7,7 @@ import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
-import { type BegunEntry, readJournal } from '../saga/journal.ts';
+import { type BegunEntry, JOURNALS_AT_A_TIME, readJournal } from '../saga/journal.ts';
 import { errorAt } from '../saga/saga-errors.ts';
 import { SagaKeys } from '../saga/saga-keys.ts';
 import { CRASHED, STEP_STALL_MS, unfinishedAttempts } from '../saga/saga-reporter.ts';
@@ -104,14 +104,18 @@ export async function listSagas(
   }
   const found = [...ids.values()];
   if (limit !== undefined) found.sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
-  return readEach(found.slice(0, limit), async ({ name, id }) => {
-    const journal = await readJournal(values, 'inspect', (from, limit) =>
-      logs.read(`saga/${name}/log/${id}`, from, limit),
-    );
-    // It has ended since it was listed, or its process crashed before writing the first entry.
-    if (journal.length === 0) return undefined;
-    return { name, id, ...progressOf(journal, env.clock.wall()) };
-  });
+  return readEach(
+    found.slice(0, limit),
+    async ({ name, id }) => {
+      const journal = await readJournal(values, 'inspect', (from, limit) =>
+        logs.read(`saga/${name}/log/${id}`, from, limit),
+      );
+      // It has ended since it was listed, or its process crashed before writing the first entry.
+      if (journal.length === 0) return undefined;
+      return { name, id, ...progressOf(journal, env.clock.wall()) };
+    },
+    JOURNALS_AT_A_TIME,
+  );
 }
 
 export async function inspectSaga(

@@ -60,6 +60,9 @@ export function decode<T>(values: Values, bytes: Uint8Array, reading: Reading = 
   return record;
 }
 
+/** A listing holds this many journals in memory. Each contains its saga's input and results. */
+export const JOURNALS_AT_A_TIME = 8;
+
 /** Reads a whole journal, page by page. */
 export async function readJournal<I, R>(
   values: Values,

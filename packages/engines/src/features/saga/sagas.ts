@@ -16,7 +16,7 @@ import { deserialise, serialise } from '../../runtime/values/format.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { outsideAll, whileAwaited } from '../lock/scopes.ts';
 import { recoverByDefault } from './default-recovery.ts';
-import type { BegunEntry, Claim } from './journal.ts';
+import { type BegunEntry, type Claim, JOURNALS_AT_A_TIME } from './journal.ts';
 import { planFor } from './plan.ts';
 import { SagaRecovery } from './recovery.ts';
 import { checkInput, findResult, findStuck, OtherInputError, type SagaResult } from './results.ts';
@@ -170,13 +170,17 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   async stuck(): Promise<readonly StuckSaga[]> {
     const prefix = this.#definition.keys.stuck('');
     const records = withTimeouts(this.#context.env, this.#context.backend.records);
-    return readEach(await records.list(prefix), async ({ key }) => {
-      const id = key.slice(prefix.length);
-      const stuck = await findStuck(this.#definition, id);
-      if (stuck === undefined) return undefined;
-      const { step, direction, why, errorDetails } = stuck;
-      return { id, step, direction, why, ...(errorDetails && { errorDetails }) };
-    });
+    return readEach(
+      await records.list(prefix),
+      async ({ key }) => {
+        const id = key.slice(prefix.length);
+        const stuck = await findStuck(this.#definition, id);
+        if (stuck === undefined) return undefined;
+        const { step, direction, why, errorDetails } = stuck;
+        return { id, step, direction, why, ...(errorDetails && { errorDetails }) };
+      },
+      JOURNALS_AT_A_TIME,
+    );
   }
 
   /**
