@@ -1,5 +1,5 @@
 import { defineActor, startActors } from '@quorate/actors';
-import type { Coordinator } from '@quorate/engines';
+import { Coordinator } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type DashboardOptions, dashboard } from './dashboard.ts';
@@ -258,3 +258,18 @@ test('a run shows its timeline and its child, and can be signalled, redriven and
   await expect(orders.result('7')).rejects.toMatchObject({ reason: 'run-cancelled' });
   expect([await act('terminate', run), (await viewOf('workflows', run)).actions]).toEqual([409, []]);
 }, 60_000);
+
+test('values of any type are shown, and those that cannot be decoded as encoded', async () => {
+  const codec = { encode: btoa, decode: atob };
+  const encoding = new Coordinator(shared.backend, shared.context.env, undefined, { codec });
+  onTestFinished(() => encoding.close());
+  for (const writer of [shared, encoding]) {
+    const value = { total: 7n, tags: new Set(['new']) };
+    await writer.queue('emails').add(value);
+    await writer.stream('orders').append([{ key: 'k', body: value }]);
+  }
+  for (const view of [await viewOf('queues', { queue: 'emails' }), await viewOf('streams', { stream: 'orders' })]) {
+    expect(JSON.stringify(view)).toContain(JSON.stringify('{"total":"7","tags":["new"]}'));
+    expect(JSON.stringify(view)).toContain('[encoded]');
+  }
+});

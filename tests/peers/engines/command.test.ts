@@ -188,6 +188,16 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(objects(await lost('other', '--json'))).toEqual([]);
   });
 
+  test('print values of any type, and those that need a codec as encoded', async () => {
+    for (const options of [{}, { codec: { encode: btoa, decode: atob } }]) {
+      await using shared = postgres(pool, { ...options, schema: 'typed' });
+      await shared.prepare();
+      await shared.stream('typed').append([{ key: 'k', body: { total: 7n } }]);
+    }
+    const events = objects(await ask('streams', 'tail', 'typed', '--json', '--prefix', 'typed'));
+    expect(events).toMatchObject([{ body: { total: '7' } }, { body: '[encoded]' }]);
+  });
+
   test('list locks, jobs, messages and sagas as tables and as JSON', async () => {
     const shared = postgres(pool);
     await shared.prepare();

@@ -1,6 +1,7 @@
 /** Run with a heap of 256 MiB and the URL of a backend. It exceeds each limit of batches and listings, and reports. */
-import { actorAdmin, defineActor, startActors } from '@quorate/actors';
+
 import { openBackend } from '@quorate/engines';
+import { actorAdmin, defineActor, startActors } from 'quorate/actors';
 
 const MIB = 2 ** 20;
 /** Just under the limit of one value. */
@@ -58,8 +59,9 @@ const box = defineActor('box', {
   },
 });
 for (let batch = 0; batch < 9; batch++) {
-  await using actors = await startActors(shared, { box }, { valueBytesMax: 4 * MIB, shards: 2, tls: false });
+  const actors = await startActors(shared, { box }, { valueBytesMax: 4 * MIB, shards: 2, tls: false });
   for (let id = 0; id < 8; id++) await actors.box(`${batch}-${id}`).fill();
+  await actors[Symbol.asyncDispose]();
 }
 let actorCount = 0;
 for await (const _ of actorAdmin(shared).list(box)) actorCount++;

@@ -90,12 +90,12 @@ export const onceCases: readonly EngineCase[] = [
       }),
   },
   {
-    name: 'work whose result is not JSON counts as applied, and is not repeated',
+    name: 'work whose result cannot be stored counts as applied, and is not repeated',
     run: (subject) =>
       withClients(subject, 2, async (...clients) => {
         const id = randomId(subject.env);
         for (const client of clients) {
-          const work = async (tx: unknown): Promise<bigint> => BigInt(await charge(client, tx, `account ${id}`));
+          const work = async (tx: unknown): Promise<symbol> => Symbol(await charge(client, tx, `account ${id}`));
           const outcome = await client.shared.once(`order ${id}`, work).catch((error: EngineError) => error.outcome);
           expectEqual(outcome, 'applied', 'outcome');
         }

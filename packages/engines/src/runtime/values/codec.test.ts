@@ -66,7 +66,7 @@ describe('a value that cannot be decoded fails only', () => {
     stream.consumeBatches('g', (events) => void bodies.push(...events.map(({ body }) => body)), options);
     await box.advance(5000);
     expect(bodies).toEqual(['a', 'b']);
-    const events = [];
+    const events: { readonly body: unknown }[] = [];
     for await (const event of stream.read()) events.push(event);
     expect(() => events[1]!.body).toThrow('no such key');
     expect(events[2]!.body).toBe('b');
