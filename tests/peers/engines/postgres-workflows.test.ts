@@ -55,6 +55,27 @@ describe.skipIf(programs === undefined)('wf.transaction() on PostgreSQL', () => 
     expect(await rows()).toEqual([1, 2, 3, 4]);
   });
 
+  test('at repeatable read, it commits behind records that are newer than its snapshot', async () => {
+    const { shared, rows } = await open('beside', 'n int', '-c default_transaction_isolation=repeatable\\ read');
+    let calls = 0;
+    const beside = shared.workflow('beside', async (wf) => {
+      const book = async (tx: pg.PoolClient): Promise<void> => {
+        await tx.query('insert into beside values (1)');
+        calls++;
+        while ((await shared.admin.workflow('beside').get('1'))!.steps.every(({ state }) => state !== 'done'))
+          await sleep(20);
+      };
+      const other = async (): Promise<void> => {
+        while (calls === 0) await sleep(20);
+      };
+      await Promise.all([wf.transaction('book', book, { attemptsMax: 1 }), wf.step('other', other)]);
+    });
+    beside.work();
+    await beside.start('1');
+    await beside.result('1');
+    expect({ calls, rows: await rows() }).toEqual({ calls: 1, rows: [1] });
+  });
+
   test('a commit that fails is recorded as a failure, and one whose response is lost as a success', async () => {
     const { shared, rows } = await open('once', 'n int unique deferrable initially deferred');
     const booking = shared.workflow('booking', async (wf) => {

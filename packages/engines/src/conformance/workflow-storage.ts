@@ -52,6 +52,19 @@ const failoverCases: readonly EngineCase[] = [
     expectEqual(await lists.append([a, 0, 0, after(0, large)]), [1], 'a write after a large message');
   }),
 
+  listCase('a transaction can follow a record that is newer than itself', async (worker, lists, { client, queue }) => {
+    if (client.transaction === undefined || lists.store.appendWithin === undefined) return;
+    await queue.add('a');
+    const [job] = await worker.claim();
+    await client.transaction(async (tx) => {
+      await lists.store.payloadWithin!(tx, queue.name, job!.id);
+      await lists.append([job, 0, 0]);
+      const write = { id: job!.id, claimId: job!.claimId, position: 1, record: '1' };
+      expectEqual(await lists.store.appendWithin!(tx, queue.name, write, HOUR_MS), true, 'the write');
+    });
+    expectEqual(await lists.read(job!.id, 'journal'), [0, 1], 'the journal');
+  }),
+
   listCase('a settlement must follow the journal and the inbox', async (worker, lists, { queue }) => {
     await queue.add('a');
     const [job] = await worker.claim();

@@ -39,7 +39,11 @@ export class PostgresJournals {
     const { worker, prepared } = this.#queries;
     const [first] = writes;
     const [row] = await (writes.length === 1 && !first!.closesInbox
-      ? prepared(`with ${this.#appendingOne(first!)} ${HELD}`, [queue, ttlMs / 2, ...parametersOf(first!)])
+      ? prepared(`with ${this.#appendingOne(this.#follows(first!))} ${HELD}`, [
+          queue,
+          ttlMs / 2,
+          ...parametersOf(first!),
+        ])
       : worker(`with ${this.#appendingMany(writes)} ${HELD}`, [queue, ttlMs / 2, checksOf(writes), recordsOf(writes)]));
     const held: Record<string, [inbox: number, renews: boolean]> = JSON.parse((row?.['held'] as string | null) ?? '{}');
     const due = writes.filter(({ id }) => held[id]?.[1] === true);
@@ -47,11 +51,27 @@ export class PostgresJournals {
     return writes.map(({ id }) => held[id]?.[0]);
   }
 
+  /**
+   * Above `read committed`, a transaction does not see the records that were written after its snapshot. So if the
+   * lists seem not to fit, they are checked again from outside. A failover in between would end the transaction.
+   */
   async appendWithin(query: Query, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
-    const statement = `with ${this.#appendingOne(write)}, progressed as (
-  update ${this.#tables.queueJob} set crashes = 0 where ${idIn('held where renews')}
+    const { queueJob } = this.#tables;
+    const store = async (given: JournalWrite, conditions: readonly string[]): Promise<boolean> => {
+      const statement = `with ${this.#appendingOne(conditions)}, progressed as (
+  update ${queueJob} set crashes = 0 where ${idIn('held where renews')}
 ) select id, ${idleTimeout(idleMaxMs)} as timeout from stored`;
-    return (await query(statement, [queue, 0, ...parametersOf(write)])).length > 0;
+      return (await query(statement, [queue, 0, ...parametersOf(given)])).length > 0;
+    };
+    if (await store(write, this.#follows(write))) return true;
+    const { id, claimId, position, lastRead } = write;
+    const hasSnapshot = `select id from ${queueJob} where id = $1 and claim_id = $2 and state = 'running'
+  and current_setting('transaction_isolation') <> 'read committed'`;
+    if ((await query(hasSnapshot, [id, claimId])).length === 0) return false;
+    const follows = `select id from ${queueJob} job where id = $1 and ${hasRecords(this.#tables, '$2::int')}
+  and ($3::int < 0 or ${this.#hasMessage('$3::int', '$4::text')})`;
+    const rows = await this.#queries.worker(follows, [id, position, lastRead?.position ?? -1, lastRead?.record ?? '']);
+    return rows.length > 0 && store({ ...write, lastRead: undefined }, []);
   }
 
   /** The lock keeps the claim from passing to a worker that would read the journal before this commits. */
@@ -65,10 +85,16 @@ export class PostgresJournals {
 )`;
   }
 
-  #appendingOne({ lastRead }: JournalWrite): string {
-    const conditions = ['id = $3 and claim_id = $4', hasRecords(this.#tables, '$5::int')];
+  /** The conditions for the parameters of `parametersOf`. */
+  #follows({ lastRead }: JournalWrite): string[] {
+    const conditions = [hasRecords(this.#tables, '$5::int')];
     if (lastRead !== undefined) conditions.push(this.#hasMessage('$7::int', '$8::text'));
-    return this.#appending(conditions.join(' and '), `select id, 'journal', $5::int, $6::text from held`);
+    return conditions;
+  }
+
+  #appendingOne(conditions: readonly string[]): string {
+    const claim = ['id = $3 and claim_id = $4', ...conditions].join(' and ');
+    return this.#appending(claim, `select id, 'journal', $5::int, $6::text from held`);
   }
 
   #appendingMany(writes: readonly JournalWrite[]): string {
