@@ -130,6 +130,25 @@ describe('every declared handler runs once, or the application does not start', 
     await box.advance(DAY_MS);
     expect(runs).toEqual(['anywhere', 'anywhere', 'anywhere']);
   });
+
+  test('a refused lazy module is refused again, and does not stop one that is loaded with it', async () => {
+    const box = openSandbox();
+    const sent: unknown[] = [];
+    const loader = (await start(box, { providers: [mailer([], 'mail')] })).get(LazyModuleLoader);
+    const refused = moduleOf({ providers: [mailer([], 'mail')] });
+    const accepted = moduleOf({ imports: [moduleOf({ providers: [mailer(sent, 'letters')] })] });
+    await Promise.allSettled([loader.load(() => refused), loader.load(() => accepted)]);
+    await box.instance().queue('letters').add('letter');
+    await box.advance(5000);
+    expect(sent).toEqual(['letter']);
+    await expect(loader.load(() => refused)).rejects.toThrow('the queue mail has two handlers');
+  });
+
+  test('a provider whose factory returns null has no handlers', async () => {
+    const box = openSandbox();
+    await start(box, { providers: [{ provide: importer([], Cron('0 3 * * *')), useFactory: () => null }] });
+    expect(await box.instance().cronJobs()).toEqual([]);
+  });
 });
 
 describe('overrideProvider()', () => {

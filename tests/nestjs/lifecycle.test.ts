@@ -60,6 +60,33 @@ test('a job that exceeds jobsMs is aborted before the database is closed', async
   expect(events).toEqual(['bootstrapped', 'job started', 'destroyed', 'job ended', 'database closed']);
 });
 
+test('a request that awaits a job without a worker delays the shutdown only for requestsMs', async () => {
+  const coordinator = memory();
+  const root = moduleOf({ imports: [QuorateModule.forRoot({ coordinator, close: { requestsMs: 20 } })] });
+  const application = await create(root);
+  const queue = coordinator.queue('invoices');
+  const request = queue.result(await queue.add(1), { waitMaxMs: 3000 }).catch((error) => error.code);
+  // In this method, an HTTP application closes its server and waits for the requests.
+  Object.assign(application, { dispose: () => request });
+  await application.close();
+  expect(await request).toBe('closed');
+});
+
+test('afterClose runs once if the application is closed twice', async () => {
+  const afterClose = vi.fn();
+  const application = await create(
+    moduleOf({ imports: [QuorateModule.forRoot({ coordinator: memory(), afterClose })] }),
+  );
+  await application.close();
+  await application.close();
+  expect(afterClose).toHaveBeenCalledOnce();
+});
+
+test('a misspelled option of close is refused at startup', async () => {
+  const root = moduleOf({ imports: [QuorateModule.forRoot({ coordinator: memory(), close: { jobMs: 1 } as never })] });
+  await expect(create(root)).rejects.toThrow('unknown "jobMs"');
+});
+
 test('a second application on a closed coordinator is refused with advice', async () => {
   const root = moduleOf({ imports: [QuorateModule.forRoot({ coordinator: memory() })] });
   await (await create(root)).close();

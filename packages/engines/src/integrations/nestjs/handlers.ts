@@ -1,12 +1,12 @@
 /** Starts the decorated handlers of an application, each exactly once. */
-import type { ModulesContainer } from '@nestjs/core';
+import type { ModuleRef, ModulesContainer } from '@nestjs/core';
 import type { Coordinator, Queue, Stream, Workflow } from '../../index.ts';
 import { invalid, shown } from '../../internal.ts';
 import type { CronRegistry } from './cron-registry.ts';
 import { getQueueToken, getStreamToken, getWorkflowToken } from './decorators.ts';
 import type { DecoratedMethod } from './metadata.ts';
 import type { CronSchedule, RegisterWorkflowOptions } from './options.ts';
-import { findHandlerProviders, findRegistered, type HandlerProvider, type Method } from './providers.ts';
+import { findHandlerProviders, findRegistered, type HandlerProvider, type Method, moduleTreeOf } from './providers.ts';
 
 interface Plan {
   /** What only one handler may serve, such as `the queue emails`. */
@@ -31,12 +31,16 @@ export class Handlers {
     this.#registry = registry;
   }
 
-  /** Starts the handlers that are not running yet. If two conflict, it starts none. Calls must not overlap. */
-  async start(): Promise<void> {
+  /**
+   * Starts the handlers that are not running yet. If two conflict, it starts none. Calls must not overlap.
+   *
+   * @param loaded Limits it to this module and its imports. The application may still contain modules whose lazy load
+   * has failed.
+   */
+  async start(loaded?: ModuleRef): Promise<void> {
+    const modules = loaded === undefined ? this.#modules.values() : moduleTreeOf(this.#modules, loaded);
     const isNew = (provider: HandlerProvider): boolean => !this.#seen.some((each) => each.isEquivalent(provider));
-    const providers = findHandlerProviders(this.#modules).filter(isNew);
-    // A lazy module that is refused stays in the application, and must not fail the loading of others.
-    this.#seen.push(...providers);
+    const providers = findHandlerProviders(modules).filter(isNew);
     const owners = new Map(this.#owners);
     const plans: Plan[] = [];
     for (const provider of providers)
@@ -48,6 +52,7 @@ export class Handlers {
         owners.set(plan.subject, owner);
         plans.push(plan);
       }
+    this.#seen.push(...providers);
     for (const [subject, owner] of owners) this.#owners.set(subject, owner);
     for (const plan of plans) await plan.start();
   }
@@ -72,7 +77,7 @@ export class Handlers {
       methods.some((each) => each.kind === 'workflow' && each.name === name);
     let handler: Method | undefined;
     return (wf, input) => {
-      handler ??= findHandlerProviders(this.#modules).find(isProcessor)?.handler(method);
+      handler ??= findHandlerProviders(this.#modules.values()).find(isProcessor)?.handler(method);
       if (handler === undefined) throw invalid(`the workflow ${name} has no @WorkflowProcessor() in this application`);
       return handler(wf, input);
     };

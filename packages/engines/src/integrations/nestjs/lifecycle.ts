@@ -1,23 +1,34 @@
 /** Starts the handlers after all modules have bootstrapped, and stops them before any module shuts down. */
-import type { OnApplicationBootstrap, OnApplicationShutdown, OnModuleDestroy, OnModuleInit } from '@nestjs/common';
-import type { LazyModuleLoader, ModulesContainer } from '@nestjs/core';
-import type { Coordinator } from '../../index.ts';
-import { checkFrom, invalid } from '../../internal.ts';
+import type {
+  BeforeApplicationShutdown,
+  OnApplicationBootstrap,
+  OnApplicationShutdown,
+  OnModuleDestroy,
+  OnModuleInit,
+} from '@nestjs/common';
+import type { LazyModuleLoader, ModuleRef, ModulesContainer } from '@nestjs/core';
+import type { CloseOptions, Coordinator } from '../../index.ts';
+import { checkFrom, checkKnown, invalid, type Names, sleepUnlessAborted } from '../../internal.ts';
 import type { Handlers } from './handlers.ts';
 import type { QuorateModuleOptions } from './options.ts';
 
-const JOBS_MS = 10_000;
+const GRACE_MS = 10_000;
+const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: true };
 
-export class Lifecycle implements OnModuleInit, OnApplicationShutdown {
+export class Lifecycle implements OnModuleInit, BeforeApplicationShutdown, OnApplicationShutdown {
   readonly #options: QuorateModuleOptions;
   /** The injected coordinator, which a test may have overridden. Undefined if it is a mock. */
   readonly #shared: Coordinator<unknown> | undefined;
   readonly #handlers: Handlers;
   readonly #jobsMs: number;
+  readonly #requestsMs: number;
   readonly #lazyLoads = new Set<Promise<unknown>>();
+  /** The lazily loaded modules whose handlers have yet to start. */
+  readonly #loaded: ModuleRef[] = [];
   #hasBootstrapped = false;
   #lastStart: Promise<unknown> = Promise.resolve();
   #closed: Promise<unknown> | undefined;
+  #ended: Promise<unknown> | undefined;
 
   constructor(
     options: QuorateModuleOptions,
@@ -33,7 +44,11 @@ export class Lifecycle implements OnModuleInit, OnApplicationShutdown {
     this.#options = options;
     this.#shared = shared?.context?.shutdown === undefined ? undefined : shared;
     this.#handlers = handlers;
-    this.#jobsMs = checkFrom('jobsMs', options.close?.jobsMs ?? JOBS_MS, 0);
+    const { close = {} } = options;
+    checkKnown('close', close, CLOSE);
+    checkFrom('timeoutMs', close.timeoutMs ?? GRACE_MS, 0);
+    this.#jobsMs = checkFrom('jobsMs', close.jobsMs ?? GRACE_MS, 0);
+    this.#requestsMs = checkFrom('requestsMs', close.requestsMs ?? GRACE_MS, 0);
     this.#followLazyLoads(loader);
   }
 
@@ -50,7 +65,7 @@ export class Lifecycle implements OnModuleInit, OnApplicationShutdown {
     while (this.#lazyLoads.size > 0) await Promise.allSettled(this.#lazyLoads);
     this.#hasBootstrapped = true;
     try {
-      await this.#startHandlers();
+      await this.#inTurn(() => this.#handlers.start());
     } catch (error) {
       // Nest calls no shutdown hooks after a failed start.
       this.#shared?.context.shutdown.stopTakingWork();
@@ -63,25 +78,46 @@ export class Lifecycle implements OnModuleInit, OnApplicationShutdown {
     await this.#shared?.context.shutdown.finishJobs(this.#jobsMs);
   }
 
-  async close(): Promise<void> {
+  /**
+   * Next, Nest waits for all HTTP requests without a time limit. A request may itself be waiting for a job or a run that
+   * no longer has a worker. Closing the coordinator rejects that wait.
+   */
+  beforeApplicationShutdown(): void {
+    if (this.#shared === undefined) return;
+    const { env, shutdown } = this.#shared.context;
+    sleepUnlessAborted(env, this.#requestsMs, shutdown.closing)
+      .then(() => this.close({ requestsMs: 0 }))
+      // `onApplicationShutdown` gets the same error.
+      .catch(() => {});
+  }
+
+  async close(overrides: CloseOptions = {}): Promise<void> {
     const { coordinator, close } = this.#options;
+    const limits = { ...close, jobsMs: this.#jobsMs, ...overrides };
     const coordinators = [...new Set([this.#shared ?? coordinator, coordinator])];
-    this.#closed ??= Promise.all(coordinators.map((each) => each.close({ ...close, jobsMs: this.#jobsMs })));
+    this.#closed ??= Promise.all(coordinators.map((each) => each.close(limits)));
     await this.#closed;
   }
 
   /** This is the hook of a global module, so it follows those of the application's modules. */
   async onApplicationShutdown(): Promise<void> {
-    await this.close();
-    await this.#options.afterClose?.();
+    this.#ended ??= this.close().then(() => this.#options.afterClose?.());
+    await this.#ended;
   }
 
-  #startHandlers(): Promise<void> {
-    // While a module is being loaded, its providers are placeholders. The last load starts the handlers of all.
-    const isReady = (): boolean => this.#hasBootstrapped && this.#lazyLoads.size === 0 && this.runsHandlers;
-    const started = this.#lastStart.then(() => (isReady() ? this.#handlers.start() : undefined));
+  #inTurn(start: () => Promise<void>): Promise<void> {
+    const started = this.#lastStart.then(() => (this.runsHandlers ? start() : undefined));
     this.#lastStart = started.catch(() => {});
     return started;
+  }
+
+  /** Starts each module separately, so that one that is refused does not keep the others from running. */
+  async #startLoaded(): Promise<void> {
+    // While a module is being loaded, its providers are placeholders. The last load starts the handlers of all.
+    if (!this.#hasBootstrapped || this.#lazyLoads.size > 0) return;
+    const starts = this.#loaded.splice(0).map((each) => this.#inTurn(() => this.#handlers.start(each)));
+    await Promise.allSettled(starts);
+    await Promise.all(starts);
   }
 
   /** Nest calls no hooks in a lazily loaded module, and has no event for one. */
@@ -91,10 +127,12 @@ export class Lifecycle implements OnModuleInit, OnApplicationShutdown {
       const loading = load(...parameters);
       this.#lazyLoads.add(loading);
       try {
-        return await loading;
+        const loaded = await loading;
+        this.#loaded.push(loaded);
+        return loaded;
       } finally {
         this.#lazyLoads.delete(loading);
-        await this.#startHandlers();
+        await this.#startLoaded();
       }
     };
   }

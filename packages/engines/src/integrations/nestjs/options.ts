@@ -19,7 +19,7 @@ export interface QuorateModuleOptions {
    * Whether this process runs the decorated handlers. Set it to false in one that only adds jobs. Default true.
    */
   readonly runHandlers?: boolean | undefined;
-  /** The time limits of the shutdown. Here `jobsMs` defaults to 10,000. */
+  /** The time limits of the shutdown. Here each defaults to 10,000, and `requestsMs` applies to all requests. */
   readonly close?: CloseOptions | undefined;
   /** Runs after the coordinator has been closed. Close its database client here. */
   readonly afterClose?: (() => unknown) | undefined;

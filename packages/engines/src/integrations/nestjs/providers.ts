@@ -3,12 +3,14 @@ import { ContextIdFactory, ModuleRef, type ModulesContainer } from '@nestjs/core
 import { invalid } from '../../internal.ts';
 import { type DecoratedMethod, decoratedMethodsOf } from './metadata.ts';
 
-type Module = NonNullable<ReturnType<ModulesContainer['get']>>;
+export type Module = NonNullable<ReturnType<ModulesContainer['get']>>;
 type Wrapper = NonNullable<ReturnType<Module['providers']['get']>>;
 type Instance = Record<string | symbol, unknown>;
 
 // biome-ignore lint/suspicious/noExplicitAny: the handler of any feature
 export type Method = (...parameters: any[]) => any;
+
+const isSingleton = (wrapper: Wrapper): boolean => wrapper.isDependencyTreeStatic() && !wrapper.isTransient;
 
 /** A provider or controller that has handlers. */
 export class HandlerProvider {
@@ -27,7 +29,7 @@ export class HandlerProvider {
   }
 
   get isSingleton(): boolean {
-    return this.#wrapper.isDependencyTreeStatic() && !this.#wrapper.isTransient;
+    return isSingleton(this.#wrapper);
   }
 
   /** Names a method in an error message. */
@@ -85,12 +87,14 @@ interface ClassOf {
 }
 
 /** A factory with a scope has no instance yet, so only its token can tell the class. */
-const classOf = ({ instance, token }: Wrapper): unknown => (instance as object | undefined)?.constructor ?? token;
+function classOf(wrapper: Wrapper): unknown {
+  return (wrapper.instance as object | undefined)?.constructor ?? (isSingleton(wrapper) ? undefined : wrapper.token);
+}
 
 /** Returns the providers and controllers that have handlers, without duplicates. */
-export function findHandlerProviders(modules: ModulesContainer): HandlerProvider[] {
+export function findHandlerProviders(modules: Iterable<Module>): HandlerProvider[] {
   const found: HandlerProvider[] = [];
-  for (const module of modules.values())
+  for (const module of modules)
     for (const wrapper of [...module.providers.values(), ...module.controllers.values()] as Wrapper[]) {
       const type = wrapper.isAlias ? undefined : classOf(wrapper);
       const methods = typeof type === 'function' ? decoratedMethodsOf(type) : [];
@@ -99,6 +103,13 @@ export function findHandlerProviders(modules: ModulesContainer): HandlerProvider
       if (!found.some((earlier) => earlier.isEquivalent(provider))) found.push(provider);
     }
   return found;
+}
+
+/** Returns the module of a reference, and all that it imports directly or indirectly. */
+export function moduleTreeOf(modules: ModulesContainer, reference: ModuleRef): Set<Module> {
+  const tree = new Set([...modules.values()].filter((each) => each.providers.get(ModuleRef)?.instance === reference));
+  for (const module of tree) for (const imported of module.imports) tree.add(imported);
+  return tree;
 }
 
 /** Returns the value of a token, preferably from the imports of `module`. Undefined if no module provides it. */
