@@ -22,9 +22,9 @@ export interface Library {
   readonly probes?: 'first' | 'each' | undefined;
 }
 
-/** How Kysely, Prisma and postgres.js refuse a statement after the end. They have not sent it. */
+/** How Kysely, Prisma, Sequelize and postgres.js refuse a statement after the end. They have not sent it. */
 const REFUSED_AS_ENDED =
-  /^Transaction (is already|was aborted)|^Transaction API error: .*(closed|not found|cannot be executed on)|transaction (has|is) (already )?(ended|closed|finished)/im;
+  /^Transaction (is already|was aborted)|^Transaction API error: .*(closed|not found|cannot be executed on)|transaction (has|is) (already )?(ended|closed|finished)|^(commit|rollback) has been called on this transaction/im;
 
 function endedError(cause?: unknown): EngineError {
   const message = 'the transaction has ended, so nothing was written: await every call that uses tx inside it';
@@ -106,11 +106,15 @@ export function adapt(
   return stateOf(transaction, adapt, () => new Adapter(library()));
 }
 
-/** Calls `observe` with the first argument of each call of a method, on this object only. */
-export function observeCalls(target: object, method: string, observe: (first: unknown) => void): void {
+/** Calls `observe` with the first argument and the receiver of each call of a method. `target` may be a prototype. */
+export function observeCalls(
+  target: object,
+  method: string,
+  observe: (first: unknown, receiver: object) => void,
+): void {
   const original = Reflect.get(target, method) as (...parameters: unknown[]) => unknown;
-  Reflect.set(target, method, (...parameters: unknown[]) => {
-    observe(parameters[0]);
-    return original.apply(target, parameters);
+  Reflect.set(target, method, function (this: object, ...parameters: unknown[]) {
+    observe(parameters[0], this);
+    return original.apply(this, parameters);
   });
 }

@@ -78,20 +78,26 @@ export function fromDrizzle<Sql>(
   );
 }
 
-/** Drizzle has no hook for the end of a transaction, and afterwards sends queries on the released connection. */
-function drizzleConnection(transaction: object): Omit<Library, 'send'> {
-  const { session, nestedIndex } = transaction as { session?: { client?: object }; nestedIndex?: number };
-  const client = Object(session?.client);
+const endedInDrizzle = new WeakSet<object>();
+
+function recordDrizzleEnd(query: unknown, transaction: { readonly nestedIndex?: number }): void {
+  const { nestedIndex } = transaction;
   const endings = nestedIndex
     ? [`release savepoint sp${nestedIndex}`, `rollback to savepoint sp${nestedIndex}`]
     : ['commit', 'rollback'];
-  let hasEnded = false;
-  observeCalls(transaction, 'execute', (query) => {
-    hasEnded ||= endings.includes(Object(query).queryChunks?.[0]?.value?.[0]);
-  });
+  if (endings.includes(Object(query).queryChunks?.[0]?.value?.[0])) endedInDrizzle.add(transaction);
+}
+
+/** Drizzle has no hook for the end of a transaction, and afterwards sends queries on the released connection. */
+function drizzleConnection(transaction: object): Omit<Library, 'send'> {
+  const client = Object(Object(transaction).session?.client);
+  // The class is observed, because a transaction may end before `fromDrizzle()` first sees it.
+  const observed = Object.hasOwn(transaction, 'execute') ? transaction : Object.getPrototypeOf(transaction);
+  stateOf(observed, recordDrizzleEnd, () => observeCalls(observed, 'execute', recordDrizzleEnd));
+  const hasEnded = (): boolean => endedInDrizzle.has(transaction);
   // postgres.js ends its transactions itself. PGlite refuses late queries, and its clock is too coarse for the probe.
   const probes = 'unsafe' in client ? 'each' : 'first';
-  return { hasEnded: () => hasEnded, probes: isPglite(client) ? undefined : probes, mysqlConnection: () => client };
+  return { hasEnded, probes: isPglite(client) ? undefined : probes, mysqlConnection: () => client };
 }
 
 interface KyselyResult {
