@@ -1,0 +1,131 @@
+/** The model of each kind of call: how and when it can end. */
+import type { Continuation, Outcome, Part } from './model-function.fixture.ts';
+import { type Allowances, CANCELLED, childId, type Execution, type ObservedRun } from './observation.fixture.ts';
+import type { Call, Child, Input, Receive, Step } from './program.fixture.ts';
+
+export type Signal = Extract<Input, { kind: 'signal' }>;
+
+/** The bounds of the time at which something happens. */
+export interface Span {
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
+
+export const instant = (atMs: number): Span => ({ fromMs: atMs, untilMs: atMs });
+
+export interface ModelCall<Node extends Call = Call> {
+  readonly id: string;
+  readonly node: Node;
+  readonly part: Part;
+  readonly continuation: Continuation;
+  readonly calledAt: Span;
+  /** It was made by a part of the function that had been cancelled, so it must do nothing. */
+  readonly isRejected: boolean;
+  cancelledAt?: Span;
+  outcome?: Outcome;
+}
+
+/** One way in which a call can end. */
+export interface Ending extends Span {
+  readonly outcome: Outcome;
+  /** The signal that it takes. */
+  readonly signal?: Signal;
+  /** The manual allows it, but also lets the call end later. */
+  readonly isOptional?: boolean;
+}
+
+/** How a child's run has ended, by its own model. */
+export interface ChildEnd extends Span {
+  readonly outcome: Outcome;
+}
+
+export interface Situation {
+  readonly run: ObservedRun;
+  readonly allowances: Allowances;
+  /** The calls that have not ended, in the order in which they were made. */
+  readonly pending: readonly ModelCall[];
+  /** The signals that no receive has taken, including future ones. */
+  readonly signals: readonly Signal[];
+  /** When the function has returned, if it has. */
+  readonly returnedAt: Span | undefined;
+  /** Returns undefined if that run does not exist. */
+  childEnd(id: string, node: Child): ChildEnd | undefined;
+}
+
+const REJECTION: Outcome = { error: CANCELLED };
+
+export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
+  const { node, cancelledAt } = call;
+  const immediately = cancelledAt ? [{ ...cancelledAt, outcome: REJECTION }] : [];
+  if (call.isRejected) return immediately;
+  const { returnedAt } = situation;
+  const endings = ownEndings(call, situation, immediately);
+  // "After a return, the losers of races do not hold it up." The cleanup of a function that has lost still does.
+  const isDropped =
+    returnedAt && node.kind !== 'step' && (node.cleanup ? !call.part.isAwaited : call.part.isWithinLoser);
+  return isDropped ? [{ ...returnedAt, outcome: REJECTION, isOptional: true }, ...endings] : endings;
+}
+
+function ownEndings(call: ModelCall, situation: Situation, immediately: Ending[]): Ending[] {
+  const { node, cancelledAt } = call;
+  switch (node.kind) {
+    case 'sleep':
+      return cancelledAt ? immediately : timer(call, node.ms, situation);
+    case 'receive':
+      return cancelledAt ? immediately : receiveEndings(call, node, situation);
+    case 'step':
+      return stepEndings(call, node, situation, immediately);
+    case 'child':
+      return childEndings(call, node, situation, immediately);
+  }
+}
+
+/** "A timer starts when a worker executes its call." */
+function timer({ id }: ModelCall, ms: number | undefined, { run }: Situation): Ending[] {
+  const startMs = run.timerStarts.get(id);
+  return startMs === undefined || ms === undefined ? [] : [{ ...instant(startMs + ms), outcome: { value: undefined } }];
+}
+
+export const isListening = ({ node, part, cancelledAt }: ModelCall, name: string): boolean =>
+  node.kind === 'receive' && node.name === name && part.isAwaited && cancelledAt === undefined;
+
+function receiveEndings(call: ModelCall, { name, timeoutMs }: Receive, situation: Situation): Ending[] {
+  const timeout = timer(call, timeoutMs, situation);
+  const signal = situation.signals.find((each) => each.name === name);
+  if (signal === undefined) return timeout;
+  // A receive that has lost takes no signal, but one that was sent in time is still there if it is awaited again.
+  if (!call.part.isAwaited)
+    return timeout.map((ending) => ({
+      ...ending,
+      isOptional: signal.atMs <= ending.untilMs + situation.allowances.tieMs,
+    }));
+  if (situation.pending.find((other) => isListening(other, name)) !== call) return timeout;
+  return [{ ...instant(signal.atMs), outcome: { value: signal.value }, signal }, ...timeout];
+}
+
+/** Whether the step has no attempt after this one. */
+export const isFinal = ({ ending, attempt }: Execution, { attemptsMax }: Step): boolean =>
+  ending !== undefined && ending !== 'aborts' && (ending !== 'throws' || attempt >= attemptsMax);
+
+function stepEndings(call: ModelCall, step: Step, { run, allowances }: Situation, immediately: Ending[]): Ending[] {
+  const executions = run.log.executions.get(call.id) ?? [];
+  const { cancelledAt } = call;
+  // Among repeats, only the journal can tell which one counts.
+  const last = allowances.repeats
+    ? executions.find(({ token }) => token === run.recorded.get(call.id))
+    : executions.at(-1);
+  if (last?.ending === 'succeeds') return [{ ...instant(last.endMs!), outcome: { value: last.token } }];
+  if (cancelledAt === undefined)
+    return last && isFinal(last, step) ? [{ ...instant(last.endMs!), outcome: { error: last.token } }] : [];
+  const running = executions.filter(({ endMs = -1 }) => endMs >= cancelledAt.fromMs - allowances.tieMs);
+  const endings = [...immediately, ...running.map(({ endMs }) => ({ ...instant(endMs!), outcome: REJECTION }))];
+  // That it does not reject while its callback is running is checked with the executions.
+  return endings.map((ending, index) => ({ ...ending, isOptional: index < endings.length - 1 }));
+}
+
+function childEndings(call: ModelCall, child: Child, situation: Situation, immediately: Ending[]): Ending[] {
+  const end = situation.childEnd(childId(situation.run.id, call.id), child);
+  if (end === undefined) return immediately;
+  if (call.cancelledAt === undefined) return [end];
+  return ['value' in end.outcome ? end : { ...end, outcome: REJECTION }];
+}

@@ -1,0 +1,171 @@
+/** The model of a workflow function: its control flow, and which of its parts have lost or are cancelled. */
+import { ALL_REJECTED, showValue } from './observation.fixture.ts';
+import type { Block, Call, Combinator, Expression, Reminder, Statement, Try } from './program.fixture.ts';
+
+export type Outcome = { readonly value: unknown } | { readonly error: string };
+export type Continuation = (outcome: Outcome) => void;
+
+/** The whole function, or a member of a combinator. */
+export class Part {
+  /** Nothing awaits it any more. */
+  hasLost = false;
+  isCancelled = false;
+  readonly #parent: Part | undefined;
+  readonly #isFunction: boolean;
+
+  constructor(parent: Part | undefined, isFunction: boolean) {
+    this.#parent = parent;
+    this.#isFunction = isFunction;
+  }
+
+  get isWithinCancelled(): boolean {
+    return this.isCancelled || this.#parent?.isWithinCancelled === true;
+  }
+
+  get isWithinLoser(): boolean {
+    return this.hasLost || this.#parent?.isWithinLoser === true;
+  }
+
+  get isWithinLosingFunction(): boolean {
+    return this.#isFunction ? this.isWithinLoser : this.#parent!.isWithinLosingFunction;
+  }
+
+  /** An async function that has lost keeps running, so it still awaits its own calls. */
+  get isAwaited(): boolean {
+    return this.#isFunction || (!this.hasLost && this.#parent!.isAwaited);
+  }
+}
+
+/** What the function needs of its run. */
+export interface Runtime {
+  /** `then` is called by a later event, never by this call itself. */
+  call(node: Call, part: Part, then: Continuation): void;
+  trace(text: string): void;
+}
+
+/** It uses continuations instead of promises, so that it shares no scheduling with the code under test. */
+export class ModelFunction {
+  readonly #runtime: Runtime;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  block([first, ...rest]: Block, part: Part, then: Continuation): void {
+    if (first === undefined) then({ value: undefined });
+    else
+      this.#statement(first, part, (outcome) =>
+        'error' in outcome || rest.length === 0 ? then(outcome) : this.block(rest, part, then),
+      );
+  }
+
+  #statement(node: Statement, part: Part, then: Continuation): void {
+    switch (node.kind) {
+      case 'throw':
+        then({ error: node.message });
+        break;
+      case 'loop':
+        this.block(Array.from({ length: node.times }, () => node.body).flat(), part, then);
+        break;
+      case 'if':
+        this.#statement(node.condition, part, (outcome) =>
+          'error' in outcome ? then(outcome) : this.block(outcome.value ? node.body : node.otherwise, part, then),
+        );
+        break;
+      case 'try':
+        this.#try(node, part, then);
+        break;
+      case 'remind':
+        this.#remind(node, part, then);
+        break;
+      default:
+        this.#expression(node, part, this.#traced('name' in node ? node.name : node.kind, then));
+    }
+  }
+
+  #try({ body, handler, finalizer = [] }: Try, part: Part, then: Continuation): void {
+    const finish: Continuation = (outcome) =>
+      this.block(finalizer, part, (last) => then('error' in last ? last : outcome));
+    this.block(body, part, (outcome) =>
+      'error' in outcome && handler ? this.block(handler, part, finish) : finish(outcome),
+    );
+  }
+
+  #remind({ receive, sleep, times, body }: Reminder, part: Part, then: Continuation): void {
+    const replyPart = new Part(part, false);
+    let reply: Outcome | undefined;
+    let onReply: Continuation | undefined;
+    this.#runtime.call(receive, replyPart, (outcome) => {
+      reply = outcome;
+      onReply?.(outcome);
+    });
+    const awaitReply = (next: Continuation): void => {
+      replyPart.hasLost = false;
+      onReply = next;
+      if (reply !== undefined) next(reply);
+    };
+    const finish = (): void => awaitReply(this.#traced('reply', then));
+    const round = (left: number): void => {
+      const sleepPart = new Part(part, false);
+      const proceed = this.#traced('reminder', (outcome) => {
+        if ('error' in outcome) then(outcome);
+        else if (outcome.value) finish();
+        else this.block(body, part, (last) => ('error' in last ? then(last) : left > 1 ? round(left - 1) : finish()));
+      });
+      const settle: Continuation = (outcome) => {
+        if (sleepPart.hasLost) return;
+        sleepPart.hasLost = true;
+        replyPart.hasLost = true;
+        proceed(outcome);
+      };
+      this.#runtime.call(sleep, sleepPart, settle);
+      awaitReply(settle);
+    };
+    round(times);
+  }
+
+  #expression(node: Expression, part: Part, then: Continuation): void {
+    if ('members' in node) this.#combinator(node, part, then);
+    else this.#runtime.call(node, part, then);
+  }
+
+  #combinator({ kind, members }: Combinator, part: Part, then: Continuation): void {
+    const parts = members.map((member) => new Part(part, member.kind === 'function'));
+    const pending = new Set(parts);
+    const values: unknown[] = [];
+    let isSettled = false;
+    const settle: Continuation = (outcome) => {
+      isSettled = true;
+      for (const loser of pending) loser.hasLost = true;
+      // Like the function of a run, one that has won leaves no calls behind.
+      for (const member of parts) member.isCancelled = kind === 'wf.race';
+      then(outcome);
+    };
+    const begin = (index: number): void => {
+      const member = members[index]!;
+      const onOutcome: Continuation = (outcome) => {
+        if (isSettled) return;
+        pending.delete(parts[index]!);
+        if (kind === 'Promise.all' && 'value' in outcome) {
+          values[index] = outcome.value;
+          if (pending.size === 0) settle({ value: values });
+        } else if (kind !== 'Promise.any' || 'value' in outcome) settle(outcome);
+        else if (pending.size === 0) settle({ error: ALL_REJECTED });
+      };
+      if (member.kind === 'function') this.block(member.body, parts[index]!, onOutcome);
+      else this.#expression(member, parts[index]!, onOutcome);
+    };
+    // The calls in the array are made before wf.race() calls the functions in it.
+    const isDeferred = (index: number): boolean => kind === 'wf.race' && members[index]!.kind === 'function';
+    for (const index of members.keys()) if (!isDeferred(index)) begin(index);
+    for (const index of members.keys()) if (isDeferred(index)) begin(index);
+  }
+
+  #traced(label: string, then: Continuation): Continuation {
+    return (outcome) => {
+      const text = 'error' in outcome ? `throws ${outcome.error}` : `returns ${showValue(outcome.value)}`;
+      this.#runtime.trace(`${label} ${text}`);
+      then(outcome);
+    };
+  }
+}

@@ -1,0 +1,172 @@
+/** The model of a run: it delivers events to the function in the order in which they have happened. */
+import {
+  type ChildEnd,
+  type Ending,
+  endingsOf,
+  instant,
+  isListening,
+  type ModelCall,
+  type Signal,
+  type Situation,
+  type Span,
+} from './model-calls.fixture.ts';
+import { type Continuation, ModelFunction, type Outcome, Part, type Runtime } from './model-function.fixture.ts';
+import {
+  type Allowances,
+  CANCELLED,
+  CallIds,
+  Disagreement,
+  type ObservedRun,
+  showValue,
+} from './observation.fixture.ts';
+import type { Block, Call, Child } from './program.fixture.ts';
+
+/** What the model of a run gets from outside. */
+export interface Surroundings {
+  readonly allowances: Allowances;
+  childEnd(id: string, node: Child): ChildEnd | undefined;
+  /** Picks one of `count` possibilities that the manual leaves open. */
+  choose(count: number): number;
+}
+
+interface Event extends Span {
+  readonly isOptional?: boolean | undefined;
+  happen(): void;
+}
+
+/** Ends the function of a run that is stuck. */
+class Stuck extends Error {}
+
+/** It follows the observed trace, and throws a {@link Disagreement} at the first line that differs. */
+export class ModelRun implements Runtime, Situation {
+  readonly run: ObservedRun;
+  readonly allowances: Allowances;
+  /** All calls, in the order in which they were made. */
+  readonly calls: ModelCall[] = [];
+  pending: ModelCall[] = [];
+  signals: Signal[];
+  returnedAt: Span | undefined;
+  /** The time of the latest event. */
+  now: Span;
+  /** The number of lines of the trace that agree. */
+  matched = 0;
+  state: 'running' | 'stuck' | 'completed' | 'failed' | 'cancelled' = 'running';
+  outcome: Outcome | undefined;
+  readonly #surroundings: Surroundings;
+  readonly #root = new Part(undefined, true);
+  readonly #ids = new CallIds();
+
+  constructor(run: ObservedRun, surroundings: Surroundings) {
+    this.run = run;
+    this.now = instant(run.startedMs);
+    this.allowances = surroundings.allowances;
+    this.signals = run.inputs.filter((input) => input.kind === 'signal');
+    this.#surroundings = surroundings;
+  }
+
+  execute(body: Block): void {
+    // A run can be cancelled before any worker has begun it.
+    if (this.run.trace.length === 0 && this.#cancellation().length > 0) {
+      this.#root.isCancelled = true;
+      this.#end({ error: CANCELLED });
+      return;
+    }
+    try {
+      new ModelFunction(this).block(body, this.#root, (outcome) => this.#end(outcome));
+      while (this.pending.length > 0 && this.#deliverNext());
+    } catch (error) {
+      if (!(error instanceof Stuck)) throw error;
+      this.state = 'stuck';
+      return;
+    }
+    const waiting = this.pending.find(({ part, node }) => part.isAwaited || node.kind !== 'receive');
+    if (waiting !== undefined) throw new Disagreement(`${waiting.id} has never ended`);
+    const extra = this.run.trace[this.matched];
+    if (extra !== undefined) throw new Disagreement(`expected the end of the trace, but saw "${extra.text}"`);
+  }
+
+  childEnd(id: string, node: Child): ChildEnd | undefined {
+    return this.#surroundings.childEnd(id, node);
+  }
+
+  call(node: Call, part: Part, continuation: Continuation): void {
+    const id = this.#ids.next(node);
+    this.trace(`calls ${id}`);
+    const isRejected = !node.cleanup && part.isWithinCancelled;
+    const call: ModelCall = { id, node, part, continuation, calledAt: this.now, isRejected };
+    this.calls.push(call);
+    this.pending.push(call);
+  }
+
+  trace(text: string): void {
+    const line = this.run.trace[this.matched];
+    if (line?.text !== text)
+      throw new Disagreement(`expected "${text}", but saw ${line ? `"${line.text}"` : 'the end of the trace'}`);
+    const { tieMs, lagMs } = this.allowances;
+    const { fromMs, untilMs } = this.now;
+    if (line.atMs < fromMs - tieMs || line.atMs > untilMs + lagMs + tieMs)
+      throw new Disagreement(`expected "${text}" at ${fromMs} ms, but saw it at ${line.atMs} ms`);
+    this.matched++;
+  }
+
+  /** "The run becomes cancelled, whatever the function returned." Either way, its remaining calls are cancelled. */
+  #end(outcome: Outcome): void {
+    if (this.#root.isCancelled) {
+      this.state = 'cancelled';
+      this.outcome = { error: CANCELLED };
+    } else if ('error' in outcome) {
+      this.state = 'failed';
+      this.outcome = outcome;
+    } else {
+      this.state = 'completed';
+      this.outcome = { value: showValue(outcome.value) };
+      this.returnedAt = this.now;
+    }
+    this.#root.isCancelled = true;
+  }
+
+  /** Returns false if nothing more can happen. */
+  #deliverNext(): boolean {
+    for (const call of this.pending)
+      if (!call.node.cleanup && call.part.isWithinCancelled) call.cancelledAt ??= this.now;
+    this.#checkReceives();
+    const events = [
+      ...this.pending.flatMap((call) => endingsOf(call, this).map((ending) => this.#eventOf(call, ending))),
+      ...this.#cancellation(),
+    ];
+    const deadlineMs = Math.min(...events.filter(({ isOptional }) => !isOptional).map(({ untilMs }) => untilMs));
+    const first = events.filter(({ fromMs }) => fromMs <= deadlineMs + this.allowances.tieMs);
+    if (first.length === 0) return false;
+    const event = first.sort((a, b) => a.fromMs - b.fromMs)[this.#surroundings.choose(first.length)]!;
+    this.now = { fromMs: Math.max(this.now.fromMs, event.fromMs), untilMs: Math.max(this.now.untilMs, event.untilMs) };
+    event.happen();
+    return true;
+  }
+
+  /** While an async function that has lost is running, a receive must not begin behind another with its name. */
+  #checkReceives(): void {
+    if (this.run.state !== 'stuck' || this.matched < this.run.trace.length) return;
+    const hasLoser = this.pending.some(({ part }) => part.isWithinLosingFunction);
+    const names = this.pending.filter((call) => isListening(call, call.node.name)).map(({ node }) => node.name);
+    if (hasLoser && new Set(names).size < names.length) throw new Stuck();
+  }
+
+  #eventOf(call: ModelCall, { fromMs, untilMs, isOptional, outcome, signal }: Ending): Event {
+    const happen = (): void => {
+      this.pending = this.pending.filter((other) => other !== call);
+      this.signals = this.signals.filter((other) => other !== signal);
+      call.outcome = outcome;
+      call.continuation(outcome);
+    };
+    return { fromMs, untilMs, isOptional, happen };
+  }
+
+  #cancellation(): Event[] {
+    const input = this.run.inputs.find(({ kind }) => kind === 'cancel');
+    if (input === undefined || this.#root.isCancelled) return [];
+    const happen = (): void => {
+      this.#root.isCancelled = true;
+    };
+    return [{ ...instant(input.atMs), happen }];
+  }
+}

@@ -1,0 +1,87 @@
+/** A workflow program as data, with the signals and the cancellation that its run is sent. */
+
+interface CallBase {
+  /** Unique in the program, except that a receive has the name of its signal. */
+  readonly name: string;
+  readonly cleanup: boolean;
+}
+
+export interface Step extends CallBase {
+  readonly kind: 'step';
+  readonly durationMs: number;
+  /** How many of its first attempts throw an error that can be retried. */
+  readonly failures: number;
+  /** What the attempts after those do. */
+  readonly ending: 'succeeds' | 'fails' | 'refuses';
+  readonly attemptsMax: number;
+  readonly retryDelayMs: number;
+  readonly ignoresAbort: boolean;
+  readonly compensates: boolean;
+}
+
+export interface Sleep extends CallBase {
+  readonly kind: 'sleep';
+  readonly ms: number;
+}
+
+export interface Receive extends CallBase {
+  readonly kind: 'receive';
+  readonly timeoutMs: number | undefined;
+}
+
+export interface Child extends CallBase {
+  readonly kind: 'child';
+  readonly body: Block;
+  readonly compensates: boolean;
+}
+
+export type Call = Step | Sleep | Receive | Child;
+
+export interface Combinator {
+  readonly kind: 'Promise.all' | 'Promise.race' | 'Promise.any' | 'wf.race';
+  readonly members: readonly (Expression | AsyncFunction)[];
+}
+
+export interface AsyncFunction {
+  readonly kind: 'function';
+  readonly body: Block;
+}
+
+export type Expression = Call | Combinator;
+
+/** Races one receive against a new sleep up to `times` times, and runs `body` whenever no signal has come. */
+export interface Reminder {
+  readonly kind: 'remind';
+  readonly receive: Receive;
+  readonly sleep: Sleep;
+  readonly times: number;
+  readonly body: Block;
+}
+
+export interface Try {
+  readonly kind: 'try';
+  readonly body: Block;
+  readonly handler: Block | undefined;
+  readonly finalizer: Block | undefined;
+}
+
+export type Statement =
+  | Expression
+  | Reminder
+  | Try
+  | { readonly kind: 'if'; readonly condition: Expression; readonly body: Block; readonly otherwise: Block }
+  | { readonly kind: 'loop'; readonly times: number; readonly body: Block }
+  | { readonly kind: 'throw'; readonly message: string };
+
+/** Its value is that of its last statement. */
+export type Block = readonly Statement[];
+
+export type Input =
+  | { readonly kind: 'signal'; readonly atMs: number; readonly name: string; readonly value: string }
+  | { readonly kind: 'cancel'; readonly atMs: number };
+
+export interface Program {
+  readonly body: Block;
+  /** In the order of their times, which count from the start of the run. */
+  readonly inputs: readonly Input[];
+}

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { findDisagreement, report, seedsFrom, type Trial } from './check.fixture.ts';
+import { WAY_NAMES } from './ways.fixture.ts';
+
+const PROGRAMS_PER_WAY = 50;
+const SEED = process.env['QUORATE_SEED'];
+
+/** Names the situations that a trial has reached, to show that the programs and the faults are not idle. */
+function situationsOf({ models, runs }: Trial): string[] {
+  const calls = models.flatMap((model) => model.calls);
+  const logs = [...runs.values()].map(({ log }) => log);
+  const executions = logs.flatMap((log) => [...log.executions.values()]);
+  const reached = {
+    compensation: logs.some(({ compensations }) => compensations.length > 0),
+    retry: executions.flat().some(({ attempt }) => attempt > 1),
+    repeat: executions.some((each) => new Set(each.map(({ attempt }) => attempt)).size < each.length),
+    replay: logs.some(({ traces }) => traces.length > 1),
+    'call after a cancellation': calls.some(({ isRejected }) => isRejected),
+    'losing receive': calls.some(({ node, part }) => node.kind === 'receive' && !part.isAwaited),
+    'cancelled child': models.some(({ run, state }) => state === 'cancelled' && run.id.includes('/')),
+  };
+  return [...models.map(({ state }) => state), ...Object.entries(reached).flatMap(([name, is]) => (is ? [name] : []))];
+}
+
+// Each way has programs of its own here. The long test runs every program in every way.
+test.each(WAY_NAMES)('generated programs agree with the model: %s', async (way) => {
+  const first = 1 + WAY_NAMES.indexOf(way) * PROGRAMS_PER_WAY;
+  const seeds = SEED === undefined ? seedsFrom(first, PROGRAMS_PER_WAY) : [Number(SEED)];
+  const situations: string[] = [];
+  const finding = await findDisagreement(seeds, [way], (trial) => situations.push(...situationsOf(trial)));
+  if (finding !== undefined) expect.fail(await report(finding));
+  if (SEED !== undefined) return;
+  expect([...new Set(situations)]).toEqual(
+    expect.arrayContaining([
+      ...['completed', 'failed', 'cancelled', 'compensation', 'retry'],
+      ...['call after a cancellation', 'losing receive', 'cancelled child'],
+      ...(way === 'uninterrupted' ? [] : ['repeat', 'replay']),
+    ]),
+  );
+});
