@@ -35,6 +35,12 @@ export type AgendaEvent<E> = Timer<E> | Attempt<E> | (Arrival<E> & { readonly ca
 const isSignal = <E>(event: Candidate<E>): boolean =>
   event.kind === 'message' && event.letter.message.kind === 'signal';
 
+function isSuccess<E>(event: Candidate<E>): boolean {
+  if (event.kind === 'attempt') return event.entry === undefined || event.entry.kind === 'done';
+  const message = event.kind === 'message' ? event.letter.message : undefined;
+  return message?.kind === 'result' && message.outcome.kind === 'done';
+}
+
 export class Agenda<E> {
   readonly inbox: WorkflowInbox<E> = new WorkflowInbox();
   /** The inbox had no further messages at this time. */
@@ -60,7 +66,8 @@ export class Agenda<E> {
     // A receive that nothing awaits is paused with its timeout. If it is awaited again, the earlier event still wins.
     const isActive = call.cancellation === undefined && (id.type !== 'receive' || call.isAwaited);
     if (id.type === 'receive') this.inbox.listen(call, isActive && phase !== 'over');
-    else if (id.type === 'child') this.inbox.listen(call, phase === 'waiting');
+    // A child may have ended before its call was recorded, if the worker that started it has crashed.
+    else if (id.type === 'child') this.inbox.listen(call, phase !== 'over');
     this.#stopTimer(call);
     if (!isActive || untilMs === undefined) return;
     const timer = { kind: 'timer', atMs: untilMs, call } as const;
@@ -74,7 +81,7 @@ export class Agenda<E> {
 
   /**
    * Removes and returns the next events that can be recorded together, because the function's reaction to one cannot
-   * come between them. Returns undefined if the next event needs a fresh read of the inbox.
+   * come between them. Returns undefined if the next event must wait for a read of the inbox, or for a write.
    *
    * @param cancel A cancellation that has not taken effect. Only earlier events are returned.
    */
@@ -104,8 +111,14 @@ export class Agenda<E> {
     return event.kind === 'message' ? compareLetters(event.letter, cancel) < 0 : event.atMs < cancel.message.atMs;
   }
 
-  #isCertain({ kind, atMs }: Candidate<E>): boolean {
-    return kind === 'message' || atMs <= this.asOfMs || (kind === 'attempt' && this.inbox.listeners === 0);
+  /** A successful step needs no read while nothing else waits, because not even a cancellation would change its result. */
+  #isCertain(event: Candidate<E>): boolean {
+    // The result of a child that is being started must follow the entry of that start.
+    if (event.kind === 'message') return isSignal(event) || this.inbox.addresseeOf(event.letter).phase !== 'busy';
+    if (event.atMs <= this.asOfMs) return true;
+    return (
+      event.kind === 'attempt' && isSuccess(event) && this.inbox.listeners === 0 && this.#timers.first === undefined
+    );
   }
 
   /**
@@ -117,10 +130,14 @@ export class Agenda<E> {
     return event.kind === 'attempt' ? event.entry === undefined : isSignal(event);
   }
 
-  /** After the first event, the function may ask for a signal that is older than this one. */
+  /**
+   * After the first event, the function may ask for a signal that is older than this one. It may also cancel the call
+   * of this one, which changes every outcome except a success.
+   */
   #mayFollow(event: Candidate<E>, first: Candidate<E>): boolean {
-    const signalMs = this.inbox.firstSignal?.message.atMs ?? Infinity;
-    return !this.#isSolitary(event) && (event.atMs <= first.atMs || event.atMs < signalMs);
+    if (this.#isSolitary(event)) return false;
+    if (event.atMs <= first.atMs) return true;
+    return isSuccess(event) && event.atMs < (this.inbox.firstSignal?.message.atMs ?? Infinity);
   }
 
   #remove(event: Candidate<E>): AgendaEvent<E> {

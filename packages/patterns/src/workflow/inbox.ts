@@ -88,9 +88,14 @@ export class WorkflowInbox<E> {
     this.#change(addressOf(letter), ({ letters }) => letters.delete(letter));
   }
 
-  /** Consumes the {@link next} message, and returns the oldest call that was listening for it. */
+  /** Returns the oldest call that is listening for the {@link next} message. */
+  addresseeOf(letter: Letter<E>): Call<E> {
+    return this.#topics.get(addressOf(letter))!.receivers.first!;
+  }
+
+  /** Consumes the {@link next} message, and returns its addressee. */
   take(letter: Letter<E>): Call<E> {
-    const call = this.#topics.get(addressOf(letter))!.receivers.first!;
+    const call = this.addresseeOf(letter);
     this.listen(call, false);
     this.consume(letter.position);
     return call;

@@ -295,7 +295,8 @@ export class WorkflowReplay<E = unknown> {
   ): WorkflowEffect<E>[] {
     const { id, cancellation } = call;
     if (entry.message !== undefined) this.#agenda.inbox.consume(entry.message);
-    if (id.type === 'step' || id.type === 'transaction') this.#steppedAtMs = entry.atMs;
+    const isStep = id.type === 'step' || id.type === 'transaction';
+    if (isStep && entry.kind !== 'abandoned') this.#steppedAtMs = entry.atMs;
     if (call.compensates === true) call.outcome = entry;
     this.#calls.move(call, 'over');
     if (this.#isFrozen || call.isRejected === true || id.type === 'compensation') return [];

@@ -59,6 +59,8 @@ export class Children {
   readonly #run: ParentRun;
   /** The children that were started or cancelled under this claim. They may have ended before, and then send nothing. */
   readonly #addressed = new Map<string, Child>();
+  /** The jobs of the children that were started under this claim, and have not been cancelled. */
+  readonly #added = new Map<string, NewQueueJob>();
   /** By workflow and key, the id of the run that holds it: this one or an ancestor. */
   #holders: Promise<Map<string, string>> | undefined;
 
@@ -88,6 +90,7 @@ export class Children {
   /** @param child If it `isDetached`, the run does not wait for its end. */
   async cancel(child: Child & { readonly isDetached: boolean }): Promise<void> {
     const id = this.#idOf(child.call);
+    this.#added.delete(workflowCallKey(child.call));
     await this.#post(child.workflow, id, cancelMessage(child.workflow, id, this.#nowMs));
     if (child.isDetached) await this.#record('abandoned', child);
     else this.#addressed.set(workflowCallKey(child.call), child);
@@ -138,7 +141,10 @@ export class Children {
       return mismatch && this.#postResult(call, { kind: 'failed', error: errorDetailsOf(mismatch) });
     });
     await Promise.all(refusals);
-    for (const child of children) this.#addressed.set(workflowCallKey(child.call), child);
+    for (const [index, child] of children.entries()) {
+      this.#addressed.set(workflowCallKey(child.call), child);
+      this.#added.set(workflowCallKey(child.call), jobs[index]!);
+    }
     await Promise.all(children.map((child) => this.#record('waiting', child)));
   }
 
@@ -151,7 +157,12 @@ export class Children {
     const jobIds = children.map(({ call }) => jobIdOf(workflow, this.#idOf(call)));
     const jobs = await this.#jobs(workflow, jobIds);
     const posts = children.map((child, index) => {
-      const outcome = this.#outcomeOf(child, jobs.get(jobIds[index]!));
+      const job = jobs.get(jobIds[index]!);
+      const added = this.#added.get(workflowCallKey(child.call));
+      // A failover can lose a new child, and then accept the entry which says that it exists.
+      if (job === undefined && added !== undefined)
+        return this.#run.journal.persist(() => this.#storeOf(workflow).start([added]));
+      const outcome = this.#outcomeOf(child, job);
       return outcome && this.#postResult(child.call, outcome);
     });
     await Promise.all(posts);
