@@ -37,6 +37,8 @@ export interface Worker {
   readonly options: WorkerOptions;
   shared?: Coordinator;
   isAlive: boolean;
+  /** Set if not even its requests in flight arrive. */
+  isDisconnected?: true;
 }
 
 export class Deployment {
@@ -71,6 +73,11 @@ export class Deployment {
     this.#backend = new MemoryBackend(env);
     this.store = new ForgetfulQueues(env.clock, QUEUE);
     this.client = this.#define(this.#connect(env, undefined), env, undefined);
+  }
+
+  /** Whether any function has called a child so far. */
+  get hasChildren(): boolean {
+    return this.#bodies.size > 1;
   }
 
   /** Converts a time of the engine to one of the simulation. */
@@ -156,6 +163,7 @@ export class Deployment {
     if (worker?.isAlive === false) return NEVER();
     // The server's timer lets a request arrive although its sender has crashed or is paused.
     if (latencyMaxMs > 0) await sleep(this.server.env, this.dice.between(1, latencyMaxMs));
+    if (worker?.isDisconnected) return NEVER();
     const writes = this.store.writes;
     const response = call();
     if (this.store.writes > writes) this.#written(request);

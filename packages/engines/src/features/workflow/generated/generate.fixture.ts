@@ -4,6 +4,7 @@ import type {
   AsyncFunction,
   Block,
   Call,
+  Child,
   Combinator,
   Expression,
   Input,
@@ -23,6 +24,8 @@ interface Place {
   readonly depth: number;
   readonly isInChild: boolean;
   readonly isInLoop: boolean;
+  /** In a child that no cancellation reaches. */
+  readonly isExempt: boolean;
   /** In a `catch` or `finally` block, where most calls have `cleanup`. */
   readonly isCleaning: boolean;
 }
@@ -42,7 +45,7 @@ class Generator {
 
   program(): Program {
     const dice = this.#dice;
-    const place = { depth: 3, isInChild: false, isInLoop: false, isCleaning: false };
+    const place = { depth: 3, isInChild: false, isInLoop: false, isExempt: false, isCleaning: false };
     const body = [this.#statement(place), ...this.#block(place)];
     const inputs = Array.from(
       { length: dice.below(6) },
@@ -140,16 +143,14 @@ class Generator {
       [7, () => this.#step(place)],
       [4, () => this.#sleep(place)],
       [place.isInChild ? 1 : 6, () => this.#receive(place)],
-      [
-        place.depth < 0 || this.#calls >= this.#callsMax ? 0 : 2,
-        () => ({
-          kind: 'child',
-          ...this.#base('child', place),
-          compensates: this.#dice.chance(0.5),
-          body: this.#block({ ...inside(place), isInChild: true, isCleaning: false }),
-        }),
-      ],
+      [place.depth < 0 || this.#calls >= this.#callsMax ? 0 : 2, () => this.#child(place)],
     ]);
+  }
+
+  #child(place: Place): Child {
+    const base = this.#base('child', place);
+    const own = { ...inside(place), isInChild: true, isCleaning: false, isExempt: place.isExempt || base.cleanup };
+    return { kind: 'child', ...base, compensates: this.#dice.chance(0.5), body: this.#block(own) };
   }
 
   #step(place: Place): Step {
@@ -174,7 +175,7 @@ class Generator {
   #receive(place: Place): Receive {
     const { cleanup } = this.#base('receive', place);
     // Nothing else would end a receive that is exempt from cancellation.
-    const hasTimeout = cleanup || this.#dice.chance(place.isInChild ? 0.8 : 0.55);
+    const hasTimeout = cleanup || place.isExempt || this.#dice.chance(place.isInChild ? 0.8 : 0.55);
     const timeoutMs = hasTimeout ? this.#ms(3000) : undefined;
     return { kind: 'receive', name: this.#dice.pick(SIGNALS), cleanup, timeoutMs };
   }

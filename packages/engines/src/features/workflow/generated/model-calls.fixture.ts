@@ -46,8 +46,9 @@ export interface Situation {
   readonly pending: readonly ModelCall[];
   /** The signals that no receive has taken, including future ones. */
   readonly signals: readonly Signal[];
-  /** When the function has returned, if it has. */
-  readonly returnedAt: Span | undefined;
+  /** When the function has returned or thrown, if it has. */
+  readonly endedAt: Span | undefined;
+  readonly hasReturned: boolean;
   /** Returns undefined if that run does not exist. */
   childEnd(id: string, node: Child): ChildEnd | undefined;
 }
@@ -56,28 +57,39 @@ const REJECTION: Outcome = { error: CANCELLED };
 
 export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
   const { node, cancelledAt } = call;
-  const immediately = cancelledAt ? [{ ...cancelledAt, outcome: REJECTION }] : [];
-  if (call.isRejected) return immediately;
-  const { returnedAt } = situation;
+  // It may even come before an older signal that the function asks for at that moment.
+  const immediately = cancelledAt ? [{ ...cancelledAt, fromMs: 0, outcome: REJECTION }] : [];
+  const { endedAt, hasReturned } = situation;
   const endings = ownEndings(call, situation, immediately);
-  // "After a return, the losers of races do not hold it up." The cleanup of a function that has lost still does.
-  const isDropped =
-    returnedAt && node.kind !== 'step' && (node.cleanup ? !call.part.isAwaited : call.part.isWithinLoser);
-  return isDropped ? [{ ...returnedAt, outcome: REJECTION, isOptional: true }, ...endings] : endings;
+  // The run waits for its calls "except waits that have lost a race", and after a return "not for a child" that has.
+  const isLostChild = node.kind === 'child' && hasReturned && cancelledAt !== undefined && call.part.isWithinLoser;
+  const isLostWait = (node.kind === 'sleep' || node.kind === 'receive') && !call.part.isAwaited;
+  if (endedAt === undefined || !(isLostChild || isLostWait)) return endings;
+  return [{ ...endedAt, fromMs: 0, outcome: REJECTION, isOptional: true }, ...endings];
 }
 
 function ownEndings(call: ModelCall, situation: Situation, immediately: Ending[]): Ending[] {
   const { node, cancelledAt } = call;
   switch (node.kind) {
     case 'sleep':
-      return cancelledAt ? immediately : timer(call, node.ms, situation);
+      return cancelledAt
+        ? orOnTie(call, timer(call, node.ms, situation), situation, immediately)
+        : timer(call, node.ms, situation);
     case 'receive':
-      return cancelledAt ? immediately : receiveEndings(call, node, situation);
+      return cancelledAt
+        ? orOnTie(call, timer(call, node.timeoutMs, situation), situation, immediately)
+        : receiveEndings(call, node, situation);
     case 'step':
       return stepEndings(call, node, situation, immediately);
     case 'child':
       return childEndings(call, node, situation, immediately);
   }
+}
+
+/** Adds to the endings of a cancelled call those of its own that coincide with the cancellation. */
+function orOnTie({ cancelledAt }: ModelCall, own: Ending[], { allowances }: Situation, endings: Ending[]): Ending[] {
+  const tied = own.filter(({ fromMs }) => fromMs <= cancelledAt!.untilMs + allowances.tieMs);
+  return [...endings, ...tied.map((ending) => ({ ...ending, isOptional: true }))];
 }
 
 /** "A timer starts when a worker executes its call." */
@@ -107,7 +119,8 @@ function receiveEndings(call: ModelCall, { name, timeoutMs }: Receive, situation
 export const isFinal = ({ ending, attempt }: Execution, { attemptsMax }: Step): boolean =>
   ending !== undefined && ending !== 'aborts' && (ending !== 'throws' || attempt >= attemptsMax);
 
-function stepEndings(call: ModelCall, step: Step, { run, allowances }: Situation, immediately: Ending[]): Ending[] {
+function stepEndings(call: ModelCall, step: Step, situation: Situation, immediately: Ending[]): Ending[] {
+  const { run, allowances } = situation;
   const executions = run.log.executions.get(call.id) ?? [];
   const { cancelledAt } = call;
   // Among repeats, only the journal can tell which one counts.
@@ -115,17 +128,23 @@ function stepEndings(call: ModelCall, step: Step, { run, allowances }: Situation
     ? executions.find(({ token }) => token === run.recorded.get(call.id))
     : executions.at(-1);
   if (last?.ending === 'succeeds') return [{ ...instant(last.endMs!), outcome: { value: last.token } }];
-  if (cancelledAt === undefined)
-    return last && isFinal(last, step) ? [{ ...instant(last.endMs!), outcome: { error: last.token } }] : [];
-  const running = executions.filter(({ endMs = -1 }) => endMs >= cancelledAt.fromMs - allowances.tieMs);
+  const failure = last && isFinal(last, step) ? [{ ...instant(last.endMs!), outcome: { error: last.token } }] : [];
+  if (cancelledAt === undefined) return failure;
+  const running = executions.filter(
+    ({ endMs }) => endMs !== undefined && endMs >= cancelledAt.fromMs - allowances.tieMs,
+  );
   const endings = [...immediately, ...running.map(({ endMs }) => ({ ...instant(endMs!), outcome: REJECTION }))];
+  // If its worker has crashed or lost the run, the step ends only when another one continues.
+  if (allowances.repeats && executions.length > 0)
+    endings.push({ fromMs: cancelledAt.fromMs, untilMs: Number.POSITIVE_INFINITY, outcome: REJECTION });
   // That it does not reject while its callback is running is checked with the executions.
-  return endings.map((ending, index) => ({ ...ending, isOptional: index < endings.length - 1 }));
+  const rejections = endings.map((ending, index) => ({ ...ending, isOptional: index < endings.length - 1 }));
+  return orOnTie(call, failure, situation, rejections);
 }
 
 function childEndings(call: ModelCall, child: Child, situation: Situation, immediately: Ending[]): Ending[] {
   const end = situation.childEnd(childId(situation.run.id, call.id), child);
   if (end === undefined) return immediately;
   if (call.cancelledAt === undefined) return [end];
-  return ['value' in end.outcome ? end : { ...end, outcome: REJECTION }];
+  return 'value' in end.outcome ? [end] : orOnTie(call, [end], situation, [{ ...end, outcome: REJECTION }]);
 }

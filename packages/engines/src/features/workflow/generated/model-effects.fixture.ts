@@ -11,7 +11,7 @@ function ensure(holds: boolean, otherwise: string): void {
 export function checkEffects(model: ModelRun, runs: ReadonlyMap<string, ObservedRun>): void {
   const { run, state, outcome } = model;
   ensure(run.state === state, `expected the run to be ${state}, but it is ${run.state}: ${run.outcome}`);
-  if (outcome === undefined || state === 'stuck') return;
+  if (outcome === undefined || model.wasStuck) return;
   const expected = 'error' in outcome ? outcome.error : outcome.value;
   ensure(run.outcome === expected, `expected the run to end with ${expected}, but it has ended with ${run.outcome}`);
   const left = model.signals.map(({ value }) => value).join();
@@ -109,11 +109,8 @@ function checkChild({ allowances }: ModelRun, call: ModelCall, child: ObservedRu
 }
 
 /** Whether a call must be compensated if its run fails, may be, or must not be. */
-function compensationOf(
-  { run, allowances }: ModelRun,
-  { id, node, outcome, isRejected }: ModelCall,
-): 'must' | 'may' | 'never' {
-  if (!('compensates' in node) || !node.compensates || isRejected) return 'never';
+function compensationOf({ run, allowances }: ModelRun, { id, node, outcome }: ModelCall): 'must' | 'may' | 'never' {
+  if (!('compensates' in node) || !node.compensates) return 'never';
   if (outcome !== undefined && 'value' in outcome) return 'must';
   if (node.kind === 'child') return 'never';
   const executions = run.log.executions.get(id) ?? [];

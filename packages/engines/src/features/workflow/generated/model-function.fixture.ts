@@ -22,6 +22,11 @@ export class Part {
     return this.isCancelled || this.#parent?.isWithinCancelled === true;
   }
 
+  /** `wf.race()` cancels a call that is one of its members, even if it has `cleanup`. */
+  get isCancelledMember(): boolean {
+    return this.isCancelled && !this.#isFunction;
+  }
+
   get isWithinLoser(): boolean {
     return this.hasLost || this.#parent?.isWithinLoser === true;
   }
@@ -41,6 +46,8 @@ export interface Runtime {
   /** `then` is called by a later event, never by this call itself. */
   call(node: Call, part: Part, then: Continuation): void;
   trace(text: string): void;
+  /** Calls `proceed` within the current event, but perhaps after other parts of the function. */
+  soon(proceed: () => void): void;
 }
 
 /** It uses continuations instead of promises, so that it shares no scheduling with the code under test. */
@@ -139,7 +146,7 @@ export class ModelFunction {
       for (const loser of pending) loser.hasLost = true;
       // Like the function of a run, one that has won leaves no calls behind.
       for (const member of parts) member.isCancelled = kind === 'wf.race';
-      then(outcome);
+      this.#runtime.soon(() => then(outcome));
     };
     const begin = (index: number): void => {
       const member = members[index]!;
@@ -165,7 +172,7 @@ export class ModelFunction {
     return (outcome) => {
       const text = 'error' in outcome ? `throws ${outcome.error}` : `returns ${showValue(outcome.value)}`;
       this.#runtime.trace(`${label} ${text}`);
-      then(outcome);
+      this.#runtime.soon(() => then(outcome));
     };
   }
 }

@@ -45,13 +45,17 @@ export class ModelRun implements Runtime, Situation {
   readonly calls: ModelCall[] = [];
   pending: ModelCall[] = [];
   signals: Signal[];
-  returnedAt: Span | undefined;
+  endedAt: Span | undefined;
   /** The time of the latest event. */
   now: Span;
   /** The number of lines of the trace that agree. */
   matched = 0;
   state: 'running' | 'stuck' | 'completed' | 'failed' | 'cancelled' = 'running';
   outcome: Outcome | undefined;
+  /** Whether its function was stuck, so that it has made no further call. */
+  wasStuck = false;
+  /** The parts of the function that can continue within one event, in any order. */
+  #ready: (() => void)[] | undefined;
   readonly #surroundings: Surroundings;
   readonly #root = new Part(undefined, true);
   readonly #ids = new CallIds();
@@ -62,6 +66,10 @@ export class ModelRun implements Runtime, Situation {
     this.allowances = surroundings.allowances;
     this.signals = run.inputs.filter((input) => input.kind === 'signal');
     this.#surroundings = surroundings;
+  }
+
+  get hasReturned(): boolean {
+    return this.state === 'completed';
   }
 
   execute(body: Block): void {
@@ -76,7 +84,9 @@ export class ModelRun implements Runtime, Situation {
       while (this.pending.length > 0 && this.#deliverNext());
     } catch (error) {
       if (!(error instanceof Stuck)) throw error;
-      this.state = 'stuck';
+      this.wasStuck = true;
+      this.state = this.run.state === 'stuck' ? 'stuck' : 'cancelled';
+      this.outcome = { error: CANCELLED };
       return;
     }
     const waiting = this.pending.find(({ part, node }) => part.isAwaited || node.kind !== 'receive');
@@ -96,6 +106,11 @@ export class ModelRun implements Runtime, Situation {
     const call: ModelCall = { id, node, part, continuation, calledAt: this.now, isRejected };
     this.calls.push(call);
     this.pending.push(call);
+  }
+
+  soon(proceed: () => void): void {
+    if (this.#ready === undefined) proceed();
+    else this.#ready.unshift(proceed);
   }
 
   trace(text: string): void {
@@ -120,18 +135,22 @@ export class ModelRun implements Runtime, Situation {
     } else {
       this.state = 'completed';
       this.outcome = { value: showValue(outcome.value) };
-      this.returnedAt = this.now;
     }
+    this.endedAt = this.now;
     this.#root.isCancelled = true;
   }
 
   /** Returns false if nothing more can happen. */
   #deliverNext(): boolean {
     for (const call of this.pending)
-      if (!call.node.cleanup && call.part.isWithinCancelled) call.cancelledAt ??= this.now;
+      if (call.part.isCancelledMember || (!call.node.cleanup && call.part.isWithinCancelled))
+        call.cancelledAt ??= this.now;
     this.#checkReceives();
-    const events = [
-      ...this.pending.flatMap((call) => endingsOf(call, this).map((ending) => this.#eventOf(call, ending))),
+    const rejected = this.pending.filter(({ isRejected }) => isRejected);
+    const others = this.pending.filter(({ isRejected }) => !isRejected);
+    const events: Event[] = [
+      ...rejected.slice(0, 1).map(() => ({ ...this.now, fromMs: 0, happen: () => this.#rejectTogether(rejected) })),
+      ...others.flatMap((call) => endingsOf(call, this).map((ending) => this.#eventOf(call, ending))),
       ...this.#cancellation(),
     ];
     const deadlineMs = Math.min(...events.filter(({ isOptional }) => !isOptional).map(({ untilMs }) => untilMs));
@@ -143,9 +162,19 @@ export class ModelRun implements Runtime, Situation {
     return true;
   }
 
+  /** "Every later call rejects." They do so together, so the order of microtasks decides which part continues first. */
+  #rejectTogether(calls: readonly ModelCall[]): void {
+    const ready = calls.map((call) => this.#eventOf(call, { ...this.now, outcome: { error: CANCELLED } }).happen);
+    this.#ready = ready.length > 1 ? ready : undefined;
+    while (ready.length > 0) ready.splice(this.#surroundings.choose(ready.length), 1)[0]!();
+    this.#ready = undefined;
+  }
+
   /** While an async function that has lost is running, a receive must not begin behind another with its name. */
   #checkReceives(): void {
-    if (this.run.state !== 'stuck' || this.matched < this.run.trace.length) return;
+    const { state, inputs, trace } = this.run;
+    const isCancelled = state === 'cancelled' && inputs.some(({ kind }) => kind === 'cancel');
+    if ((state !== 'stuck' && !isCancelled) || this.matched < trace.length) return;
     const hasLoser = this.pending.some(({ part }) => part.isWithinLosingFunction);
     const names = this.pending.filter((call) => isListening(call, call.node.name)).map(({ node }) => node.name);
     if (hasLoser && new Set(names).size < names.length) throw new Stuck();
@@ -167,6 +196,8 @@ export class ModelRun implements Runtime, Situation {
     const happen = (): void => {
       this.#root.isCancelled = true;
     };
-    return [{ ...instant(input.atMs), happen }];
+    // "Only a run that has recorded nothing yet is cancelled ahead of" the earlier events.
+    const fromMs = this.run.isCancelledUnbegun ? this.run.startedMs : input.atMs;
+    return [{ fromMs, untilMs: input.atMs, happen }];
   }
 }

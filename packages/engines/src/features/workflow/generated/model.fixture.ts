@@ -104,7 +104,7 @@ export function judge(program: Program, runs: ReadonlyMap<string, ObservedRun>, 
   const first = stuck ?? runs.get(ROOT_ID)!;
   judge.explain(first, bodyOf(program, first.id));
   const models = [...judge.models.values()];
-  if (stuck !== undefined) return models;
+  if (models.some(({ wasStuck }) => wasStuck)) return models;
   const called = models.flatMap(({ run, calls }) => calls.map(({ id }) => childId(run.id, id)));
   const orphan = [...runs.keys()].find((id) => id !== ROOT_ID && !called.includes(id));
   if (orphan !== undefined) throw new RunDisagreement(`${orphan} exists, but no run has called it`);

@@ -50,6 +50,8 @@ export interface ObservedRun {
   /** The result, or the message of the error. */
   readonly outcome: string | undefined;
   readonly startedMs: number;
+  /** Whether its cancellation found it without any record. */
+  readonly isCancelledUnbegun: boolean;
   readonly finishedMs: number;
   /** The values of the signals that the run still lists. */
   readonly unreceived: readonly unknown[];

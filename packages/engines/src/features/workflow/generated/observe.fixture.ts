@@ -107,7 +107,8 @@ async function observeRun(
   const { id, state, result, error, errorDetails, startedAt, finishedAt, cancelledAt, signals } = info;
   const timerStarts = new Map<string, number>();
   const recorded = new Map<string, string>();
-  for (const entry of (await deployment.client.history(id)).journal as Entry[]) {
+  const journal = (await deployment.client.history(id)).journal as Entry[];
+  for (const entry of journal) {
     if (!('call' in entry) || entry.call.type === 'compensation') continue;
     const call = callId(entry.call.name, entry.call.occurrence);
     if (entry.kind === 'waiting') timerStarts.set(call, deployment.sinceStart(entry.atMs));
@@ -125,6 +126,7 @@ async function observeRun(
     recorded,
     state,
     outcome: result ?? (errorDetails ? showError(errorDetails) : error),
+    isCancelledUnbegun: journal[0]?.kind === 'cancelling',
     startedMs: deployment.sinceStart(startedAt.getTime()),
     finishedMs: finishedAt ? deployment.sinceStart(finishedAt.getTime()) : Number.POSITIVE_INFINITY,
     unreceived: signals.map(({ value }) => value),
