@@ -1,4 +1,5 @@
 /** Each bug in workflows must make one of a few hundred generated programs disagree with the model. */
+import { createRequire } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
@@ -7,7 +8,8 @@ import { changeOf, runChanged } from './mutant-runner.ts';
 
 const ENGINES = fileURLToPath(new URL('../../../packages/engines', import.meta.url));
 const SEEDS = 300;
-const SEARCH = `
+const PROGRAM = `
+const { findDisagreement, seedsFrom } = await import(input.fixtures);
 console.log(JSON.stringify((await findDisagreement(seedsFrom(input.first, input.count), [input.way])) ?? null));
 `;
 
@@ -46,6 +48,10 @@ const MUTANTS = [
 const fromBuild: Plugin = {
   name: 'from-build',
   setup(bundler) {
+    bundler.onResolve({ filter: /^@quorate\// }, ({ path }) => ({
+      path: pathToFileURL(createRequire(import.meta.url).resolve(path)).href,
+      external: true,
+    }));
     bundler.onResolve({ filter: /^\./ }, ({ path, importer }) => {
       if (path.endsWith('.fixture.ts')) return undefined;
       const built = pathToFileURL(resolve(dirname(importer), path)).href.replace('/engines/src/', '/engines/dist/');
@@ -54,7 +60,8 @@ const fromBuild: Plugin = {
   },
 };
 
-let program: string;
+/** The URL of the bundle. */
+let fixtures: string;
 
 beforeAll(async () => {
   const { outputFiles } = await build({
@@ -63,16 +70,15 @@ beforeAll(async () => {
     write: false,
     format: 'esm',
     target: 'node20',
-    packages: 'external',
     plugins: [fromBuild],
   });
-  program = outputFiles[0]!.text + SEARCH;
+  fixtures = `data:text/javascript,${encodeURIComponent(outputFiles[0]!.text)}`;
 });
 
 test.each(MUTANTS)('generated workflows detect that $name', async (mutant) => {
   const { way } = mutant;
-  const finding = await runChanged(changeOf(mutant), program, { way, first: 1, count: SEEDS });
+  const finding = await runChanged(changeOf(mutant), PROGRAM, { fixtures, way, first: 1, count: SEEDS });
   expect(finding).toMatchObject({ way, seed: expect.any(Number) });
   const { seed } = finding as { seed: number };
-  expect(await runChanged(undefined, program, { way, first: seed, count: 1 }), 'without the bug').toBeNull();
+  expect(await runChanged(undefined, PROGRAM, { fixtures, way, first: seed, count: 1 }), 'without the bug').toBeNull();
 });

@@ -117,10 +117,15 @@ async function observeRun(
   }
   const log = deployment.logOf(id);
   const finisher = deployment.finishers.get(jobIdOf(WORKFLOW, id));
+  // After a failover, one worker can hold both the lost claim of a run and the new one.
+  const traces = log.traces
+    .filter(({ worker }) => worker === finisher)
+    .map(({ lines }) => lines)
+    .sort((a, b) => a.at(-1)!.atMs - b.at(-1)!.atMs);
   return {
     id,
     log,
-    trace: log.traces.findLast(({ worker }) => worker === finisher)?.lines ?? [],
+    trace: traces.at(-1) ?? [],
     inputs: sent ?? (cancelledAt ? [{ kind: 'cancel', atMs: deployment.sinceStart(cancelledAt.getTime()) }] : []),
     timerStarts,
     recorded,
