@@ -160,16 +160,17 @@ export class Deployment {
   async #request(env: Env, request: Write, call: () => Promise<unknown>): Promise<unknown> {
     const { worker } = request;
     const latencyMaxMs = worker?.options.latencyMaxMs ?? 0;
-    if (worker?.isAlive === false) return NEVER();
+    const isDead = (): boolean => worker?.isAlive === false;
+    if (isDead()) return NEVER();
     // The server's timer lets a request arrive although its sender has crashed or is paused.
     if (latencyMaxMs > 0) await sleep(this.server.env, this.dice.between(1, latencyMaxMs));
     if (worker?.isDisconnected) return NEVER();
     const writes = this.store.writes;
     const response = call();
     if (this.store.writes > writes) this.#written(request);
-    if (latencyMaxMs > 0 && worker?.isAlive) await sleep(env, this.dice.between(1, latencyMaxMs));
+    if (latencyMaxMs > 0 && !isDead()) await sleep(env, this.dice.between(1, latencyMaxMs));
     const value = await response;
-    return worker?.isAlive === false ? NEVER() : value;
+    return isDead() ? NEVER() : value;
   }
 
   #written(write: Write): void {
