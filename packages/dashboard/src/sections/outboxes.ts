@@ -17,7 +17,7 @@ import {
 } from './values.ts';
 
 const TITLE = 'Outboxes';
-/** The outbox store has no cursor, and returns whole bodies. */
+/** They are searched in memory, with their whole bodies. */
 const DEAD_LETTERS_MAX = 200;
 const BLOCKS_KEY = badge('Blocks its key', 'bad');
 
@@ -29,8 +29,11 @@ export const outboxesSection: Section = {
     const { outbox, message } = params;
     if (outbox === undefined) return { title: TITLE, blocks: [await outboxesTable(shared, params)] };
     const letters = await shared.outbox(outbox).deadLetters({ limit: DEAD_LETTERS_MAX });
-    if (message === undefined)
-      return { title: outbox, trail: [link(TITLE, {})], blocks: [deadLettersTable(outbox, letters, params)] };
+    if (message === undefined) {
+      const later = await shared.outbox(outbox).deadLetters({ limit: 1, after: letters.at(-1)?.position });
+      const title = later.length === 0 ? 'Dead letters' : `The oldest ${counted(letters.length, 'dead letter')}`;
+      return { title: outbox, trail: [link(TITLE, {})], blocks: [deadLettersTable(title, outbox, letters, params)] };
+    }
     const letter = letters.find(({ id }) => id === message);
     if (letter === undefined) throw notFound(`Message ${message} is no longer a dead letter of ${outbox}.`);
     return deadLetterView(outbox, letter);
@@ -64,11 +67,11 @@ async function outboxesTable(shared: Shared, params: Params): Promise<Table> {
   };
 }
 
-function deadLettersTable(outbox: string, letters: readonly DeadLetter[], params: Params): Table {
+function deadLettersTable(title: string, outbox: string, letters: readonly DeadLetter[], params: Params): Table {
   const { items, footer } = pageOf(letters, params, ({ id, key, why, body }) => [id, key, why, toJsonText(body)]);
   return {
     kind: 'table',
-    title: letters.length < DEAD_LETTERS_MAX ? 'Dead letters' : `The oldest ${DEAD_LETTERS_MAX} dead letters`,
+    title,
     search: 'Search by id, key, body or error',
     columns: ['Message', 'Key', 'Body', 'Error'],
     rows: items.map((letter) => ({

@@ -181,6 +181,12 @@ export const outboxCases: readonly EngineCase[] = [
         ],
         'dead letters',
       );
+      const pages = await Promise.all(parked.map(({ position }) => outbox.deadLetters({ after: position })));
+      expectEqual(
+        pages.map((page) => page.map(({ id }) => id)),
+        [[parked[1]!.id], []],
+        'the dead letters after each one',
+      );
       refused.clear();
       expectEqual(
         [await outbox.redrive('a'), await outbox.drop('b'), await outbox.redrive('c')],

@@ -20,6 +20,8 @@ export interface NumberedMessage extends OutboxMessage {
 
 /** A dead letter as it is stored. */
 export interface AsideMessage extends OutboxMessage {
+  /** The position at which its delivery failed. */
+  readonly position: number;
   /** The error of its last delivery. */
   readonly why: string;
   /** Whether it blocks later messages with the same key. */
@@ -91,8 +93,9 @@ export interface OutboxStore<Tx> {
    * Lists the dead letters by position, without the messages that they block.
    *
    * @param sizeMax The list ends before its bodies exceed this many bytes, but never before the first.
+   * @param after Lists only those with a greater position.
    */
-  parked(outbox: string, limit: number, sizeMax?: number): Promise<readonly AsideMessage[]>;
+  parked(outbox: string, limit: number, sizeMax?: number, after?: number): Promise<readonly AsideMessage[]>;
   /** Lists the outboxes that contain messages, sorted by name. */
   list?(): Promise<readonly OutboxStatus[]>;
   /** Unblocks a key. Its dead letters are requeued in order, or deleted if `drops` is set. Returns their number. */

@@ -1,13 +1,22 @@
 import type { Coordinator, DeadLetter, ListOptions } from '@quorate/engines';
 import { type Action, type Listing, listed } from './engine-command.ts';
 
+const PAGE_MAX = 1000;
+
+/** Leaves out the message bodies, which may be large and confidential. */
 async function allDeadLetters(
   shared: Coordinator<never>,
   name: string,
   time: ListOptions,
-): Promise<readonly DeadLetter[]> {
-  const count = (await shared.outboxes(time)).find((each) => each.name === name)?.parked ?? 0;
-  return shared.outbox(name).deadLetters({ limit: Math.max(1, count), ...time });
+): Promise<readonly Omit<DeadLetter, 'body' | 'position'>[]> {
+  const letters: Omit<DeadLetter, 'body' | 'position'>[] = [];
+  for (let after = 0; ; ) {
+    const page = await shared.outbox(name).deadLetters({ limit: PAGE_MAX, after, ...time });
+    if (page.length === 0) return letters;
+    for (const { id, key, why, errorDetails, holdsKey } of page)
+      letters.push({ id, key, why, ...(errorDetails && { errorDetails }), holdsKey });
+    after = page.at(-1)!.position;
+  }
 }
 
 function action(name: 'redrive' | 'drop', description: string, result: string): Action {
@@ -55,14 +64,7 @@ export const outbox: Listing = {
         const since = each.since === undefined ? undefined : new Date(each.since);
         return [each.name, each.waiting, each.parked, since];
       });
-    // Leave out the message bodies, which may be confidential.
-    const letters = (await allDeadLetters(shared, only, time)).map(({ id, key, why, errorDetails, holdsKey }) => ({
-      id,
-      key,
-      why,
-      errorDetails,
-      holdsKey,
-    }));
+    const letters = await allDeadLetters(shared, only, time);
     return listed(['ID', 'KEY', 'BLOCKS KEY', 'ERROR'], letters, ({ id, key, why, holdsKey }) => [
       id,
       key,

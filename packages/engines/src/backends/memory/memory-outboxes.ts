@@ -72,14 +72,22 @@ export class MemoryOutboxes implements OutboxStore<never> {
     const [entry] = this.#outbox(outbox).after(position - 1, 1);
     if (entry?.position !== position) return this.#outbox(outbox).park(position, holdsKey, why);
     this.#outbox(outbox).park(position, holdsKey, why);
-    this.#aside.set(entry.message.id, { ...entry.message, why, holdsKey });
+    this.#aside.set(entry.message.id, { ...entry.message, position, why, holdsKey });
     return true;
   }
 
-  async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
+  async parked(
+    outbox: string,
+    limit: number,
+    sizeMax: number = Infinity,
+    after: number = 0,
+  ): Promise<readonly AsideMessage[]> {
     const entries = [...this.#outbox(outbox).parked.values()].flatMap((parked) => parked.entries);
     const aside = entries.sort((a, b) => a.position - b.position).map(({ message }) => this.#aside.get(message.id));
-    const letters = aside.filter((each) => each !== undefined).slice(0, limit);
+    const letters = aside
+      .filter((each) => each !== undefined)
+      .filter(({ position }) => position > after)
+      .slice(0, limit);
     const sizes = letters.map(({ body }) => body.length);
     return letters.slice(0, countFitting(sizes, sizeMax));
   }

@@ -229,16 +229,26 @@ from ${tables.outbox} group by name order by name ${ALL}`;
     }));
   }
 
-  async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
+  async parked(
+    outbox: string,
+    limit: number,
+    sizeMax: number = Infinity,
+    after: number = 0,
+  ): Promise<readonly AsideMessage[]> {
     const { tables, query } = this.#parts;
-    const parked = `from ${tables.outbox} where name = ? and why is not null order by pos limit ?`;
-    const sizes = await query(`select length(body) as size ${parked}`, [bytes(outbox), Math.ceil(limit)]);
+    const parked = `from ${tables.outbox} where name = ? and why is not null and pos > ? order by pos limit ?`;
+    const sizes = await query(`select length(body) as size ${parked}`, [bytes(outbox), after, Math.ceil(limit)]);
     const count = countFitting(
       sizes.rows.map((row) => Number(row['size'])),
       sizeMax,
     );
-    const { rows } = await query(`select id, word, body, why, holds ${parked}`, [bytes(outbox), count]);
-    return rows.map((row) => ({ ...messageOf(row), why: String(row['why']), holdsKey: Number(row['holds']) === 1 }));
+    const { rows } = await query(`select id, word, body, pos, why, holds ${parked}`, [bytes(outbox), after, count]);
+    return rows.map((row) => ({
+      ...messageOf(row),
+      position: Number(row['pos']),
+      why: String(row['why']),
+      holdsKey: Number(row['holds']) === 1,
+    }));
   }
 
   /** This can deadlock with the relay, which locks the same rows in a different order. It is then repeated. */

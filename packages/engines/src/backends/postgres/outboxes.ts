@@ -109,8 +109,8 @@ where ${lockTimeout} and name = $1 and why is null and pos = any (array(select o
     this.#park = `with held as materialized (${held(5, 'true')}), ${turn}, parked as (
   update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and (select has from turn) returning 1)
 select exists (select from held) as may, exists (select from parked) as found, (select has from turn) as turn`;
-    this.#parked = `select id, key, body::text as body, why, holds from ${outbox}
-where name = $1 and why is not null order by pos limit $2::bigint`;
+    this.#parked = `select id, key, body::text as body, pos, why, holds from ${outbox}
+where name = $1 and why is not null and pos > $3::bigint order by pos limit $2::bigint`;
     this.#parkedSizes = `select octet_length(body) as size from (${this.#parked}) as parked`;
     this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
   ${MICROSECONDS('min(sent_at)')} as since
@@ -209,10 +209,21 @@ select count(*)::int as count from aside`;
     return row['found'] === true;
   }
 
-  async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
-    const sizes = (await this.#query(this.#parkedSizes, [outbox, Math.ceil(limit)])).map((row) => Number(row['size']));
-    const rows = await this.#query(this.#parked, [outbox, countWithin(sizes, sizeMax)]);
-    return rows.map((row) => ({ ...messageOf(row), why: row['why'] as string, holdsKey: row['holds'] === true }));
+  async parked(
+    outbox: string,
+    limit: number,
+    sizeMax: number = Infinity,
+    after: number = 0,
+  ): Promise<readonly AsideMessage[]> {
+    const found = await this.#query(this.#parkedSizes, [outbox, Math.ceil(limit), String(after)]);
+    const sizes = found.map((row) => Number(row['size']));
+    const rows = await this.#query(this.#parked, [outbox, countWithin(sizes, sizeMax), String(after)]);
+    return rows.map((row) => ({
+      ...messageOf(row),
+      position: Number(row['pos']),
+      why: row['why'] as string,
+      holdsKey: row['holds'] === true,
+    }));
   }
 
   async list(): Promise<readonly OutboxStatus[]> {

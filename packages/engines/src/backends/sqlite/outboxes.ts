@@ -103,21 +103,27 @@ export class SqliteOutboxes implements OutboxStore<SqliteDatabase> {
     });
   }
 
-  async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
+  async parked(
+    outbox: string,
+    limit: number,
+    sizeMax: number = Infinity,
+    after: number = 0,
+  ): Promise<readonly AsideMessage[]> {
     const parked = `from quorate_outbox indexed by quorate_outbox_dead
-      where name = ? and why is not null order by position limit ?`;
+      where name = ? and why is not null and position > ? order by position limit ?`;
     type Row = Omit<AsideMessage, 'holdsKey'> & { holds: number };
     const rows = await this.#database.run((sql) => {
       const sizes = sql.all<{ size: number }>(
         `select length(cast(body as blob)) as size ${parked}`,
         outbox,
+        after,
         Math.ceil(limit),
       );
       const count = countFitting(
         sizes.map(({ size }) => size),
         sizeMax,
       );
-      return sql.all<Row>(`select id, key, body, why, holds ${parked}`, outbox, count);
+      return sql.all<Row>(`select id, key, body, position, why, holds ${parked}`, outbox, after, count);
     });
     return rows.map(({ holds, ...message }) => ({ ...message, holdsKey: holds === 1 }));
   }

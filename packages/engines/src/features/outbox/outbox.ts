@@ -22,6 +22,7 @@ import { Election } from '../lock/election.ts';
 import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { outsideAll } from '../lock/scopes.ts';
+import { checkInteger } from '../queue/options.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import { withErrors } from './dead-letter-errors.ts';
 import { outboxStoreOf, unblockKey } from './dead-letters.ts';
@@ -39,7 +40,7 @@ const RELAY_OPTIONS: Names<RelayOptions> = {
   pollMs: true,
   ttlMs: true,
 };
-const DEAD_LETTER_OPTIONS: Names<DeadLetterOptions> = { limit: true, timeoutMs: true };
+const DEAD_LETTER_OPTIONS: Names<DeadLetterOptions> = { limit: true, after: true, timeoutMs: true };
 
 export type { Deliver, Delivery, Message } from './delivery.ts';
 
@@ -76,6 +77,8 @@ export interface RelayOptions {
 export interface DeadLetterOptions {
   /** Maximum number of messages to return. Default 100. */
   readonly limit?: number;
+  /** The `position` of the last dead letter of the previous page. */
+  readonly after?: number | undefined;
   /** Timeout of the query, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number;
 }
@@ -84,6 +87,8 @@ export interface DeadLetterOptions {
 export interface DeadLetter<M = unknown> extends Message<M> {
   /** The id that its deliveries had. */
   readonly id: string;
+  /** The position that its deliveries had. Pass it as `after` to list the next page. */
+  readonly position: number;
   /** The error of the last attempt. */
   readonly why: string;
   /** The class name, stack and causes of that error, if they were recorded. */
@@ -221,17 +226,20 @@ export class Outbox<Tx = never, M = unknown> {
 
   /**
    * Lists the dead letters, oldest first. Messages requeued by `redrive()` or `drop()` count as sent at that time. A
-   * body that is not valid JSON, after a manual edit, is returned as a string. The list ends early at 16 MiB.
+   * body that is not valid JSON, after a manual edit, is returned as a string. A page ends early at 16 MiB, so
+   * continue with `after` until one is empty.
    */
   async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
     checkKnown('outbox.deadLetters', options, DEAD_LETTER_OPTIONS);
-    const { limit = 100, timeoutMs } = options;
+    const { limit = 100, after = 0, timeoutMs } = options;
+    checkInteger('after', after, 0);
     if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
     if (!Number.isSafeInteger(checkAbove('limit', limit, 0))) throw invalid(`limit must be an integer, not ${limit}`);
     const found = await withTimeouts(this.#context.env, this.#store as OutboxStore<never>, timeoutMs).parked(
       this.name,
       limit,
       BATCH_MAX_BYTES,
+      after,
     );
     const letters = await withErrors(this.#context, this.name, found, timeoutMs);
     const { values } = this.#context;
