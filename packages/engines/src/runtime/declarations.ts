@@ -89,7 +89,11 @@ export function replacementOf<T>({ successor }: Definition<T>): T | undefined {
 }
 
 const identityOf = ({ identity, allowsClosures }: Declaration): readonly unknown[] =>
-  allowsClosures === true ? identity.map(String) : identity;
+  allowsClosures === true ? identity.map(sourceOf) : identity;
+
+/** All bound functions have the same source text, so only their names tell two methods apart. */
+const sourceOf = (part: unknown): string =>
+  typeof part === 'function' && part.name.startsWith('bound ') ? part.name : String(part);
 
 const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean =>
   a.length === b.length && a.every((part, index) => part === b[index]);

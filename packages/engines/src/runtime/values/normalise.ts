@@ -86,6 +86,12 @@ export class Normaliser {
     const names = Object.keys(value);
     if (OPAQUE.has(kind) || (names.length === 0 && kind !== 'Object')) throw this.#refusal(`a ${kind}`);
     if (names.length === 0 && hasMethods(value)) throw this.#refusal(`${describe(value)} without public fields`);
+    const getter = isInstance ? privateGetterOf(Object.getPrototypeOf(value)) : undefined;
+    if (getter !== undefined)
+      throw this.#refusal(
+        `${describe(value)} whose ${getter} is in a private field`,
+        'add toJSON(), or pass plain data',
+      );
     // In a class, a field that holds a function is a method.
     return this.#copyFields(value as Record<string, unknown>, names, isInstance || this.#rules.dropsMethods === true);
   }
@@ -156,6 +162,19 @@ export class Normaliser {
 }
 
 const describe = (value: object): string => `an instance of ${value.constructor?.name || 'a class'}`;
+
+const privateGetters = new WeakMap<object, string | undefined>();
+
+/** Returns the name of a getter that reads a private field. It looks like data, but a copy would lack it. */
+function privateGetterOf(prototype: object | null): string | undefined {
+  if (prototype === null) return undefined;
+  if (!privateGetters.has(prototype)) {
+    const properties = Object.entries(Object.getOwnPropertyDescriptors(prototype));
+    const [name] = properties.find(([, { get }]) => String(get).includes('this.#')) ?? [];
+    privateGetters.set(prototype, name ?? privateGetterOf(Object.getPrototypeOf(prototype)));
+  }
+  return privateGetters.get(prototype);
+}
 
 /** Whether its class defines more than a constructor. The row classes of drivers often do not. */
 const hasMethods = (value: object): boolean =>

@@ -164,3 +164,21 @@ test('comparison ignores the order of keys, and nothing else', () => {
   ];
   expect(new Set([...distinct, Buffer.from('b')].map(digestOfValue)).size).toBe(distinct.length + 1);
 });
+
+test('an instance that exposes a private field is refused, unless it has toJSON()', () => {
+  class Money {
+    readonly currency = 'EUR';
+    readonly #cents = 5;
+    get cents(): number {
+      return this.#cents;
+    }
+  }
+  class Price extends Money {}
+  class Total extends Money {
+    toJSON(): number {
+      return this.cents;
+    }
+  }
+  expect(() => encode({ price: new Price() })).toThrow('price in data is an instance of Price whose cents is');
+  expect(roundTrip(new Total())).toBe(5);
+});
