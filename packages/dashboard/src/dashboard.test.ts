@@ -259,6 +259,25 @@ test('a run shows its timeline and its child, and can be signalled, redriven and
   expect([await act('terminate', run), (await viewOf('workflows', run)).actions]).toEqual([409, []]);
 }, 60_000);
 
+test('a signal is not stored in plain text in a run that has a codec', async () => {
+  const codec = { encode: btoa, decode: atob };
+  const encoding = new Coordinator(shared.backend, shared.context.env, undefined, { codec });
+  onTestFinished(() => encoding.close());
+  const orders = encoding.workflow('orders', (wf, _: string) => wf.receive('card'));
+  await orders.start('7', 'lamp');
+  const signal = {
+    api: 'action',
+    section: 'workflows',
+    action: 'signal',
+    workflow: 'orders',
+    run: '7',
+    signal: 'card',
+  };
+  expect((await send({ ...signal, value: '"4242"' })).status).toBe(409);
+  expect((await send(signal)).status).toBe(200);
+  expect((await orders.get('7'))?.signals).toMatchObject([{ value: true }]);
+});
+
 test('values of any type are shown, and those that cannot be decoded as encoded', async () => {
   const codec = { encode: btoa, decode: atob };
   const encoding = new Coordinator(shared.backend, shared.context.env, undefined, { codec });

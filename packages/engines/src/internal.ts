@@ -1,6 +1,7 @@
 /** The runtime of a coordinator, for the workspace packages that build on it. Not a subpath of `quorate`. */
 export { timeOfList } from './features/inspection/options.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
+export { wouldExposeSignal } from './features/workflow/exposed-signal.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { OpenError, parseBackendUrl, withoutSecrets } from './open/url.ts';
 export { PendingSet } from './runtime/async/pending-set.ts';

@@ -198,6 +198,19 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(events).toMatchObject([{ body: { total: '7' } }, { body: '[encoded]' }]);
   });
 
+  test('send a signal in plain text to a run with a codec only with --unencoded', async () => {
+    await using shared = postgres(pool, { codec: { encode: btoa, decode: atob }, schema: 'encoded' });
+    await shared.prepare();
+    const orders = shared.workflow('orders', (wf, _: string) => wf.receive('card'));
+    await orders.start('7', 'lamp');
+    const signal = (...args: string[]) => ask('workflows', 'signal', 'orders', '7', ...args, '--prefix', 'encoded');
+    expect(await Promise.all([signal('card', '4242'), signal('amount', '20', '--unencoded')])).toMatchObject([
+      { status: 1, err: expect.stringContaining('--unencoded') },
+      { status: 0 },
+    ]);
+    expect((await orders.get('7'))?.signals).toMatchObject([{ name: 'amount', value: 20 }]);
+  });
+
   test('list locks, jobs, messages and sagas as tables and as JSON', async () => {
     const shared = postgres(pool);
     await shared.prepare();

@@ -32,7 +32,7 @@ export const sagasSection: Section = {
     async retry({ admin }, params) {
       const [name, id] = [required(params, 'saga'), required(params, 'id')];
       if (!(await admin.retrySaga(name, id))) throw conflict(`${id} is no longer stuck.`);
-      return `Resumed ${id}. An instance that calls recover() continues it.`;
+      return `Resumed ${id}. An instance that defines the saga continues it.`;
     },
   },
 };

@@ -21,6 +21,7 @@ export interface ListingFlags {
   readonly priority?: number;
   readonly delay?: number;
   readonly follow?: boolean;
+  readonly unencoded?: boolean;
   /** For an action that prints by itself. It returns an empty message and no objects. */
   readonly json?: boolean;
 }

@@ -18,7 +18,7 @@ export const sagas: Listing = {
       async run(shared, [name, id], time) {
         if (!(await shared.admin.retrySaga(name!, id!, time)))
           throw new Error(`saga ${id} of ${name} is not stuck: it is running or has ended`);
-        const message = `saga ${id} of ${name}: resumed; an instance that calls recover() continues it`;
+        const message = `saga ${id} of ${name}: resumed; an instance that defines the saga continues it`;
         return { message, object: { name, id } };
       },
     },

@@ -1,5 +1,5 @@
 import type { Coordinator, ListOptions, WorkflowRunInfo, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
-import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
+import { formatErrorDetails, toJsonText, wouldExposeSignal } from '@quorate/engines/internal';
 import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -104,9 +104,11 @@ function parsed(json: string): unknown {
 
 /** An action whose first argument is the name of a workflow. */
 const onWorkflow =
-  (run: (workflow: WorkflowRuns, args: readonly string[]) => ReturnType<Action['run']>): Action['run'] =>
-  async (shared, [name, ...args], time) => {
-    const { message, object } = await run(shared.admin.workflow(name!, time), args);
+  (
+    run: (workflow: WorkflowRuns, args: readonly string[], flags: ListingFlags) => ReturnType<Action['run']>,
+  ): Action['run'] =>
+  async (shared, [name, ...args], time, flags) => {
+    const { message, object } = await run(shared.admin.workflow(name!, time), args, flags);
     return { message, object: { name, ...object } };
   };
 
@@ -132,8 +134,14 @@ const actions: readonly Action[] = [
     name: 'signal',
     arguments: ['<name>', '<id>', '<signal>', '<json>'],
     description: 'send a value to a run',
-    run: onWorkflow(async (workflow, [id, signal, json]) => {
-      await workflow.signal(id!, signal!, parsed(json!));
+    flags: ['unencoded'],
+    run: onWorkflow(async (workflow, [id, signal, json], { unencoded }) => {
+      const value = parsed(json!);
+      if (unencoded !== true && (await wouldExposeSignal(workflow, id!, value)))
+        throw new Error(
+          `run ${id} is stored with a codec, but this command would store the value in plain text: send it from your application, or pass --unencoded`,
+        );
+      await workflow.signal(id!, signal!, value);
       return { message: `run ${id} of workflow ${workflow.name}: sent ${signal}`, object: { id, signal } };
     }),
   },
@@ -181,6 +189,7 @@ export const workflows: Listing = {
     new Option('--limit <count>', `the most runs to list per state (default: ${LIMIT_DEFAULT})`).argParser(
       wholeNumber(1),
     ),
+    new Option('--unencoded', 'store the value of a signal in plain text, although the run is stored with a codec'),
   ],
   allFlag: 'redrive every stuck run of the workflow',
   actions,

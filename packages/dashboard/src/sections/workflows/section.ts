@@ -1,4 +1,5 @@
 import type { WorkflowRunState, WorkflowRuns, WorkflowStatus } from '@quorate/engines';
+import { wouldExposeSignal } from '@quorate/engines/internal';
 import { conflict, HttpError, required, type Section, type Shared } from '../../section.ts';
 import type { Params, Stat, Table, Value, View } from '../../views.ts';
 import { PAGE_ROWS, pageOf } from '../paging.ts';
@@ -24,7 +25,14 @@ export const workflowsSection: Section = {
   actions: {
     async signal(shared, params) {
       const name = required(params, 'signal');
-      await workflowOf(shared, params).signal(required(params, 'run'), name, signalValue(params['value'] || 'true'));
+      const workflow = workflowOf(shared, params);
+      const run = required(params, 'run');
+      const value = signalValue(params['value'] || 'true');
+      if (await wouldExposeSignal(workflow, run, value))
+        throw conflict(
+          'This dashboard lacks the codec of the run, so it cannot encode the value. Send the signal without a value, or from your application.',
+        );
+      await workflow.signal(run, name, value);
       return `Sent ${name}.`;
     },
     async cancel(shared, params) {
