@@ -1,5 +1,5 @@
 /**
- * Compares each call wrapper of `quorate/in-process` with its npm peers, and with the policy it wraps, to show its overhead.
+ * Compares each call wrapper of `@quorate/in-process` with its npm peers, and with the policy it wraps, to show its overhead.
  */
 import { createNodeEnv } from '@quorate/env/node';
 import { bulkhead, cached, circuitBreaker, resilient, retry, timeout } from '@quorate/in-process';

@@ -1,4 +1,4 @@
-/** Compares the synchronous functions of `quorate/in-process` with their npm peers. */
+/** Compares the synchronous functions of `@quorate/in-process` with their npm peers. */
 import { deepStrictEqual, ok } from 'node:assert';
 import { bloomFilter, hashRing, ulid, uuidv7 } from '@quorate/in-process';
 import BloomFilters from 'bloom-filters';

@@ -11,12 +11,12 @@ export interface Group {
 export const IN_PROCESS_GROUPS: readonly Group[] = [
   {
     name: 'calls',
-    title: 'quorate/in-process: call wrappers',
+    title: 'In-process: call wrappers',
     load: async () => (await import('../in-process/calls.ts')).rows,
   },
   {
     name: 'values',
-    title: 'quorate/in-process: identifiers, hashing and filters',
+    title: 'In-process: identifiers, hashing and filters',
     load: async () => (await import('../in-process/values.ts')).rows,
   },
 ];

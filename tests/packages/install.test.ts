@@ -38,7 +38,6 @@ describe('the installation', () => {
   test('consists of the package and its libraries', () => {
     const names = readdirSync(project.path('node_modules')).filter((name) => !name.startsWith('.'));
     expect(names).toEqual([
-      '@bufbuild',
       '@leichtgewicht',
       'bcryptjs',
       'commander',
@@ -50,7 +49,7 @@ describe('the installation', () => {
     expect(installed('package.json')).not.toContain('@quorate/');
   });
 
-  test('has about 1,150 files and less than 21 MB', () => {
+  test('has less than 1,200 files and 21 MB, with its dependencies', () => {
     expect(files.length).toBeLessThan(1200);
     const bytes = files.reduce((sum, file) => sum + statSync(project.path(`node_modules/${file}`)).size, 0);
     expect(bytes).toBeLessThan(21_000_000);
@@ -98,13 +97,12 @@ describe('on Node.js', () => {
     ['CommonJS', [COMMONJS]],
   ])('entry points share their classes as %s', async (_format, flags) => {
     const program = `
-      const { CoreError, ResilienceError, retry } = require('quorate');
+      const { CoreError, ResilienceError } = require('quorate');
       console.log(
         CoreError === require('quorate/cluster/client').CoreError,
         ResilienceError === require('quorate/patterns/resilience').ResilienceError,
-        retry === require('quorate/in-process/resilience').retry,
       );`;
-    expect(await project.node('same.cjs', program, ...flags)).toBe('true true true');
+    expect(await project.node('same.cjs', program, ...flags)).toBe('true true');
   });
 
   // In a cycle, a chunk can run before one whose classes it extends, depending on which is imported first.

@@ -66,6 +66,6 @@ test('a browser gets the same exports as Node.js, but connect and startNode reje
 
 test('the root entry point exports the client’s own error classes and builders', async () => {
   const [root, client] = await Promise.all([import('quorate'), import('@quorate/cluster/client')]);
-  const { CompactedError, CoreError, absent, put, value, toText } = client;
-  expect({ ...root }).toMatchObject({ CompactedError, CoreError, absent, put, value, toText });
+  const { CompactedError, CoreError, createRevision, modRevision, toText } = client;
+  expect({ ...root }).toMatchObject({ CompactedError, CoreError, createRevision, modRevision, toText });
 });

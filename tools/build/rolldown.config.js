@@ -40,12 +40,13 @@ const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'ut
 const OPTIONAL_IMPORTS = ['@node-rs/xxhash', '@opentelemetry/api'];
 
 /**
- * Whether an import names a built-in module, or a third-party package that is not inlined. `@exodus/bytes` and
- * `devalue` have only ES modules, which the CommonJS files could not load in Jest.
- *
- * @param {string} id
+ * The libraries inside the library's chunks. `@exodus/bytes` and `devalue` have only ES modules, which the CommonJS
+ * files could not load in Jest. Quorate uses a few of the 400 files of `@bufbuild/protobuf`.
  */
-const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/|@exodus\/bytes\/|devalue$)/.test(id);
+const INLINED = /^(@exodus\/bytes|devalue|@bufbuild\/protobuf)(\/|$)/;
+
+/** Whether an import names a built-in module, or a third-party package that is not inlined. @param {string} id */
+const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/)/.test(id) && !INLINED.test(id);
 
 /** Maps output names to compiled files. @param {'.js' | '.d.ts'} extension @returns {Record<string, string>} */
 const entryPoints = (extension) => ({

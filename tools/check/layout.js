@@ -168,6 +168,7 @@ export const IN_ONE_FILE = {
   'packages/cli/src/transfer/redis-connection.ts': 'is bundled with its library into the command',
   'packages/engines/src/runtime/values/': 'is bundled with its library, which Jest could not load as an ES module',
   'packages/env/src/node/text-encoding.ts': 'is bundled with its library, which Jest could not load as an ES module',
+  'packages/gateways/src/etcd/protobuf/': 'is bundled with the few modules that it uses of its library',
   'packages/lab/src/page/': 'bundled into index.js by tools/lab/main.js',
   'packages/lab/src/learn/': 'bundled into learn.js and transfer-worker.js by tools/lab/main.js',
   'packages/lab/src/parts/': "bundled into the pages' shared chunk by tools/lab/main.js",

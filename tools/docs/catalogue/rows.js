@@ -7,7 +7,7 @@ export const CATALOGUE = 'docs/catalogue.md';
  * @property {number} line
  * @property {string} family
  * @property {readonly string[]} exports
- * @property {readonly string[]} ready The functions of `quorate/in-process` that the row names.
+ * @property {readonly string[]} ready The functions of `@quorate/in-process` that the row names.
  * @property {boolean} isContinuation Whether the row starts with `…` and continues the row above.
  * @property {string} head The row's text without its last cell.
  * @property {string} usedBy The last cell: links to files that use the pattern.

@@ -161,7 +161,7 @@ export class DataNode implements AsyncDisposable {
           peerFrameBytesMax: STATE_BYTES_MAX,
         });
         node = new DataNode(env, config, clusterId, transport, members);
-        if (config.disk?.isNew !== false) await node.#host.seedWait.begin(config.seeds);
+        if (!node.#host.hasData) await node.#host.seedWait.begin(config.seeds);
         await bootstrap(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
         const { completeness, lifecycle } = node.#host;
         completeness.started();
@@ -241,6 +241,11 @@ export class DataNode implements AsyncDisposable {
   /** Whether this process has received the data of the process at that address. */
   hasDataOf(member: string): boolean {
     return this.#host.replicator.heard.has(this.#idOf(member));
+  }
+
+  /** Notes that the data of another directory has been merged, so that an unreachable seed no longer blocks reads. */
+  mergedDirectory(): void {
+    if (this.#host.hasData) this.#host.seedWait[Symbol.dispose]();
   }
 
   /**

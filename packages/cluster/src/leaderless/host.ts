@@ -7,7 +7,7 @@ import { type Members, PeerFailureDetector } from '../membership/index.ts';
 import { CoreError } from '../protocol/errors.ts';
 import type { NodeTransport } from '../transport/index.ts';
 import { Feed } from './api/feed.ts';
-import { Shares } from './disk/shares.ts';
+import { isAboutShares, Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { HotKeys } from './inspection/hot-keys.ts';
 import { onAddressReuse } from './partitions/lifecycle/address-reuse.ts';
@@ -175,6 +175,12 @@ export class Host implements StoreHost {
   /** The local records of each partition. */
   get parts(): readonly Records[] {
     return this.#partitions?.view.records ?? [];
+  }
+
+  /** Whether any store has a key or a tombstone here. */
+  get hasData(): boolean {
+    const namespaces = [this.records, ...this.parts].flatMap((records) => [...records.namespaces]);
+    return namespaces.some(({ name, size }) => size > 0 && name !== PRESENCE && !isAboutShares(name));
   }
 
   get partitionFigures(): PartitionFigures | undefined {

@@ -31,7 +31,7 @@ export class AbandonedSlots implements AsyncDisposable {
   readonly #env: Env;
   readonly #cluster: string;
   readonly #own: StoreDisk;
-  readonly #node: PeerState;
+  readonly #node: DataNode;
   /** The other slots, excluding those that turned out to be unreadable. */
   readonly #others: Set<string>;
   readonly #warnedOf = new Set<string>();
@@ -39,7 +39,7 @@ export class AbandonedSlots implements AsyncDisposable {
   #timer: Disposable | undefined;
   #isClosed = false;
 
-  constructor(env: Env, cluster: string, own: StoreDisk, node: PeerState, slots: readonly string[]) {
+  constructor(env: Env, cluster: string, own: StoreDisk, node: DataNode, slots: readonly string[]) {
     this.#env = env;
     this.#cluster = cluster;
     this.#own = own;
@@ -100,6 +100,7 @@ export class AbandonedSlots implements AsyncDisposable {
       await inspectSlot(env, slot, waitMs, () =>
         this.#own.adopt(this.#cluster, slot, () => recordHolder(env.disk, slot, MERGED)),
       );
+      this.#node.mergedDirectory();
     } catch (error) {
       const isHeld =
         (error instanceof StorageError && error.code === 'in-use') ||

@@ -28,7 +28,8 @@ const settings = (at: number): StartNodeSettings => ({
 test('a node is not ready until shared data has started', async () => {
   const [httpPort, dataPort, absent] = [FIRST + 2, FIRST + 3, FIRST + 4];
   const { tls: _, ...plain } = settings(0);
-  const more = { dataDir: join(directory, 'ready'), httpPort, dataPort, dataSeeds: [`127.0.0.1:${absent}`] };
+  const dataSeeds = [`127.0.0.1:${absent}`, `127.0.0.1:${dataPort}`];
+  const more = { dataDir: join(directory, 'ready'), httpPort, dataPort, dataSeeds };
   const starting = startNode({ ...plain, ...more });
   const ready = async (): Promise<unknown> => (await fetch(`http://127.0.0.1:${httpPort}/ready`)).json();
   const first = await vi.waitFor(ready, { timeout: 30_000, interval: 5 });

@@ -17,6 +17,15 @@ test.each(STORES)('an empty process refuses reads of a store with %j until it ha
   expect([...answers]).toEqual(['refused', true]);
 });
 
+test('a restart with a disk that is still empty does not end the wait', async () => {
+  const apps = new SimApps('', 1n, { seedsOf: () => ['absent'], onDisk: true });
+  await apps.add('b');
+  apps.world.node('b').restart();
+  await apps.world.run({ forMs: 5000 });
+  const read = apps.within('b', (node) => node.store('revoked').get('token'));
+  await expect(read).rejects.toMatchObject({ code: 'unavailable' });
+});
+
 test('a process that is among its seeds serves alone', async () => {
   const apps = new SimApps('', 1n, { seedsOf: () => ['a', 'b'] });
   await apps.add('a');
