@@ -1,5 +1,5 @@
 import { World } from '@quorate/sim/world';
-import { describe, expect, test, vi } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { memory } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
@@ -189,12 +189,13 @@ test('a body that is not JSON is dead-lettered immediately, and listed as a stri
     await shared.close();
   }));
 
-test('warns once about message properties other than key and body', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+test('refuses message properties other than key and body', async () => {
   await using shared = memory();
   const message = { key: '7', body: 1, delayMs: 1000 };
-  await shared.outbox().send(undefined as never, { key: '7', body: 0 }, message, message);
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('delayMs: ignored')]);
+  await expect(shared.outbox().send(undefined as never, { key: '7', body: 0 }, message)).rejects.toMatchObject({
+    code: 'invalid-argument',
+    message: expect.stringContaining('delayMs'),
+  });
 });
 
 test("a dead letter's error details last until it is dropped", () =>

@@ -82,9 +82,10 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     checkKnown('workflow.signal', options, { dedupeKey: true, tx: true });
     const { dedupeKey, tx } = options;
     const jobId = this.jobId(id);
-    const message = this.#signalMessage(name, value, dedupeKey);
+    const signal = this.#signalMessage(name, value, dedupeKey);
     const { store } = this;
-    if (tx !== undefined) return void (await store.signalQueue.add({ id, message }, { tx, key: jobId }));
+    if (tx !== undefined) return void (await store.signalQueue.add({ id, message: signal }, { tx, key: jobId }));
+    const message = { ...signal, atMs: await this.#serverTime() };
     const result = await store.send(async (isRepeat) => {
       const sent = await store.signal(jobId, message, this.#limits);
       const mayBeKnown = (sent === 'ended' || sent === 'full') && (isRepeat || dedupeKey !== undefined);
@@ -230,7 +231,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   async cancel(id: string): Promise<boolean> {
     const { store } = this;
     const jobId = this.jobId(id);
-    const message = cancelMessage(this.name, id, this.#nowMs);
+    const message = cancelMessage(this.name, id, await this.#serverTime());
     const result = await store.send((isRepeat) => store.cancel(jobId, message, isRepeat));
     if (result !== 'stuck') return result !== 'ended';
     await store.jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
@@ -269,6 +270,12 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   /** @internal */
   protected notFound(id: string): EngineError {
     return new EngineError('refused', `${this.#describe(id)} does not exist`, { reason: 'not-found' });
+  }
+
+  /** A run orders its events by their times, so they must not depend on the clock of a process that only sends. */
+  async #serverTime(): Promise<number> {
+    await this.#context.serverClock.refresh();
+    return this.#nowMs;
   }
 
   get #nowMs(): number {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from './time.ts';
 
-test('a hundred open sagas are listed in four round trips', () =>
+test('a hundred open sagas are read eight at a time, which bounds the memory for their journals', () =>
   simulated(async (shared, env, { logs }) => {
     const orders = shared.sagas('orders', [{ name: 'pay', run: () => new Promise(() => {}) }]);
     for (let i = 0; i < 100; i++) void orders.run(`${i}`, {});
@@ -11,5 +11,5 @@ test('a hundred open sagas are listed in four round trips', () =>
     logs.read = (...asked) => sleep(env, 1000).then(() => read(...asked));
     const since = env.clock.monotonic();
     expect(await shared.openSagas()).toHaveLength(100);
-    expect(env.clock.monotonic() - since).toBeCloseTo(4000, -2);
+    expect(env.clock.monotonic() - since).toBeCloseTo(13_000, -2);
   }));

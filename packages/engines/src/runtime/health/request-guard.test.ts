@@ -35,7 +35,7 @@ test('calls fail fast after three timeouts, and succeed within a second of the r
   simulated(async (_shared, env, backend) => {
     const { server, call } = guarded(env, backend);
     server.respond = never;
-    for (let i = 0; i < 3; i++) expect(await call()).toEqual(['timed-out', 5000]);
+    for (let i = 0; i < 3; i++) expect(await call()).toEqual(['no-response', 5000]);
     const waits: number[] = [];
     for (let i = 0; i < 100; i++) waits.push((await sleep(env, 100).then(() => call()))[1]);
     expect(Math.max(...waits)).toBe(250);
@@ -82,12 +82,12 @@ test('a request that later ones overtake is not overloaded', () =>
     server.respond = () => (server.sent === 1 ? never() : Promise.resolve());
     const stuck = call();
     await sleep(env, 4000).then(() => call());
-    expect(await stuck).toEqual(['timed-out', 5000]);
+    expect(await stuck).toEqual(['no-response', 5000]);
   }));
 
 test.each([
   ['overloaded', 0],
-  ['timed-out', 2],
+  ['no-response', 2],
 ])('silence behind a full pool is %s if %i of our requests have a connection', (expected, free) =>
   simulated(async (_shared, env, backend) => {
     const { server, call } = guarded(env, backend, () => free - server.sent);

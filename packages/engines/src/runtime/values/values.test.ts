@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, expectTypeOf, test } from 'vitest';
@@ -72,6 +73,23 @@ describe.each([
 test('plain JSON is stored as JSON.stringify writes it', () => {
   const value = { a: [1, 'é', null, { b: true }], missing: undefined };
   expect(encode(value)).toBe(JSON.stringify(value));
+});
+
+test('the stored samples open, without and with a codec', () => {
+  const samples = readFileSync(new URL('testdata/format-1.txt', import.meta.url), 'utf8')
+    .trim()
+    .split('\n');
+  const values = new Values({ encode: (text) => btoa(text), decode: (text) => atob(text) });
+  const expected = {
+    at: new Date(0),
+    big: 7n,
+    bytes: Buffer.from('hi'),
+    floats: Float32Array.of(1.5),
+    map: new Map([['a', new Set([1])]]),
+    nan: Number.NaN,
+    far: Number.POSITIVE_INFINITY,
+  };
+  expect(samples.map((text) => values.decode(text))).toEqual([expected, expected]);
 });
 
 test('an envelope survives the normalisation of a jsonb column', () => {
