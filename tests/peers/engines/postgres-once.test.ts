@@ -284,10 +284,20 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await kept()).toEqual([1, 2, 3, 4]);
   });
 
-  test.each([3, 4])(
-    'is rejected on a reserved connection of postgres.js %i until a transaction has begun',
-    async (version) => {
-      const sql = version === 3 ? postgresJs3(settings()) : postgresJs(settings());
+  test('is rejected on a reserved connection of postgres.js 3, even in a transaction', async () => {
+    const sql = postgresJs3(settings());
+    const tx = await sql.reserve();
+    await tx.unsafe('begin');
+    await expect(postgres(tx).once('pay', () => 'paid', { tx })).rejects.toThrow('postgres.js 3');
+    await tx.unsafe('rollback');
+    tx.release();
+    await sql.end();
+  });
+
+  test(
+    'is rejected on a reserved connection of postgres.js 4 until a transaction has begun',
+    async () => {
+      const sql = postgresJs(settings());
       const tx = await sql.reserve();
       const pay = () => postgres(tx).once('pay', () => 'paid', { tx });
       await expect(pay()).rejects.toThrow('tx must be a client within a transaction');

@@ -1,5 +1,5 @@
 import { World } from '@quorate/sim/world';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { memory } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';

@@ -52,7 +52,7 @@ test('a late response closes the circuit', () =>
     server.respond = () => sleep(env, 5100);
     await Promise.all([call(), call(), call()]);
     server.respond = () => Promise.resolve();
-    expect(await call()).toEqual(['timed-out', 1]);
+    expect(await call()).toEqual(['no-response', 1]);
     await sleep(env, 100);
     expect(await call()).toEqual(['ok', 0]);
   }));

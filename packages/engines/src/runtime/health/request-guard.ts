@@ -52,6 +52,7 @@ export class RequestGuard implements GuardScope {
     const cause = availability.failure;
     if (cause === undefined || !availability.isOpen) return this.send(options, request);
     const message = `${options.what}: not sent, because earlier requests have failed: ${cause.message}`;
-    throw new EngineError(cause.code, message, { outcome: 'not-applied', retryAfterMs: PROBE_INTERVAL_MS, cause });
+    const { code, reason } = cause;
+    throw new EngineError(code, message, { reason, outcome: 'not-applied', retryAfterMs: PROBE_INTERVAL_MS, cause });
   }
 }
