@@ -294,20 +294,17 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await sql.end();
   });
 
-  test(
-    'is rejected on a reserved connection of postgres.js 4 until a transaction has begun',
-    async () => {
-      const sql = postgresJs(settings());
-      const tx = await sql.reserve();
-      const pay = () => postgres(tx).once('pay', () => 'paid', { tx });
-      await expect(pay()).rejects.toThrow('tx must be a client within a transaction');
-      await tx.unsafe('begin');
-      expect(await pay()).toBe('paid');
-      await tx.unsafe('commit');
-      tx.release();
-      await sql.end();
-    },
-  );
+  test('is rejected on a reserved connection of postgres.js 4 until a transaction has begun', async () => {
+    const sql = postgresJs(settings());
+    const tx = await sql.reserve();
+    const pay = () => postgres(tx).once('pay', () => 'paid', { tx });
+    await expect(pay()).rejects.toThrow('tx must be a client within a transaction');
+    await tx.unsafe('begin');
+    expect(await pay()).toBe('paid');
+    await tx.unsafe('commit');
+    tx.release();
+    await sql.end();
+  });
 
   test.each(['BEGIN;', 'start transaction', 'commit', 'rollback'])('is not stored if it executes %s', async (text) => {
     let told: unknown;

@@ -1,1 +1,10 @@
-export * from '@quorate/engines/conformance';
+export {
+  capabilityConformance,
+  type EngineCase,
+  type EngineClient,
+  type EngineSubject,
+  engineConformance,
+  type Link,
+  type LinkMode,
+  TcpLink,
+} from '@quorate/engines/conformance';

@@ -1,1 +1,1 @@
-export * from '@quorate/engines/consul';
+export { type ConsulOptions, consul } from '@quorate/engines/consul';

@@ -1,1 +1,1 @@
-export * from '@quorate/engines/etcd';
+export { type EtcdOptions, etcd, type KeyspaceOptions } from '@quorate/engines/etcd';

@@ -1,1 +1,1 @@
-export * from '@quorate/engines/memory';
+export { memory } from '@quorate/engines/memory';

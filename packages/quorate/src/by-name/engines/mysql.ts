@@ -1,1 +1,8 @@
-export * from '@quorate/engines/mysql';
+export {
+  type MysqlCallbackClient,
+  type MysqlClient,
+  type MysqlOptions,
+  type MysqlPool,
+  type MysqlPromiseClient,
+  mysql,
+} from '@quorate/engines/mysql';

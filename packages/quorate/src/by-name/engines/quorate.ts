@@ -1,1 +1,1 @@
-export * from '@quorate/engines/quorate';
+export { type KeyspaceOptions, type QuorateClient, type QuorateOptions, quorate } from '@quorate/engines/quorate';

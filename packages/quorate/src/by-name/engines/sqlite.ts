@@ -1,1 +1,1 @@
-export * from '@quorate/engines/sqlite';
+export { type SqliteDatabase, type SqliteOptions, type SqliteStatement, sqlite } from '@quorate/engines/sqlite';

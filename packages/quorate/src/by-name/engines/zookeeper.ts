@@ -1,1 +1,1 @@
-export * from '@quorate/engines/zookeeper';
+export { type ZooKeeperOptions, zookeeper } from '@quorate/engines/zookeeper';
