@@ -22,6 +22,26 @@ test('a rejection that the function leaves unhandled is reported, and ends no pr
     expect(warnings).toEqual([expect.stringContaining('left a rejection unhandled: forgotten')]);
   }));
 
+test.each<[string, (call: Promise<void>, wf: WorkflowScope) => Promise<unknown>]>([
+  ['awaits', async (call) => await call],
+  ['races', (call, wf) => Promise.race([call, wf.receive('stop')])],
+])("a function that %s an SDK's own class of promise is stuck, and ends no process", (_, use) =>
+  simulated(async ({ shared, pass }) => {
+    class ApiPromise extends Promise<void> {
+      readonly #response: Promise<void>;
+      constructor(response: Promise<void>) {
+        super((resolve) => resolve());
+        this.#response = response;
+      }
+      override then: Promise<void>['then'] = (onResolved, onRejected) => this.#response.then(onResolved, onRejected);
+    }
+    const chats = shared.workflow('chats', (wf) => use(new ApiPromise(pass(1000)), wf));
+    chats.work();
+    await chats.start('1');
+    await expect(chats.result('1')).rejects.toThrow('is stuck: the function awaits something that is not');
+  }),
+);
+
 test('a TypeError of a step fails the run, as that of a failed fetch() must', () =>
   simulated(async ({ shared }) => {
     const orders = shared.workflow('orders', (wf) => wf.step('a', () => Promise.reject(new TypeError('fetch failed'))));

@@ -9,6 +9,16 @@ test.each<[string, (wf: WorkflowScope) => Promise<unknown>]>([
   ['a race with a timeout', (wf) => Promise.race([wf.receive('payment', { timeoutMs: DAY }), wf.sleep('wait', 1000)])],
   ['a race behind then()', (wf) => Promise.race([wf.receive('payment').then(String).finally(String), slowly(wf)])],
   ['a race within Promise.all', (wf) => Promise.race([Promise.all([wf.receive('payment')]), slowly(wf)])],
+  [
+    'a race of an iterator',
+    (wf) =>
+      Promise.race(
+        new Map([
+          [1, wf.receive('payment')],
+          [2, slowly(wf)],
+        ]).values(),
+      ),
+  ],
   ['Promise.any', (wf) => Promise.any([wf.receive('payment'), slowly(wf)])],
   [
     'a failed Promise.all',

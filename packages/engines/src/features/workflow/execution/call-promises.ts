@@ -4,10 +4,11 @@
  *
  * They are native promises with another prototype, which sees `then()` and `await`. It does not change their timing.
  */
-import { observe, PromiseOwner } from './rejections.ts';
+import { isPlainPromise, observe, PromiseOwner } from './rejections.ts';
 
 /** What is behind a promise that does not derive from another. */
 export interface Origin {
+  readonly owner?: PromiseOwner;
   setAwaited?(isAwaited: boolean): void;
   cancel(): void;
 }
@@ -16,6 +17,8 @@ export interface Origin {
 class Link {
   /** Whether it also depends on a promise that is not followed, such as that of an async function. */
   isOpaque: boolean;
+  /** The function that has made its calls. */
+  readonly owner: PromiseOwner | undefined;
   readonly #origin: Origin | undefined;
   #sources: readonly Link[];
   /** The number of `await`s, and of derived promises that are awaited. Undefined until there has been one. */
@@ -25,6 +28,7 @@ class Link {
   constructor(sources: readonly Link[], origin?: Origin) {
     this.#sources = sources;
     this.#origin = origin;
+    this.owner = origin?.owner ?? sources[0]?.owner;
     this.isOpaque = sources.some(({ isOpaque }) => isOpaque);
     for (const source of sources) source.addUsers(1);
   }
@@ -117,7 +121,7 @@ const isOpaque = (member: unknown): member is Promise<unknown> => member instanc
 
 /** Counts the async functions that are still running when a race has been decided. */
 function countLosers(race: Promise<unknown>, members: readonly unknown[], owner: PromiseOwner): void {
-  const running = new Set(members.filter(isOpaque));
+  const running = new Set(members.filter(isPlainPromise));
   if (running.size === 0) return;
   let isDecided = false;
   for (const member of running) {
@@ -134,6 +138,12 @@ function countLosers(race: Promise<unknown>, members: readonly unknown[], owner:
   natively(() => observe(race, onDecided, onDecided));
 }
 
+/** Reading these ahead runs no code of the application. */
+const COLLECTIONS: readonly unknown[] = ['Set', 'Set Iterator', 'Map Iterator', 'Array Iterator'];
+
+const isCollection = (value: unknown): boolean =>
+  COLLECTIONS.includes((value as Set<unknown> | undefined)?.[Symbol.toStringTag]);
+
 /** `Promise.race()` for promises that are followed. */
 export const raceOf = (members: readonly Promise<unknown>[], onDecided: () => void): Promise<unknown> => {
   const race = natively(() => Promise.race(members));
@@ -149,10 +159,11 @@ export function watchCombinators(): () => void {
   const restorers = (['race', 'any', 'all'] as const).map((name) => {
     const original = Promise[name] as Combinator;
     const wrapper: Combinator = function (iterable) {
-      const members = iterable instanceof Set ? [...iterable] : iterable;
+      const members = isCollection(iterable) ? [...iterable] : iterable;
       if (isNative || !Array.isArray(members)) return original.call(this, members);
       const combined = combine(() => original.call(this, members), members);
-      const owner = PromiseOwner.current;
+      // Without promise hooks, only a call among the members shows whose race it is.
+      const owner = PromiseOwner.current ?? links.get(combined)?.owner;
       if (owner !== undefined && name !== 'all') countLosers(combined, members, owner);
       return combined;
     };

@@ -23,7 +23,7 @@ import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, type RunData, storable } from '../storage/format.ts';
 import { follow, watchCombinators } from './call-promises.ts';
-import { PromiseOwner, watchPromises } from './rejections.ts';
+import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
 import { type Branch, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
 
 /** What the driver needs to perform a call, and to compensate it. */
@@ -184,6 +184,7 @@ export class FunctionHost implements ScopeTarget {
     this.#pending.set(taskKey(id), pending);
     if (!isCleanup) branch?.add(promise);
     return follow(promise, {
+      owner: this.#owner,
       setAwaited: (isAwaited) => {
         pending.isWanted = isAwaited;
         this.kernel.setAwaited(id, isAwaited);
@@ -210,6 +211,7 @@ export class FunctionHost implements ScopeTarget {
 
   #toThrow(error: Error, isCancellation: boolean): Error {
     this.#thrown.set(error, isCancellation);
+    markThrown(error);
     return error;
   }
 

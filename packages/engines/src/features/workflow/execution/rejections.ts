@@ -4,6 +4,9 @@
  *
  * Workflow code runs only during turns. While one lasts, promise hooks give a handler to each promise that this code
  * creates, including those of its async functions. The application's other promises are not touched.
+ *
+ * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections, which is cancelled for the errors that
+ * calls have thrown.
  */
 
 /** The most that one function keeps. Only the first is reported. */
@@ -48,7 +51,18 @@ const handled = new WeakSet<Promise<unknown>>();
 let current: PromiseOwner | undefined;
 let isObserving = false;
 let stopHooks: (() => void) | undefined;
-let hasHooks = true;
+const thrownByCalls = new WeakSet<object>();
+
+/** Marks an error that a call throws into its function, so that it is recognised where there are no hooks. */
+export const markThrown = (error: Error): void => void thrownByCalls.add(error);
+
+function excuseThrown(event: { readonly reason: unknown; preventDefault(): void }): void {
+  if (thrownByCalls.has(event.reason as object)) event.preventDefault();
+}
+
+/** False for a subclass, such as the promises of some SDKs. The native `then` calls its constructor, and may throw. */
+export const isPlainPromise = (value: unknown): value is Promise<unknown> =>
+  value instanceof Promise && Object.getPrototypeOf(value) === Promise.prototype;
 
 /** Like `then`, but it does not count as a handler of the workflow's own. */
 export function observe(
@@ -73,7 +87,8 @@ const HOOKS = {
       handled.add(parent);
       owner.unhandled.delete(parent);
     }
-    observe(promise, undefined, (error) => owner.rejected(promise, error));
+    // An exception in a hook would end the process.
+    if (isPlainPromise(promise)) observe(promise, undefined, (error) => owner.rejected(promise, error));
   },
   before(promise: Promise<unknown>): void {
     current = owners.get(promise);
@@ -86,12 +101,14 @@ const HOOKS = {
 /** Enables the hooks, and returns a function that disables them. They slow down every promise of the process. */
 export function watchPromises(): () => void {
   try {
-    const v8 = hasHooks ? globalThis.process?.getBuiltinModule?.('node:v8') : undefined;
-    stopHooks = v8?.promiseHooks.createHook(HOOKS) as (() => void) | undefined;
+    const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
+    stopHooks = v8?.promiseHooks?.createHook(HOOKS) as (() => void) | undefined;
   } catch {
-    // Bun and Deno only declare this API. There, only the promises that derive from calls get a handler.
-    hasHooks = false;
+    // Bun only declares this API.
   }
+  const events = globalThis as { addEventListener?(type: string, listener: typeof excuseThrown): void };
+  // The event comes after the turn, so the listener stays. Adding it again has no effect.
+  if (stopHooks === undefined) events.addEventListener?.('unhandledrejection', excuseThrown);
   return () => {
     stopHooks?.();
     stopHooks = undefined;
