@@ -47,12 +47,12 @@ export function testSessions(port: () => number): void {
     await expect.poll(() => shared.once('export', () => 'done'), { timeout: 15_000 }).toBe('done');
   }, 40_000);
 
-  test('also warns about an open transaction when once gets that connection from the pool', async () => {
+  test('once refuses a connection with an open transaction from the pool, and does not run the work', async () => {
     const { pool, shared } = await opened('left_open');
-    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    const work = vi.fn(() => 1);
     await pool.query('begin');
-    await shared.once('next', () => 1);
-    expect(warn).toHaveBeenCalledOnce();
+    await expect(shared.once('next', work)).rejects.toThrow('inside a transaction');
+    expect(work).not.toHaveBeenCalled();
   });
 
   test.each(['lease', 'fence'])(
