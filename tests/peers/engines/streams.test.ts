@@ -169,7 +169,7 @@ describe.skipIf(redisProgram === undefined)('streams on Redis', () => {
     }
     await using shared = redis(client);
     await expectSample(shared.stream('sample'));
-    await client.hset(key('records'), '0 header', '9 {"format":2}');
+    await client.hset(key('records'), '0 header', '9 {"format":3}');
     await expect(shared.stream('sample').status()).rejects.toMatchObject({ code: 'unsupported' });
   });
 });

@@ -1,4 +1,4 @@
-/** The log and the errors of a job. They are stored in its options, which earlier releases keep and ignore. */
+/** The log and the errors of a job. They are stored in its options. */
 import { truncate } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';

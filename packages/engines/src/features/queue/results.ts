@@ -20,7 +20,7 @@ const POLL_MIN_MS = 10;
 const POLL_MAX_MS = 500;
 /** A shorter wait is cheaper to poll than to subscribe for. */
 const LISTEN_AFTER_MS = 50;
-/** Announcements are hints, and workers of earlier releases make none. So polling continues, this many times slower. */
+/** Announcements are hints that can be lost, so polling continues, this many times slower. */
 const LISTENING_SLOWDOWN = 10;
 const LISTENING_POLL_MIN_MS = 1000;
 /** A busy queue announces all the time. So reads are this far apart for each caller, up to `POLL_MAX_MS`. */

@@ -2,8 +2,6 @@
  * At `repeatable read` and above, a transaction cannot complete a job whose row has changed since its snapshot. So the
  * row of a pinned claim is not renewed. It gets its latest possible deadline once, and the renewals go to a hint. When
  * that hint is due, the worker has failed, and the deadline is brought forward.
- *
- * Earlier releases delete such a hint when it is due. They then recover the job at its deadline, but never too early.
  */
 import type { Tables } from '../schema.ts';
 import { after, FENCED, GIVEN, IN_QUEUE, NOW } from './fragments.ts';

@@ -3,8 +3,7 @@
  * one scan, without looking up its record and its payload.
  *
  * The entry is written together with the record, so the copy is current as long as the record has the entry's revision.
- * The claim's compare-and-set checks exactly that. No other write has to maintain the copy, and earlier releases do
- * not.
+ * The claim's compare-and-set checks exactly that. No other write has to maintain the copy.
  */
 import type { Job } from '../../queue-model/job.ts';
 import { created } from '../../queue-model/transitions.ts';

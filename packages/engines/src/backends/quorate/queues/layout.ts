@@ -11,7 +11,7 @@
  * - `epoch`: written with each assignment of slots, so that only one succeeds at a time.
  * - `claims`: written with each claim that has a `runningMax`, for the same reason.
  * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. `reserved/` is written with each of them.
- *   They are advice, which earlier releases ignore. See `reservations.ts`.
+ *   They are only advice. See `reservations.ts`.
  * - `ended`: written when jobs may have finished. Callers that wait for a result watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
  * - `paused`: exists while the queue is paused.
@@ -53,7 +53,7 @@ export const listsPrefix = (id: string): string => `list/${id}/`;
 
 export const linePrefix = (key: string): string => `line/${encodeURIComponent(key)}/`;
 /**
- * The line of an unordered key again, by priority. Earlier releases do not maintain these keys, so a job may lack one,
+ * The line of an unordered key again, by priority. In data from earlier releases a job may lack such a key,
  * and one may outlive its job's place in the line.
  */
 export const rankPrefix = (key: string): string => `rank/${encodeURIComponent(key)}/`;
