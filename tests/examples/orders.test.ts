@@ -48,8 +48,9 @@ describe('the orders example', () => {
     expect(await app.get('/cart')).toEqual({ items: [] });
 
     expect(await app.pay(id)).toBe(202);
-    await box.advance(DAY);
+    await box.advance(MINUTE);
     expect(await app.get(`/orders/${id}`)).toMatchObject({ state: 'completed' });
+    await box.advance(DAY);
     expect(shipped.size).toBe(1);
     expect([...emails.values()]).toEqual([
       `guest: Order ${id}: placed`,
