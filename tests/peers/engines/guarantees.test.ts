@@ -18,14 +18,14 @@ const MANUAL = '../../../docs/backends/backends.md';
 
 const FEATURES: Readonly<Record<Capability, string>> = {
   expiry: '`keepMs` (record expiry)',
-  'rate-limits': '[Rate limits](../database/rate-limiting.md)',
-  queues: '[Job queues](../database/queues.md)',
-  streams: '[Event streams](../database/streams.md)',
-  workflows: '[Workflows](../database/workflows.md)',
-  outboxes: '[Outbox](../database/outbox.md)',
-  actors: '[Actors](../database/actors.md)',
-  kv: '[Key-value transactions](../database/transactions.md)',
-  guard: '[`guard(tx)`](../database/locks.md#fencing)',
+  'rate-limits': '[Rate limits](../features/rate-limiting.md)',
+  queues: '[Job queues](../features/queues.md)',
+  streams: '[Event streams](../features/streams.md)',
+  workflows: '[Workflows](../features/workflows.md)',
+  outboxes: '[Outbox](../features/outbox.md)',
+  actors: '[Actors](../features/actors.md)',
+  kv: '[Key-value transactions](../features/transactions.md)',
+  guard: '[`guard(tx)`](../features/locks.md#fencing)',
   transactions: 'Asynchronous SQL transactions',
   'sync-transactions': 'Synchronous SQL transactions',
 };
