@@ -85,9 +85,10 @@ test('each change is reported once, including those made while the subscriber wa
   await apps.world.run({ forMs: 10_000 });
   const cut = apps.world.net.partition(['a'], ['b', 'c', 'd']);
   await apps.world.run({ forMs: 500 });
-  await apps
-    .within('b', (node) => sessions(node).set('user 3', 'second', { copies: 1, timeoutMs: 5000 }))
-    .catch(() => {});
+  // The subscriber is one of the key's two replicas, and a write first reads the key.
+  await apps.within('b', (node) =>
+    node.store('sessions', { replicas: 2, answers: 1 }).set('user 3', 'second', { copies: 1, timeoutMs: 5000 }),
+  );
   expect(heard).toEqual([]);
   cut[Symbol.dispose]();
   await apps.world.run({ forMs: 20_000 });
