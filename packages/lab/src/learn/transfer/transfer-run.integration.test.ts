@@ -9,7 +9,8 @@ const VARIANTS: readonly (Fault & { readonly steps: string })[] = [
   { victim: 'coordinator', after: 'prepare', steps: 'locked killed aborted unlocked locked committed unlocked' },
   { victim: 'coordinator', after: 'commit', steps: 'locked committed killed unlocked' },
   // No abort is recorded if the coordinator notices the kill before it sends the commit.
-  { victim: 'ann', after: 'prepare', steps: 'locked killed (aborted )?unlocked locked committed unlocked' },
+  // It then retries until the range has a new leader.
+  { victim: 'ann', after: 'prepare', steps: 'locked killed (aborted )?(unlocked locked )+committed unlocked' },
   { victim: 'ann', after: 'commit', steps: 'locked committed killed unlocked' },
   { victim: 'bob', after: 'prepare', steps: 'locked killed aborted unlocked locked committed unlocked' },
   { victim: 'bob', after: 'commit', steps: 'locked committed killed unlocked' },
