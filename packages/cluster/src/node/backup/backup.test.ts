@@ -63,6 +63,11 @@ describe('a backup', () => {
       await app.sleep(5000);
       await expect(backUp()).rejects.toThrow('take the backup on c');
       expect(await backUp(['crdt'])).toMatchObject({ crdtBytes: null });
+      world.node('a').restart();
+      await app.sleep(5000);
+      world.node('a').disk.faults.failNext('read', { pathStart: '/data/crdt-hosts.txt', times: 2 });
+      await expect(backUp()).rejects.toThrow('cannot keep its record');
+      await expect(backUp()).rejects.toThrow('take the backup on c');
     }));
 
   test('brings all three stores into a cluster with other members', () =>

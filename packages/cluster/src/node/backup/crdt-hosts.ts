@@ -23,13 +23,16 @@ interface CrdtHostsParts {
 
 export class CrdtHosts {
   readonly #parts: CrdtHostsParts;
-  readonly #known: Set<number> = new Set();
+  /** What the members have said since this one started. It overrides the file. */
+  readonly #heard: Map<number, boolean> = new Map();
+  /** The hosts in the file. Undefined until it has been read. */
+  #stored: ReadonlySet<number> | undefined;
   /** Reads and writes of the file, one after the other. */
-  #disk: Promise<void> = Promise.resolve();
+  #disk: Promise<unknown> = Promise.resolve();
 
   constructor(parts: CrdtHostsParts) {
     this.#parts = parts;
-    const { env, directory, transport, isHost } = parts;
+    const { transport, isHost } = parts;
     transport.answer(Channels.crdtHosts, (_from, _payload, reply) => reply(Uint8Array.of(Number(isHost))));
     if (isHost) {
       transport.onReachable((peer, isReachable) => {
@@ -38,22 +41,21 @@ export class CrdtHosts {
       return;
     }
     transport.receive(Channels.crdtHosts, (from) => this.#record(from, true));
-    this.#inTurn(async () => {
-      for (const id of (await readText(env.disk, `${directory}/${FILE}`))?.match(/\d+/g) ?? [])
-        this.#known.add(Number(id));
-    });
   }
 
-  /** Returns the members that host CRDT stores, or did so when they were last reachable. */
+  /**
+   * Returns the members that host CRDT stores, or did so when they were last reachable. Rejects if the file cannot be
+   * read or brought up to date.
+   */
   async among(members: readonly MemberRecord[]): Promise<MemberRecord[]> {
     const others = members.filter(({ id }) => id !== this.#parts.transport.self);
     await Promise.all(others.map(({ id }) => this.#ask(id)));
-    await this.#disk;
-    return others.filter(({ id }) => this.#known.has(id));
+    const hosts = await this.#store();
+    return others.filter(({ id }) => hosts.has(id));
   }
 
-  close(): Promise<void> {
-    return this.#disk;
+  async close(): Promise<void> {
+    await this.#disk;
   }
 
   #ask(member: number): Promise<void> {
@@ -66,18 +68,24 @@ export class CrdtHosts {
   }
 
   #record(member: number, isHost: boolean): void {
-    const { env, directory } = this.#parts;
-    this.#inTurn(async () => {
-      if (this.#known.has(member) === isHost) return;
-      if (isHost) this.#known.add(member);
-      else this.#known.delete(member);
-      await replaceText(env.disk, directory, FILE, [...this.#known].join('\n'));
-    });
+    this.#heard.set(member, isHost);
+    this.#store().catch((error: unknown) => this.#parts.env.log.warn(`cannot use ${FILE}`, { reason: String(error) }));
   }
 
-  #inTurn(work: () => Promise<void>): void {
-    this.#disk = this.#disk
-      .then(work)
-      .catch((error: unknown) => this.#parts.env.log.warn(`cannot use ${FILE}`, { reason: String(error) }));
+  /** Merges what has been heard into the file, and returns the hosts. Each call repeats what has failed before. */
+  #store(): Promise<ReadonlySet<number>> {
+    const { env, directory } = this.#parts;
+    const storing = this.#disk.then(async () => {
+      this.#stored ??= new Set((await readText(env.disk, `${directory}/${FILE}`))?.match(/\d+/g)?.map(Number));
+      const stored = this.#stored;
+      const changes = [...this.#heard].filter(([id, isHost]) => stored.has(id) !== isHost);
+      if (changes.length === 0) return stored;
+      const hosts = new Set([...stored, ...this.#heard.keys()].filter((id) => this.#heard.get(id) !== false));
+      await replaceText(env.disk, directory, FILE, [...hosts].join('\n'));
+      this.#stored = hosts;
+      return hosts;
+    });
+    this.#disk = storing.catch(() => {});
+    return storing;
   }
 }

@@ -42,7 +42,10 @@ async function* recordsOf(
 ): AsyncGenerator<BackupRecord, void> {
   const takenAtMs = Math.max(0, Math.floor(clock.wall()));
   if (crdt === undefined && !without.includes('crdt')) {
-    const hosts = (await crdtHosts.among(core.members)).map(({ name }) => name);
+    const members = await crdtHosts.among(core.members).catch((error: unknown) => {
+      throw failure(CRDT, `this member cannot keep its record of the members that have them (${String(error)})`);
+    });
+    const hosts = members.map(({ name }) => name);
     if (hosts.length > 0) throw failure(CRDT, `this member has no data port; take the backup on ${hosts.join(' or ')}`);
   }
   const hasCrdt = crdt !== undefined && !without.includes('crdt');
