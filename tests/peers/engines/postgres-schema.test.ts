@@ -56,9 +56,29 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
           and relkind in ('r', 'S') and has_table_privilege('${role}', oid, 'select')`),
       grantAsDocumented: () =>
         owner.query(`grant select, insert, update, delete on all tables in schema ${schema} to app;
-          grant usage on sequence quorate_outbox_number to app`),
+          grant usage on all sequences in schema ${schema} to app`),
     };
   }
+
+  test('sequences that a copy has left behind are refused, and advanced by the owner', async () => {
+    const { schema, owner, open, grantAsDocumented } = await createSchema();
+    const shared = open();
+    await shared.prepare();
+    await grantAsDocumented();
+    await shared.queue('steps').addMany([1, 2, 3].map((data) => ({ data, key: 'order' })));
+    await shared.stream('orders').append([{ key: 'order', body: 1 }]);
+    await owner.query(`insert into quorate_outbox (name, id, key, body, pos) values ('mail', 'a', '', '1', 70)`);
+    await owner.query(`select setval(oid, 1, false) from pg_class
+      where relkind = 'S' and relnamespace = '${schema}'::regnamespace`);
+    const restricted = open(connect(schema, 'app'));
+    const refusal = await restricted.prepare().catch((error: Error) => error);
+    expect(refusal).toMatchObject({ code: 'not-prepared' });
+    for (const name of ['queue_job', 'stream_event', 'outbox_number']) expect(String(refusal)).toContain(name);
+    await Promise.all([open().prepare(), open().prepare()]);
+    await restricted.prepare();
+    const next = `select nextval('quorate_queue_job_seq_seq')::int as job, nextval('quorate_outbox_number')::int as outbox`;
+    expect((await owner.query(next)).rows).toEqual([{ job: 4, outbox: 71 }]);
+  });
 
   test.each(['read\\ committed', 'serializable'])(
     'released tables are upgraded in place by concurrent calls of prepare (%s)',

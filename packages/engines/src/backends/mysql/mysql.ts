@@ -44,7 +44,7 @@ import { MysqlOutboxes } from './outboxes.ts';
 import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
-import { checkDurability, refuseSeveralWriters } from './server-checks.ts';
+import { checkDurability, checkProduct, refuseSeveralWriters } from './server-checks.ts';
 import { MysqlStreams } from './streams.ts';
 import { MysqlTransactions, poolOf } from './transactions.ts';
 import { LocalWakeups } from './wakeups.ts';
@@ -108,6 +108,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
     this.#query = query;
     this.#connection = connection;
     this.#prepare = async () => {
+      await checkProduct(uncheckedQuery);
       await checkDurability(poolQuery, warnings);
       await prepareSchema(poolQuery, database);
       expiry.recheck();

@@ -2,8 +2,14 @@
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
+import { refuseIncompatible } from '../sql/compatible-servers.ts';
 import { warnOfLostWrites } from '../sql/durability-warning.ts';
 import type { Query } from './client.ts';
+
+export async function checkProduct(query: Query): Promise<void> {
+  const { rows } = await query('select version() as version, @@version_comment as comment');
+  refuseIncompatible('MySQL', Object.values(rows[0] ?? {}).join(' '));
+}
 
 /** If the binary log is on, it decides after a crash what was committed. By default, MariaDB does not sync it. */
 const SETTINGS =

@@ -236,5 +236,5 @@ const ADVICE: Readonly<Record<string, string>> = {
   '42P05': ': remove { prepares: true } if your pooler does not support prepared statements',
   '42P10': `: a quorate_* table lacks its primary key, ${KEYS_ADVICE}`,
   '42501':
-    ': run the SQL in shared.migration as the owner of the tables, and grant this user select, insert, update and delete on the tables quorate_*, and usage on their schema and on the sequence quorate_outbox_number; work that sets a role must reset it',
+    ': run the SQL in shared.migration as the owner of the tables, and grant this user select, insert, update and delete on the tables quorate_*, and usage on their schema and on the sequences quorate_*; work that sets a role must reset it',
 };

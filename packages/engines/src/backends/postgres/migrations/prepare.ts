@@ -1,6 +1,7 @@
 /** `prepare()`: checks the schema and the server, and migrates if that is necessary and allowed. */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
+import { refuseIncompatible } from '../../sql/compatible-servers.ts';
 import { warnOfLostWrites } from '../../sql/durability-warning.ts';
 import { creatingSteps } from '../../sql/migrations.ts';
 import { checkNotNewer } from '../../support/newer-format.ts';
@@ -9,6 +10,7 @@ import { KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
 import { migrationScript, schemaOf, WEB_ROLES } from './script.ts';
+import { sequencesBehind } from './sequences.ts';
 
 export interface PrepareOptions {
   readonly schema: string | undefined;
@@ -45,6 +47,7 @@ interface SchemaState {
 }
 
 export async function prepareSchema(query: Query, options: PrepareOptions): Promise<void> {
+  refuseIncompatible('PostgreSQL', String((await query('select version() as version'))[0]?.['version']));
   const version = await storedVersion(query, options.schema);
   const latest = migrationsFor(tablesIn(options.schema)).length;
   checkNotNewer('PostgreSQL: the schema', version, latest);
@@ -56,10 +59,25 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
     });
     state = await inspect(query, options);
   }
+  await checkSequences(query, options.schema, state.mayUpgrade);
   if (state.exposed === undefined) return;
   options.warnings.once(
     'QUORATE_EXPOSED',
     `PostgreSQL: roles of a REST gateway, such as anon or authenticated, have access to ${state.exposed}, so web clients may be able to read stored results and change locks. Run the SQL in shared.migration as the owner of the tables, and revoke any privileges that these roles or public still have`,
+  );
+}
+
+async function checkSequences(query: Query, schema: string | undefined, mayRepair: boolean): Promise<void> {
+  const tables = creatingSteps(migrationsFor(tablesIn(schema))).map(({ creates }) => qualify(schema, creates));
+  let behind = await sequencesBehind(query, tables);
+  if (behind.length > 0 && mayRepair) {
+    await migrate(query, schema);
+    behind = await sequencesBehind(query, tables);
+  }
+  if (behind.length === 0) return;
+  throw new EngineError(
+    'not-prepared',
+    `PostgreSQL: these sequences are behind their tables, as after logical replication, so new work would overtake stored work: ${behind.join(', ')}. Call prepare() as the owner of the tables, or have the owner run the SQL in shared.migration`,
   );
 }
 

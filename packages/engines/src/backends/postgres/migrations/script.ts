@@ -2,6 +2,7 @@
 import { creatingSteps } from '../../sql/migrations.ts';
 import { quoteIdentifier, quoteLiteral, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
+import { advanceSequences } from './sequences.ts';
 
 /** A query for the roles under which REST gateways (Supabase, Neon, PostgREST) run requests from the internet. */
 export const WEB_ROLES = `select oid from pg_roles
@@ -33,6 +34,7 @@ export function migrationScript(schema: string | undefined, isQuiet: boolean = f
     `created := array(select unnest(${ours}) except select unnest(existing));`,
     revokeDefaultsOfWebRoles(tables.migration),
     copyGrants(tables.record),
+    advanceSequences(ours),
     `insert into ${tables.migration} (version) values ${migrations.map(({ version }) => `(${version})`).join(', ')} on conflict do nothing;`,
   ];
   let tag = '$quorate$';
@@ -42,6 +44,8 @@ export function migrationScript(schema: string | undefined, isQuiet: boolean = f
   existing oid[];
   created oid[];
   command text;
+  numbering record;
+  stored bigint;
 begin
   ${statements.join('\n  ')}
 end ${tag};
