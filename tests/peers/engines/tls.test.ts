@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createServer } from 'node:tls';
-import type { Coordinator } from '@quorate/engines';
+import { type Coordinator, openBackend } from '@quorate/engines';
 import { etcd } from '@quorate/engines/etcd';
 import { postgres } from '@quorate/engines/postgres';
 import { redis } from '@quorate/engines/redis';
@@ -174,6 +174,13 @@ describe('over TLS', () => {
     const refusal = { code: 'refused', message: expect.stringContaining('pass its CA as ssl.ca') };
     await expect(postgres(untrusting).backend.records.get('x')).rejects.toMatchObject(refusal);
     for (const each of [pool, untrusting]) await each.end();
+    const url = `postgres://postgres@${place.host}:${place.port}/postgres`;
+    for (const query of ['sslmode=require', `sslmode=verify-ca&sslrootcert=${authority.caFile}`])
+      await (await openBackend(`${url}?${query}`)).close();
+    await expect(openBackend(`${url}?sslrootcert=system`)).rejects.toMatchObject({
+      code: 'refused',
+      message: expect.stringContaining('pass its CA as sslrootcert=FILE'),
+    });
   });
 
   test.skipIf(redisPath === undefined)("Redis through the application's client", async () => {
@@ -189,6 +196,9 @@ describe('over TLS', () => {
         .run(() => 'done'),
     ).toBe('done');
     own.disconnect();
+    const url = `rediss://${place.host}:${port}`;
+    await (await openBackend(`${url}?ssl_ca_certs=${authority.caFile}`)).close();
+    await expect(openBackend(url)).rejects.toMatchObject({ code: 'refused', reason: 'tls' });
     await place.ask('config', 'set', 'tls-auth-clients', 'yes');
     for (const name of ['ioredis', 'redis'])
       await expectListed(`redis://${place.host}:${port}`, await applicationWith(name));

@@ -1,7 +1,5 @@
 /** Translates the TLS parameters of other clients' URLs for mysql2, which would ignore them and connect without TLS. */
-import { readFileSync } from 'node:fs';
-import { decodeText, TextEncodingError } from '@quorate/env/node';
-import { OpenError } from './url.ts';
+import { readParameter, readPem } from './tls-parameters.ts';
 
 const ENCRYPTED = { rejectUnauthorized: false };
 const AUTHORITY = /^ssl(ca|rootcert)=(?!system$)./;
@@ -34,14 +32,14 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   if (requested === undefined || (own !== null && !own.startsWith('{'))) return uri;
   const textOf = (what: string, words: RegExp): string | undefined => {
     const file = pairs.find((pair) => says(pair, words))?.[1];
-    return file && read(`${what} ${file}`, () => decodeText(readFileSync(file)));
+    return file && readPem(what, file);
   };
   const key = textOf('the key', KEY);
   const ssl = {
     ca: textOf('the CA certificate', AUTHORITY),
     // Prisma uses `sslcert` for the CA, so it is a client certificate only if there is also a key.
     ...(key !== undefined && { cert: textOf('the certificate', CERTIFICATE), key }),
-    ...read('the JSON in the ssl parameter', () => JSON.parse(own ?? '{}')),
+    ...readParameter('the JSON in the ssl parameter', () => JSON.parse(own ?? '{}')),
     // The stricter setting wins: a mere request for encryption does not override an explicit `ssl` object.
     ...((own === null || requested !== ENCRYPTED) && requested),
   };
@@ -49,14 +47,4 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   const query = new URLSearchParams(pairs.filter((pair) => !used.some((words) => says(pair, words))));
   query.set('ssl', JSON.stringify(ssl));
   return `${uri.split('?')[0]}?${query}`;
-}
-
-/** Hides the message of a parse error, because it might quote a private key. */
-function read<T>(what: string, reading: () => T): T {
-  try {
-    return reading();
-  } catch (error) {
-    const cause = error instanceof TextEncodingError ? `: ${error.message}` : '';
-    throw new OpenError(`the backend URL: ${what} cannot be read${cause}`);
-  }
 }

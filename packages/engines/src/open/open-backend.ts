@@ -65,7 +65,7 @@ export async function openBackend<Tx = unknown>(
   if (prefix !== undefined) checkName(prefix, 'prefix');
   if (typeof prepare !== 'boolean') throw invalid(`prepare must be true or false, not ${shown(prepare)}`);
   // Both are loaded on demand. If only one were, the bundler would export what they share from `quorate/engines`.
-  const [{ OPENERS }, { parseBackendUrl, withoutSecrets }] = await Promise.all([
+  const [{ OPENERS }, { parseBackendUrl, withoutSecrets, withUrlAdvice }] = await Promise.all([
     import('./openers.ts'),
     import('./url.ts'),
   ]);
@@ -81,7 +81,7 @@ export async function openBackend<Tx = unknown>(
     return shared as Coordinator<Tx>;
   } catch (error) {
     await shared?.close();
-    if (error instanceof Error) error.message = withoutSecrets(error.message, access.url);
+    if (error instanceof Error) error.message = withoutSecrets(withUrlAdvice(error.message), access.url);
     throw error;
   }
 }

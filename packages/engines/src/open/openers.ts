@@ -1,11 +1,15 @@
 /** Creates the client and the coordinator for each scheme. A backend's code is loaded only if the URL names it. */
 import { reasonOf } from '@quorate/patterns/base';
+import { certificateFault } from '../backends/net/certificates.ts';
 import { EngineError, isEngineError } from '../runtime/errors/engine-error.ts';
 import { type Access, type ClusterAddress, type CommandAccess, installed, type Opened } from './access.ts';
-import { uriForMysql2 } from './mysql-uri.ts';
+import { withMysql2 } from './mysql-client.ts';
 import { withPg, withPostgresJs } from './postgres-clients.ts';
+import { QueryTimeout } from './query-timeout.ts';
+import { isSentinel } from './redis-address.ts';
 import { withIoredis, withNodeRedis } from './redis-clients.ts';
-import { OpenError, parseBackendUrl, sqlitePathOf } from './url.ts';
+import { redisTls } from './tls-parameters.ts';
+import { hostsOf, OpenError, splitParameters, sqlitePathOf, userOf } from './url.ts';
 
 function expectOneHost({ host }: URL, where: string): void {
   if (host.includes(',')) throw new OpenError(`the backend URL takes one address ${where}`);
@@ -45,82 +49,62 @@ async function openSqlite(access: Access): Promise<Opened> {
   return { shared: sqlite(sqlitePathOf(access.url), { ...access.options, synchronous }) };
 }
 
+/** A short command ends by its own timeout. */
+function queryTimeoutOf({ command, timeoutMs }: Access, given: string | undefined): QueryTimeout {
+  return new QueryTimeout(given ?? (command && (command.isLongRunning ? Math.min(timeoutMs, 2 ** 31 - 1) : 0)));
+}
+
 async function openPostgres(access: Access): Promise<Opened> {
-  const { url, prefix, command, options } = access;
+  const { prefix, command, options } = access;
   refuseTls(access, 'sslmode=verify-full&sslrootcert=FILE');
   const { postgres } = await import('../backends/postgres/index.ts');
   const [name, library] = installed(['pg', 'postgres']);
-  if (name === 'pg') expectOneHost(url, 'with the pg package');
-  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, access);
+  if (name === 'pg') expectOneHost(access.url, 'with the pg package');
+  // postgres.js reads the parameter itself, in seconds.
+  const { url, own } = splitParameters(access.url, name === 'pg' ? ['query_timeout'] : []);
+  const timeout = queryTimeoutOf(access, own['query_timeout']);
+  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, { ...access, url }, timeout);
   // Prepared statements bypass `pool.query()`, where a command limits how long the server waits for a table lock.
   const prepares = command && { prepares: false };
   const schema = prefix !== undefined && { schema: prefix };
-  return { shared: postgres(client, { ...options, ...prepares, ...schema }), close };
+  return { shared: timeout.exemptPrepare(postgres(client, { ...options, ...prepares, ...schema })), close };
 }
 
-/** Separates the parameters that are options of Quorate from those that the driver reads. */
-function splitParameters(given: URL, names: readonly string[]): { url: URL; own: Record<string, string> } {
-  const own = Object.fromEntries([...given.searchParams].filter(([name]) => names.includes(name)));
-  if (Object.keys(own).length === 0) return { url: given, own };
-  const others = new URLSearchParams([...given.searchParams].filter(([name]) => !names.includes(name)));
-  return { url: parseBackendUrl(`${given.href.split('?')[0]}?${others}`), own };
+function redisFailure(cause: unknown, url: URL): EngineError {
+  if (isEngineError(cause)) return cause;
+  const fault = certificateFault('Redis', url.host, Object(cause).cause ?? cause);
+  return fault ?? new EngineError('unavailable', reasonOf(cause), { outcome: 'not-applied', cause });
 }
 
-async function openRedis({ url: given, prefix, timeoutMs, tls, command, options }: Access): Promise<Opened> {
-  const { url, own } = splitParameters(given, ['eviction', 'persistence']);
-  expectOneHost(url, 'for Redis; for a cluster, use any node');
+async function openRedis({ url: given, prefix, timeoutMs, command, options, ...access }: Access): Promise<Opened> {
+  const { url: withTls, own } = splitParameters(given, ['eviction', 'persistence']);
+  const { url, tls: files } = redisTls(withTls);
+  if (!isSentinel(url))
+    expectOneHost(url, 'for Redis; for a cluster, use any node, and for Sentinel redis+sentinel://');
   const { redis } = await import('../backends/redis/index.ts');
   const [name, library] = installed(['ioredis', 'redis']);
-  const connecting = (name === 'ioredis' ? withIoredis : withNodeRedis)(
-    library,
-    url,
-    timeoutMs,
-    tls,
-    command?.isLongRunning ?? true,
-  );
-  const { client, close } = await connecting.catch((cause: unknown) => {
-    throw isEngineError(cause)
-      ? cause
-      : new EngineError('unavailable', reasonOf(cause), { outcome: 'not-applied', cause });
-  });
+  const tls = (files ?? access.tls) && { ...files, ...access.tls };
+  const connect = name === 'ioredis' ? withIoredis : withNodeRedis;
+  const connecting = connect(library, { url, timeoutMs, tls, reconnects: command?.isLongRunning ?? true });
+  const { client, close } = await connecting.catch((cause: unknown) => Promise.reject(redisFailure(cause, url)));
   // A command stores nothing that eviction could lose.
   const eviction = command && { eviction: 'accept' as const };
   return { shared: redis(client, { ...options, ...eviction, ...own, ...(prefix !== undefined && { prefix }) }), close };
 }
 
 async function openMysql(access: Access): Promise<Opened> {
-  const { prefix, timeoutMs, command, options } = access;
-  const { url, own } = splitParameters(access.url, ['singleWriter']);
+  const { prefix, options } = access;
+  const { url, own } = splitParameters(access.url, ['singleWriter', 'query_timeout']);
   const singleWriter = own['singleWriter'] === 'true';
   refuseTls(access, 'ssl-ca=FILE');
   expectOneHost(url, 'for MySQL');
   const { mysql } = await import('../backends/mysql/index.ts');
   const [, library] = installed(['mysql2/promise']);
-  const pool = library.createPool({
-    uri: uriForMysql2(url),
-    connectTimeout: timeoutMs,
-    ...(command && { connectionLimit: 2 }),
-  });
-  // A session that is waiting for a table lock does not notice that its client has gone, so let the server time it out.
-  if (command !== undefined)
-    pool.on('connection', (connection: { query(text: string, done: () => void): void }) =>
-      connection.query(
-        `set lock_wait_timeout = cast(least(@@lock_wait_timeout, ${Math.ceil(timeoutMs / 1000) + 1}) as unsigned)`,
-        () => {},
-      ),
-    );
-  return {
-    shared: mysql(pool, { ...options, singleWriter, ...(prefix !== undefined && { database: prefix }) }),
-    close: () => pool.end(),
-  };
+  const timeout = queryTimeoutOf(access, own['query_timeout']);
+  const pool = withMysql2(library, { ...access, url }, timeout);
+  const shared = mysql(pool, { ...options, singleWriter, ...(prefix !== undefined && { database: prefix }) });
+  return { shared: timeout.exemptPrepare(shared), close: () => pool.end() };
 }
-
-/** Splits the comma-separated hosts of a URL into `host:port` strings, adding the default port where needed. */
-const hostsOf = ({ host }: URL, port: number): string[] =>
-  host.split(',').map((each) => (/:\d+$/.test(each) ? each : `${each}:${port}`));
-
-const userOf = ({ username, password }: URL): { username?: string; password?: string } =>
-  username === '' ? {} : { username: decodeURIComponent(username), password: decodeURIComponent(password) };
 
 /** Builds the options that the etcd, Consul and ZooKeeper backends have in common. */
 function commonOptions({ url, prefix, options, ...access }: Access, port: number, schemes: readonly [string, string]) {
@@ -186,6 +170,8 @@ export const OPENERS: Readonly<Record<string, (access: Access) => Promise<Opened
   'postgresql:': openPostgres,
   'redis:': openRedis,
   'rediss:': openRedis,
+  'redis+sentinel:': openRedis,
+  'rediss+sentinel:': openRedis,
   'mysql:': openMysql,
   'mariadb:': openMysql,
   'etcd:': openEtcd,

@@ -1,6 +1,9 @@
-/** PostgreSQL clients from a URL. An application gets the driver's defaults, and a command a small pool. */
+/** PostgreSQL clients from a URL. An application gets the driver's pool size, and a command a small pool. */
 import type { PostgresClient } from '../backends/postgres/index.ts';
+import { processEnv } from '../runtime/process/process-env.ts';
 import type { Access, Module } from './access.ts';
+import type { QueryTimeout } from './query-timeout.ts';
+import { postgresTls } from './tls-parameters.ts';
 import { OpenError } from './url.ts';
 
 interface Opened {
@@ -11,6 +14,7 @@ interface Opened {
 type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
 
 const CONNECTIONS = 2;
+const LIFETIME_SECONDS = 60;
 /** The SQLSTATEs of a missing table and a missing schema. */
 const NOT_FOUND = ['42P01', '3F000'];
 /** Matches the tables that the listing commands read. */
@@ -61,27 +65,72 @@ export function addressForPg({ href, searchParams }: URL): string {
   return href.replace(/^([a-z]+:\/\/[^/?#]*)[^?#]*/, (_all, server) => `${server}/${encodeURI(database)}`);
 }
 
-export function withPg(pg: Module, access: Access): Opened {
+export function withPg(pg: Module, access: Access, timeout: QueryTimeout): Opened {
+  const { url, options: tls } = postgresTls(access.url, false);
   const pool = new pg.Pool({
-    connectionString: addressForPg(access.url),
+    connectionString: addressForPg(url),
+    ...tls,
     ...(access.command && { max: CONNECTIONS }),
     connectionTimeoutMillis: access.timeoutMs,
-    // Otherwise connections that died silently would fill the pool.
-    ...(access.command?.isLongRunning && { query_timeout: access.timeoutMs }),
+    query_timeout: timeout.ms,
   });
   // A connection error also rejects the affected query, which reports it.
   pool.on('error', () => {});
+  // The driver reads this setting for each query.
+  pool.on('connect', ({ connectionParameters }: Module) =>
+    Object.defineProperty(connectionParameters, 'query_timeout', { get: () => timeout.ms }),
+  );
   if (access.command !== undefined) pool.query = afterLocks(pool.query.bind(pool), access);
   return { client: pool, close: () => pool.end() };
 }
 
-export function withPostgresJs(postgres: Module, access: Access): Opened {
-  const { url, timeoutMs } = access;
+/** What the manual recommends for a failover and for a pooler, unless the URL sets it. */
+function postgresJsSettings({ host, searchParams }: URL): object {
+  const settings = {
+    max_lifetime: LIFETIME_SECONDS,
+    backoff: () => 0.5,
+    max_pipeline: 1,
+    prepare: false,
+    // This fails behind a pooler, and one host leaves no choice.
+    ...(host.includes(',') && { target_session_attrs: 'primary' }),
+  };
+  return Object.fromEntries(Object.entries(settings).filter(([name]) => !searchParams.has(name)));
+}
+
+/**
+ * The `query_timeout` of postgres.js 4 cancels statements, which is unsafe with a synchronous standby. It therefore
+ * applies only while the server has none. That is checked as often as connections are replaced.
+ */
+function limitQueries(sql: Module, timeout: QueryTimeout): void {
+  let isSafe = false;
+  let checkAt = 0;
+  const check = async (): Promise<void> => {
+    const [row] = await sql.unsafe(`select current_setting('synchronous_standby_names') as names`);
+    isSafe = row.names === '';
+  };
+  // The driver reads this setting for each query.
+  const seconds = (): number => {
+    const now = processEnv().clock.monotonic();
+    if (now >= checkAt) {
+      checkAt = now + LIFETIME_SECONDS * 1000;
+      check().catch(() => {});
+    }
+    return isSafe ? timeout.ms / 1000 : 0;
+  };
+  Object.defineProperty(sql.options, 'query_timeout', { get: seconds, enumerable: false });
+}
+
+export function withPostgresJs(postgres: Module, access: Access, timeout: QueryTimeout): Opened {
+  const { url, options: tls } = postgresTls(access.url, true);
   const sql = (postgres.default ?? postgres)(url.href, {
+    ...postgresJsSettings(url),
+    ...tls,
     ...(access.command && { max: CONNECTIONS }),
-    connect_timeout: Math.ceil(timeoutMs / 1000),
+    connect_timeout: Math.ceil(access.timeoutMs / 1000),
     onnotice: () => {},
   });
+  if (timeout.ms > 0 && sql.options.query_timeout === 0 && !url.searchParams.has('query_timeout'))
+    limitQueries(sql, timeout);
   const opened = { client: sql, close: () => sql.end({ timeout: 1 }) };
   if (access.command === undefined) return opened;
   const { unsafe } = sql;

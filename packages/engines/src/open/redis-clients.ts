@@ -1,8 +1,12 @@
-/** Connects to a Redis server, or to its whole cluster if the server is a cluster node. */
+/** Connects to a Redis server, to its whole cluster if it is a cluster node, or to the primary that Sentinels name. */
 import { EngineError } from '../runtime/errors/engine-error.ts';
-import type { BackendTls, Module } from './access.ts';
+import type { Module } from './access.ts';
+import { destroy, followFailovers } from './node-redis-failover.ts';
+import { databaseOf, isSentinel, loginOf, type RedisAccess, sentinelAddressOf } from './redis-address.ts';
 
 const RECONNECT_MS = 500;
+/** A server that leaves a command unanswered for this long counts as lost. */
+const SILENT_MAX_MS = 5000;
 
 interface Connected {
   readonly client: Module;
@@ -19,35 +23,53 @@ const isNode = (hello: Promise<unknown>): Promise<boolean> =>
     () => false,
   );
 
-function databaseOf(url: URL): number {
-  const text = url.pathname.slice(1) || (url.searchParams.get('db') ?? '');
-  if (!/^\d*\/?$/.test(text))
-    throw new EngineError('invalid-argument', 'Redis: the database in the URL must be a number');
-  return Number(text.replace('/', ''));
-}
-
-export async function withIoredis(
-  library: Module,
-  url: URL,
-  timeoutMs: number,
-  given?: BackendTls,
-  reconnects = false,
-): Promise<Connected> {
-  const db = databaseOf(url);
+export async function withIoredis(library: Module, access: RedisAccess): Promise<Connected> {
+  const { url, timeoutMs, tls: given, reconnects } = access;
   // ioredis before 5.2.5 has only a default export.
   const Redis = library.Redis ?? library.default;
   const retryStrategy = (): number | null => (reconnects ? RECONNECT_MS : null);
-  const settings = { connectTimeout: timeoutMs, retryStrategy, ...(given && { tls: given }) };
+  const silence = reconnects && { socketTimeout: SILENT_MAX_MS };
+  const settings = {
+    connectTimeout: timeoutMs,
+    retryStrategy,
+    ...silence,
+    ...(reconnects && { reconnectOnError: (error: Error) => error.message.includes('READONLY') }),
+    ...(given && { tls: given }),
+  };
+  if (isSentinel(url)) return ready(new Redis({ ...settings, ...ioredisSentinel(access) }), timeoutMs);
+  const db = databaseOf(url);
   const one = await ready(new Redis(url.href, settings), timeoutMs);
   if (!(await isNode(inTime(one.client.call('hello'), timeoutMs)))) return one;
   one.close();
   const { host, port, username, password, tls, connectTimeout, keyPrefix } = one.client.options;
-  const redisOptions = { username, password, db, connectTimeout, ...(tls && { tls: given ?? {} }) };
+  const redisOptions = { username, password, db, connectTimeout, ...silence, ...(tls && { tls: given ?? {} }) };
   // Skip ioredis's DNS lookup, because certificates are issued for host names rather than IP addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
   // The ready check queries a random node, which may be down even though it holds none of our keys.
   const options = { redisOptions, keyPrefix, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: retryStrategy };
   return ready(new library.Cluster([{ host, port }], options), timeoutMs);
+}
+
+const tlsOf = ({ url, tls }: RedisAccess): RedisAccess['tls'] =>
+  tls ?? (url.protocol.startsWith('rediss') ? {} : undefined);
+
+function ioredisSentinel(access: RedisAccess): object {
+  const { sentinels, name, database, login, sentinelLogin } = sentinelAddressOf(access.url);
+  const tls = tlsOf(access);
+  return {
+    sentinels,
+    name,
+    db: database,
+    ...login,
+    sentinelUsername: sentinelLogin.username,
+    sentinelPassword: sentinelLogin.password,
+    keyPrefix: access.url.searchParams.get('keyPrefix') ?? '',
+    // After a manual failover, the old primary accepts writes for many seconds, and then discards them.
+    failoverDetector: access.reconnects,
+    sentinelCommandTimeout: SILENT_MAX_MS,
+    sentinelRetryStrategy: () => (access.reconnects ? RECONNECT_MS : null),
+    ...(tls && { tls, sentinelTLS: tls, enableTLSForSentinelMode: true }),
+  };
 }
 
 async function ready(client: Module, timeoutMs: number): Promise<Connected> {
@@ -57,7 +79,7 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
     client.once('ready', resolve);
     // A cluster client wraps the node's error in its own.
     client.once('error', (error: Error & { lastNodeError?: Error }) =>
-      reject(new Error(`Redis: ${(error.lastNodeError ?? error).message}`)),
+      reject(new Error(`Redis: ${(error.lastNodeError ?? error).message}`, { cause: error.lastNodeError ?? error })),
     );
     client.once('end', () =>
       reject(
@@ -76,13 +98,25 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
   return { client, close: () => client.disconnect() };
 }
 
-export async function withNodeRedis(
-  library: Module,
-  address: URL,
-  timeoutMs: number,
-  tls?: BackendTls,
-  reconnects = false,
-): Promise<Connected> {
+function nodeRedisSentinel(library: Module, access: RedisAccess): Module {
+  const { url, timeoutMs } = access;
+  if (library.createSentinel === undefined || url.searchParams.has('keyPrefix'))
+    throw new EngineError('unsupported', 'Sentinel needs ioredis, or version 5 of the redis package and no keyPrefix');
+  const { sentinels, name, database, login, sentinelLogin } = sentinelAddressOf(url);
+  const tls = tlsOf(access);
+  const socket = { connectTimeout: timeoutMs, ...(tls && { ...tls, tls: true }) };
+  return library.createSentinel({
+    name,
+    sentinelRootNodes: sentinels,
+    nodeClientOptions: { socket, database, ...login },
+    sentinelClientOptions: { socket, ...sentinelLogin },
+    passthroughClientErrorEvents: true,
+  });
+}
+
+export async function withNodeRedis(library: Module, access: RedisAccess): Promise<Connected> {
+  const { url: address, timeoutMs, tls, reconnects } = access;
+  if (isSentinel(address)) return connected(nodeRedisSentinel(library, access), timeoutMs);
   // node-redis enables TLS according to the URL scheme.
   const url = tls === undefined ? address : new URL(address.href.replace(/^redis:/, 'rediss:'));
   const socket = { connectTimeout: timeoutMs, reconnectStrategy: reconnects && (() => RECONNECT_MS), ...tls };
@@ -96,14 +130,12 @@ export async function withNodeRedis(
       'this version of the redis package does not support keyPrefix: upgrade it, or install ioredis',
     );
   const one = await connected(client, timeoutMs);
-  if (!(await isNode(inTime(one.client.sendCommand(['HELLO']), timeoutMs)))) return one;
+  if (!(await isNode(inTime(one.client.sendCommand(['HELLO']), timeoutMs)))) {
+    if (reconnects) followFailovers(client, SILENT_MAX_MS);
+    return one;
+  }
   await one.close();
-  const defaults = {
-    database,
-    ...(url.username !== '' && { username: decodeURIComponent(url.username) }),
-    ...(url.password !== '' && { password: decodeURIComponent(url.password) }),
-    socket: { ...socket, tls: url.protocol === 'rediss:' },
-  };
+  const defaults = { database, ...loginOf(url), socket: { ...socket, tls: url.protocol === 'rediss:' } };
   return connected(library.createCluster({ rootNodes: [{ url: url.href }], defaults, keyPrefix }), timeoutMs);
 }
 
@@ -113,7 +145,7 @@ async function connected(client: Module, timeoutMs: number): Promise<Connected> 
   client.on('error', (error: unknown) => {
     said ??= error;
   });
-  const close = (): unknown => (client.destroy === undefined ? client.disconnect() : client.destroy());
+  const close = (): unknown => destroy(client);
   await inTime(client.connect(), timeoutMs).catch(async (error: unknown) => {
     const reason = said ?? error;
     if (client.isOpen) await close();

@@ -8,13 +8,14 @@ export class OpenError extends EngineError {
   }
 }
 
-const SERVER_SCHEMES = /^(postgres|postgresql|mysql|mariadb|quorate|(redis|etcd|consul|zookeeper)s?):\/\//;
+const SERVER_SCHEMES =
+  /^(postgres|postgresql|mysql|mariadb|quorate|rediss?\+sentinel|(redis|etcd|consul|zookeeper)s?):\/\//;
 
 export function parseBackendUrl(given: string): URL {
   if (/^memory:(\/\/)?$/.test(given)) return new URL('memory:');
   // A file has no host, so `sqlite://app.db` means the same as `sqlite:app.db`.
   if (given.startsWith('sqlite:')) return new URL(given.replace(/^sqlite:(?:\/\/)?(\/?)\/*/, 'sqlite:$1'));
-  const text = given.replace(/^valkey(s?):/, 'redis$1:');
+  const text = given.replace(/^valkey(?=s?[+:])/, 'redis');
   const known = 'sqlite, postgres, redis, mysql, etcd, consul, zookeeper, quorate or memory';
   if (!SERVER_SCHEMES.test(text))
     throw new OpenError(
@@ -22,7 +23,7 @@ export function parseBackendUrl(given: string): URL {
     );
   // `URL` rejects a list of hosts with ports, and a user without a host (used with a socket in the query). Parse these
   // with a placeholder host, then restore the original.
-  const [, before = '', hosts = '', after = ''] = /^([a-z]+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/s.exec(text) ?? [];
+  const [, before = '', hosts = '', after = ''] = /^([a-z+]+:\/\/(?:[^/?#]*@)?)([^/?#]*)(.*)$/s.exec(text) ?? [];
   if (/^:\d+$/.test(hosts))
     throw new OpenError(
       'the backend URL has a port but no host: for a PostgreSQL socket, use ?host=DIRECTORY&port=PORT',
@@ -36,6 +37,29 @@ export function parseBackendUrl(given: string): URL {
     throw new OpenError('the backend URL is not valid: in a password, encode @ : / # % as %40 %3A %2F %23 %25');
   }
 }
+
+/** Separates the parameters that Quorate interprets from those that the driver reads. */
+export function splitParameters(given: URL, names: readonly string[]): { url: URL; own: Record<string, string> } {
+  const own = Object.fromEntries([...given.searchParams].filter(([name]) => names.includes(name)));
+  if (Object.keys(own).length === 0) return { url: given, own };
+  const others = new URLSearchParams([...given.searchParams].filter(([name]) => !names.includes(name)));
+  return { url: parseBackendUrl(`${given.href.split('?')[0]}?${others}`), own };
+}
+
+/** Splits the comma-separated hosts of a URL into `host:port` strings, adding the default port where needed. */
+export const hostsOf = ({ host }: URL, port: number): string[] =>
+  host.split(',').map((each) => (/:\d+$/.test(each) ? each : `${each}:${port}`));
+
+export const userOf = ({ username, password }: URL): { username?: string; password?: string } =>
+  username === '' ? {} : { username: decodeURIComponent(username), password: decodeURIComponent(password) };
+
+/** Replaces the options of a SQL driver in the advice of a TLS error with the parameters of a URL. */
+export const withUrlAdvice = (message: string): string =>
+  message
+    .replace('ssl.ca', 'sslrootcert=FILE in the URL')
+    .replace('ssl.servername', 'sslmode=verify-ca')
+    .replace('ssl.passphrase', 'sslpassword')
+    .replace(/\bssl\.(cert|key)\b/g, 'ssl$1');
 
 /** Returns the file of a `sqlite:` URL. */
 export function sqlitePathOf({ pathname, hash }: URL): string {

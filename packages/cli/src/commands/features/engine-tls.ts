@@ -69,6 +69,7 @@ const HUNG_UP_ADVICE =
 export function withTlsAdvice(error: unknown, usesTls: boolean): unknown {
   if (!(error instanceof Error)) return error;
   const { message } = error;
+  if (Object(error).reason === 'tls') return new Error(namingFlags(message), { cause: error });
   const hasHungUp = Object(error).reason === 'connection-closed' || HUNG_UP.test(message);
   const fallback = usesTls ? HUNG_UP_ADVICE : 'if the server requires TLS, use rediss://';
   const specific = usesTls ? ADVICE.find(([words]) => words.test(message))?.[1] : undefined;

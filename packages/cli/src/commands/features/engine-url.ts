@@ -62,6 +62,8 @@ export async function openEngine(access: EngineAccess): Promise<OpenEngine> {
   } catch (error) {
     if (error instanceof Error && url.host === LOCAL_URL.host) error.message += NO_BACKEND_ADVICE;
     const isRedis = url.protocol.startsWith('redis') && !(error instanceof OpenError);
-    throw isRedis ? withTlsAdvice(error, tls !== undefined || url.protocol === 'rediss:') : asSettingsError(error);
+    throw isRedis
+      ? withTlsAdvice(error, tls !== undefined || url.protocol.startsWith('rediss'))
+      : asSettingsError(error);
   }
 }
