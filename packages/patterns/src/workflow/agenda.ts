@@ -47,6 +47,8 @@ export class Agenda<E> {
   asOfMs: number = Number.NEGATIVE_INFINITY;
   readonly #timers = new SortedList<Timer<E>>((a, b) => a.atMs - b.atMs || a.call.sequence - b.call.sequence);
   readonly #timerOf = new Map<Call<E>, Timer<E>>();
+  /** By name, the receives whose timeout is paused, because a signal is waiting in case they are awaited again. */
+  readonly #paused = new Map<string, Set<Call<E>>>();
   readonly #attempts = new SortedList<Attempt<E>>((a, b) => a.sequence - b.sequence);
   #attemptCount = 0;
 
@@ -62,17 +64,16 @@ export class Agenda<E> {
 
   /** Starts or stops the timer of a call, and its wait for a message, after its state has changed. */
   update(call: Call<E>): void {
-    const { id, phase, untilMs } = call;
-    // A receive that nothing awaits is paused with its timeout. If it is awaited again, the earlier event still wins.
-    const isActive = call.cancellation === undefined && (id.type !== 'receive' || call.isAwaited);
-    if (id.type === 'receive') this.inbox.listen(call, isActive && phase !== 'over');
+    const { id, phase } = call;
+    if (id.type === 'receive')
+      this.inbox.listen(call, call.cancellation === undefined && call.isAwaited && phase !== 'over');
     // A child may have ended before its call was recorded, if the worker that started it has crashed.
     else if (id.type === 'child') this.inbox.listen(call, phase !== 'over');
-    this.#stopTimer(call);
-    if (!isActive || untilMs === undefined) return;
-    const timer = { kind: 'timer', atMs: untilMs, call } as const;
-    this.#timerOf.set(call, timer);
-    this.#timers.add(timer);
+    this.#resetTimer(call);
+    if (id.type !== 'receive' || phase !== 'over') return;
+    // It may have taken the signal for which others were paused.
+    for (const paused of this.#paused.get(id.name) ?? []) this.#resetTimer(paused);
+    this.#paused.delete(id.name);
   }
 
   addAttempt(id: WorkflowCallId, atMs: number, entry?: WorkflowCallEntry<E>): void {
@@ -99,12 +100,24 @@ export class Agenda<E> {
 
   #earliest(nowMs: number): Candidate<E> | undefined {
     const letter = this.inbox.next;
-    const timer = this.#timers.first;
+    const timer = this.#firstTimer();
     const attempt = this.#attempts.first;
     let event: Candidate<E> | undefined = letter && { kind: 'message', atMs: letter.message.atMs, letter };
     const isDue = timer !== undefined && timer.atMs <= Math.max(nowMs, this.asOfMs);
     if (isDue && (event === undefined || timer.atMs < event.atMs)) event = timer;
     return attempt !== undefined && (event === undefined || attempt.atMs < event.atMs) ? attempt : event;
+  }
+
+  /** A receive that nothing awaits takes no signal. It must not time out either while one that came in time is unread. */
+  #firstTimer(): Timer<E> | undefined {
+    for (;;) {
+      const timer = this.#timers.first;
+      if (timer === undefined || timer.call.isAwaited || timer.call.id.type !== 'receive') return timer;
+      const { name } = timer.call.id;
+      if ((this.inbox.firstSignalOf(name)?.message.atMs ?? Infinity) > timer.atMs) return timer;
+      this.#stopTimer(timer.call);
+      this.#paused.set(name, (this.#paused.get(name) ?? new Set<Call<E>>()).add(timer.call));
+    }
   }
 
   #precedes(event: Candidate<E>, cancel: Letter<E, 'cancel'>): boolean {
@@ -135,9 +148,8 @@ export class Agenda<E> {
    * of this one, which changes every outcome except a success.
    */
   #mayFollow(event: Candidate<E>, first: Candidate<E>): boolean {
-    if (this.#isSolitary(event)) return false;
-    if (event.atMs <= first.atMs) return true;
-    return isSuccess(event) && event.atMs < (this.inbox.firstSignal?.message.atMs ?? Infinity);
+    if (this.#isSolitary(event) || event.atMs >= (this.inbox.firstSignal?.message.atMs ?? Infinity)) return false;
+    return event.atMs <= first.atMs || isSuccess(event);
   }
 
   #remove(event: Candidate<E>): AgendaEvent<E> {
@@ -152,6 +164,14 @@ export class Agenda<E> {
       if (event.call.id.type === 'receive') this.inbox.listen(event.call, false);
     }
     return event;
+  }
+
+  #resetTimer(call: Call<E>): void {
+    this.#stopTimer(call);
+    if (call.cancellation !== undefined || call.untilMs === undefined) return;
+    const timer = { kind: 'timer', atMs: call.untilMs, call } as const;
+    this.#timerOf.set(call, timer);
+    this.#timers.add(timer);
   }
 
   #stopTimer(call: Call<E>): void {

@@ -107,6 +107,11 @@ export class WorkflowInbox<E> {
     });
   }
 
+  /** Returns the earliest signal with this name that has not been received. */
+  firstSignalOf(name: string): Letter<E> | undefined {
+    return this.#topics.get(topicOf({ type: 'receive', name }))?.letters.first;
+  }
+
   /** Returns the call that would get the next signal with this name. */
   receiverOf(name: string): Call<E> | undefined {
     return this.#topics.get(topicOf({ type: 'receive', name }))?.receivers.first;

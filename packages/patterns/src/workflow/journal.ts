@@ -71,7 +71,7 @@ export type WorkflowEntry<E = unknown> =
   | { readonly kind: 'cancelling' | 'aborted'; readonly error: E; readonly atMs: number }
   /** A cancellation in the first format. It rejects all calls together, and lets the function run further steps. */
   | { readonly kind: 'cancelled'; readonly error: E; readonly atMs: number }
-  /** The function has returned while some of its calls had not ended. */
+  /** The function has returned, and a cancellation comes too late. A run that can finish at once may omit this. */
   | { readonly kind: 'returned'; readonly atMs: number }
   /** The `defect` message at this position of the inbox has stopped the run. */
   | { readonly kind: 'stuck'; readonly message: number; readonly atMs: number };

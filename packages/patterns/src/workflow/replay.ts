@@ -43,6 +43,8 @@ const FOREIGN_AWAIT = 'awaits something that is not a workflow call';
  * of an error. Times are milliseconds on a clock that all processes share.
  */
 export class WorkflowReplay<E = unknown> {
+  /** Set this if others act on the result before the run has finished. A return then always gets an entry. */
+  recordsReturn = false;
   #entries: WorkflowEntry<E>[] = [];
   /** The index of the next of those entries to apply, and the number that have been applied in all. */
   #index = 0;
@@ -51,6 +53,8 @@ export class WorkflowReplay<E = unknown> {
   readonly #calls = new Calls<E>(this.#agenda);
   /** Calls that were cancelled before they were made. They have no entries. */
   #rejections: WorkflowEffect<E>[] = [];
+  /** The rest of the current round of those. The last goes first. */
+  #round: WorkflowEffect<E>[] = [];
   #rejectionRounds = 0;
   /** When the last step ended. The function cannot have got past that step before a cancellation that is older. */
   #steppedAtMs: number = Number.NEGATIVE_INFINITY;
@@ -196,10 +200,12 @@ export class WorkflowReplay<E = unknown> {
   }
 
   #takeRejections(): WorkflowEffect<E>[] {
-    const rejections = this.#rejections;
-    this.#rejections = [];
-    if (rejections.length === 0 || this.#isFrozen) return [];
-    return ++this.#rejectionRounds <= REJECTIONS_MAX ? rejections : [];
+    if (this.#isFrozen) return [];
+    if (this.#round.length === 0 && this.#rejections.length > 0) {
+      if (++this.#rejectionRounds <= REJECTIONS_MAX) this.#round = this.#rejections.reverse();
+      this.#rejections = [];
+    }
+    return this.#round.splice(-1);
   }
 
   #cancelAll(includesCleanup = false): void {
@@ -372,7 +378,7 @@ export class WorkflowReplay<E = unknown> {
     if (this.#end === undefined || this.#closed !== undefined) return undefined;
     const failure = this.#failure;
     if (failure !== undefined) return { kind: 'aborted', error: failure.error, atMs: nowMs };
-    return this.#calls.open.size > 0 ? { kind: 'returned', atMs: nowMs } : undefined;
+    return this.recordsReturn || this.#calls.open.size > 0 ? { kind: 'returned', atMs: nowMs } : undefined;
   }
 
   #effectOf(event: AgendaEvent<E>, atMs: number): WorkflowEffect<E> | undefined {

@@ -1,5 +1,6 @@
 /** Reduced from generated programs that disagreed with the model. */
 import { expect, test } from 'vitest';
+import { cancelMessage, jobIdOf, queueOf } from './storage/format.ts';
 import { permanent, simulated } from './workflow.fixture.ts';
 
 test('a cancellation from another instance comes before the later failure of a step', () =>
@@ -68,4 +69,74 @@ test('the loser of a race is cancelled in its sleep, although both sleeps have p
     orders.work();
     await orders.result('1');
     expect([...seen]).toEqual([]);
+  }));
+
+test('a signal that is asked for after one timer comes before another timer with the same deadline', () =>
+  simulated(async ({ shared, pass }) => {
+    const orders = shared.workflow('orders', (wf) =>
+      wf.race([
+        (wf) => wf.sleep('first', 500).then(() => wf.receive('payment')),
+        (wf) => wf.sleep('second', 500).then(() => 'late'),
+      ]),
+    );
+    orders.work();
+    await orders.start('1');
+    await pass(100);
+    await orders.signal('1', 'payment', 'paid');
+    expect(await orders.result('1')).toBe('paid');
+  }));
+
+test('a receive that has lost a race still times out before a later cancellation', () =>
+  simulated(async ({ shared, pass }) => {
+    const seen: unknown[] = [];
+    const orders = shared.workflow('orders', async (wf) => {
+      const payment = wf.receive('payment', { timeoutMs: 500 });
+      await Promise.race([payment, wf.sleep('wait', 100)]);
+      await wf.sleep('between', 2000, { cleanup: true });
+      seen.push(await payment);
+    });
+    orders.work();
+    await orders.start('1');
+    await pass(1000);
+    await orders.cancel('1');
+    await pass(2000);
+    expect(seen).toEqual([undefined]);
+  }));
+
+test('the calls after a cancellation reject one at a time, in their order', () =>
+  simulated(async ({ shared, pass }) => {
+    const seen: string[] = [];
+    const orders = shared.workflow('orders', async (wf) => {
+      await wf.receive('never').catch(() => {});
+      const first = wf.sleep('first', 1).then(String).then(String);
+      await Promise.all([
+        first.catch(() => seen.push('first')),
+        wf.sleep('second', 1).catch(() => seen.push('second')),
+      ]);
+    });
+    orders.work();
+    await orders.start('1');
+    await pass(100);
+    await orders.cancel('1');
+    await pass(100);
+    expect(seen).toEqual(['first', 'second']);
+  }));
+
+test('a child that has told its parent a result is not cancelled afterwards', () =>
+  simulated(async ({ shared, backend }) => {
+    const parts = shared.workflow('parts', (wf) => wf.step('make', () => 'made'));
+    const orders = shared.workflow('orders', (wf) => wf.child('part', parts, undefined));
+    const { queues } = backend;
+    const post = queues.post!.bind(queues);
+    queues.post = async (...parameters) => {
+      queues.post = post;
+      const cancel = cancelMessage('parts', 'orders/1/part', 0);
+      const id = jobIdOf('parts', 'orders/1/part');
+      await post(queueOf('parts'), [{ id, record: JSON.stringify([cancel]), isUrgent: true }]);
+      return post(...parameters);
+    };
+    parts.work();
+    orders.work();
+    await orders.start('1');
+    expect([await orders.result('1'), await parts.result('orders/1/part')]).toEqual(['made', 'made']);
   }));

@@ -186,6 +186,8 @@ export class Activation implements StepRun, ParentRun {
   #load(): Promise<void> {
     const { definition, store } = this;
     this.#host = new FunctionHost(definition.context.env, checkerOf(definition, store));
+    // Otherwise a cancellation could still change the outcome that the parent has been told.
+    this.#host.kernel.recordsReturn = this.data.parent !== undefined;
     this.journal = new Journal(this, this.#host.kernel);
     return this.journal.load();
   }

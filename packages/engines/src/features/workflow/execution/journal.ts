@@ -105,6 +105,8 @@ export class Journal {
   readonly #waits = new OpenWaits();
   /** The number of records of the inbox that a stored record of the journal proves to be stored too. */
   #proven = 0;
+  /** Whether this worker has closed the inbox to signals. */
+  #isClosed = false;
   #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
   /** Settles when all writes so far have. After a failure, all later ones fail too. */
   #tail: Promise<void> = Promise.resolve();
@@ -213,7 +215,7 @@ export class Journal {
   async finish(): Promise<ListLengths> {
     // The usual case needs no write. If a signal arrives now, the store rejects the completion, and the run replays.
     if (this.#unread.count === 0 && !this.isStale && this.seen === this.#proven)
-      return { journal: this.#journal.length, inbox: this.seen };
+      return { journal: this.#journal.length, inbox: this.#isClosed ? undefined : this.seen };
     const { record, written } = this.#join({ kind: 'checkpoint', atMs: this.#nowMs });
     record.closesInbox = true;
     await written;
@@ -332,7 +334,8 @@ export class Journal {
     else this.#kernel.received([], asOfMs);
   }
 
-  #written({ record, lastRead }: JournalWrite): void {
+  #written({ record, lastRead, closesInbox }: JournalWrite): void {
+    this.#isClosed ||= closesInbox === true;
     if (lastRead !== undefined) this.#proven = lastRead.position + 1;
     if (this.#recorded(record) > 0) this.hasWritten = true;
   }

@@ -59,6 +59,8 @@ export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
   const { node, cancelledAt } = call;
   // It may even come before an older signal that the function asks for at that moment.
   const immediately = cancelledAt ? [{ ...cancelledAt, fromMs: 0, outcome: REJECTION }] : [];
+  // "Every later call rejects."
+  if (call.isRejected) return immediately;
   const { endedAt, hasReturned } = situation;
   const endings = ownEndings(call, situation, immediately);
   // The run waits for its calls "except waits that have lost a race", and after a return "not for a child" that has.
@@ -106,11 +108,11 @@ function receiveEndings(call: ModelCall, { name, timeoutMs }: Receive, situation
   const signal = situation.signals.find((each) => each.name === name);
   if (signal === undefined) return timeout;
   // A receive that has lost takes no signal, but one that was sent in time is still there if it is awaited again.
+  const { tieMs } = situation.allowances;
   if (!call.part.isAwaited)
-    return timeout.map((ending) => ({
-      ...ending,
-      isOptional: signal.atMs <= ending.untilMs + situation.allowances.tieMs,
-    }));
+    return timeout
+      .filter(({ fromMs }) => signal.atMs >= fromMs - tieMs)
+      .map((ending) => ({ ...ending, isOptional: signal.atMs <= ending.untilMs + tieMs }));
   if (situation.pending.find((other) => isListening(other, name)) !== call) return timeout;
   return [{ ...instant(signal.atMs), outcome: { value: signal.value }, signal }, ...timeout];
 }

@@ -46,8 +46,6 @@ export interface Runtime {
   /** `then` is called by a later event, never by this call itself. */
   call(node: Call, part: Part, then: Continuation): void;
   trace(text: string): void;
-  /** Calls `proceed` within the current event, but perhaps after other parts of the function. */
-  soon(proceed: () => void): void;
 }
 
 /** It uses continuations instead of promises, so that it shares no scheduling with the code under test. */
@@ -146,7 +144,7 @@ export class ModelFunction {
       for (const loser of pending) loser.hasLost = true;
       // Like the function of a run, one that has won leaves no calls behind.
       for (const member of parts) member.isCancelled = kind === 'wf.race';
-      this.#runtime.soon(() => then(outcome));
+      then(outcome);
     };
     const begin = (index: number): void => {
       const member = members[index]!;
@@ -172,7 +170,7 @@ export class ModelFunction {
     return (outcome) => {
       const text = 'error' in outcome ? `throws ${outcome.error}` : `returns ${showValue(outcome.value)}`;
       this.#runtime.trace(`${label} ${text}`);
-      this.#runtime.soon(() => then(outcome));
+      then(outcome);
     };
   }
 }

@@ -54,8 +54,6 @@ export class ModelRun implements Runtime, Situation {
   outcome: Outcome | undefined;
   /** Whether its function was stuck, so that it has made no further call. */
   wasStuck = false;
-  /** The parts of the function that can continue within one event, in any order. */
-  #ready: (() => void)[] | undefined;
   readonly #surroundings: Surroundings;
   readonly #root = new Part(undefined, true);
   readonly #ids = new CallIds();
@@ -108,11 +106,6 @@ export class ModelRun implements Runtime, Situation {
     this.pending.push(call);
   }
 
-  soon(proceed: () => void): void {
-    if (this.#ready === undefined) proceed();
-    else this.#ready.unshift(proceed);
-  }
-
   trace(text: string): void {
     const line = this.run.trace[this.matched];
     if (line?.text !== text)
@@ -146,11 +139,8 @@ export class ModelRun implements Runtime, Situation {
       if (call.part.isCancelledMember || (!call.node.cleanup && call.part.isWithinCancelled))
         call.cancelledAt ??= this.now;
     this.#checkReceives();
-    const rejected = this.pending.filter(({ isRejected }) => isRejected);
-    const others = this.pending.filter(({ isRejected }) => !isRejected);
     const events: Event[] = [
-      ...rejected.slice(0, 1).map(() => ({ ...this.now, fromMs: 0, happen: () => this.#rejectTogether(rejected) })),
-      ...others.flatMap((call) => endingsOf(call, this).map((ending) => this.#eventOf(call, ending))),
+      ...this.pending.flatMap((call) => endingsOf(call, this).map((ending) => this.#eventOf(call, ending))),
       ...this.#cancellation(),
     ];
     const deadlineMs = Math.min(...events.filter(({ isOptional }) => !isOptional).map(({ untilMs }) => untilMs));
@@ -160,14 +150,6 @@ export class ModelRun implements Runtime, Situation {
     this.now = { fromMs: Math.max(this.now.fromMs, event.fromMs), untilMs: Math.max(this.now.untilMs, event.untilMs) };
     event.happen();
     return true;
-  }
-
-  /** "Every later call rejects." They do so together, so the order of microtasks decides which part continues first. */
-  #rejectTogether(calls: readonly ModelCall[]): void {
-    const ready = calls.map((call) => this.#eventOf(call, { ...this.now, outcome: { error: CANCELLED } }).happen);
-    this.#ready = ready.length > 1 ? ready : undefined;
-    while (ready.length > 0) ready.splice(this.#surroundings.choose(ready.length), 1)[0]!();
-    this.#ready = undefined;
   }
 
   /** While an async function that has lost is running, a receive must not begin behind another with its name. */
