@@ -13,6 +13,7 @@ import { type ListOptions, timeOfList } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
 import { listQueues, type QueueStatus, type QueuesOptions } from './features/inspection/queues.ts';
 import { listSagas, type SagaListOptions, type SagaStatus } from './features/inspection/sagas.ts';
+import { listSchedules, type ScheduleStatus } from './features/inspection/schedules.ts';
 import { listWorkflows, type WorkflowStatus } from './features/inspection/workflows.ts';
 import { SharedKv } from './features/kv/shared-kv.ts';
 import { Election } from './features/lock/election.ts';
@@ -437,6 +438,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** Lists the workflows that have runs, sorted by name, with the number of runs in each state. */
   workflows(options?: QueuesOptions): Promise<readonly WorkflowStatus[]> {
     return listWorkflows(this.#context, options);
+  }
+
+  /** Lists the queues and workflows that have stored schedules. */
+  schedules(options?: QueuesOptions): Promise<readonly ScheduleStatus[]> {
+    return listSchedules(this.#context, options);
   }
 
   /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */

@@ -6,13 +6,15 @@ export type { CacheGetOptions, CacheLoader, CacheOptions } from './features/cach
 export type { ScheduleOptions } from './features/cron/calendar.ts';
 export type { JobRun } from './features/cron/history.ts';
 export type { Job, JobContext, JobHandler, JobOptions } from './features/cron/job.ts';
-export type { JobOutcome, MissedRunPolicy } from './features/cron/job-record.ts';
+export type { JobOutcome } from './features/cron/job-record.ts';
+export type { MissedRunPolicy } from './features/cron/missed.ts';
 export type { Ids, IdsOptions } from './features/ids/ids.ts';
 export type { JobStatus } from './features/inspection/jobs.ts';
 export type { HeldLock } from './features/inspection/locks.ts';
 export type { ListOptions } from './features/inspection/options.ts';
 export type { QueueStatus, QueuesOptions } from './features/inspection/queues.ts';
 export type { SagaDetails, SagaEvent, SagaListOptions, SagaStatus } from './features/inspection/sagas.ts';
+export type { ScheduleStatus } from './features/inspection/schedules.ts';
 export type { WorkflowStatus } from './features/inspection/workflows.ts';
 export type { Election } from './features/lock/election.ts';
 export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
@@ -86,6 +88,14 @@ export type {
   StuckSaga,
 } from './features/saga/sagas.ts';
 export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
+export type {
+  ScheduleCallOptions,
+  ScheduleDefinition,
+  ScheduleInfo,
+  ScheduleListOptions,
+  ScheduleOutcome,
+} from './features/schedule/options.ts';
+export type { Schedules, SchedulesWithin } from './features/schedule/schedules.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
 export type { StreamConsumer } from './features/stream/consuming/consumer.ts';
 export type {

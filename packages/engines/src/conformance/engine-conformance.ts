@@ -17,6 +17,7 @@ import { queueStoreCases } from './queue-store.ts';
 import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
+import { scheduleCases } from './schedules.ts';
 import { storeCases } from './stores.ts';
 import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
@@ -56,6 +57,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueManagementCases,
     ...queueCases,
     ...queueOperationCases,
+    ...scheduleCases.queues,
     ...valueCases.queues,
   ],
   workflows: [
@@ -63,6 +65,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowRuleCases,
     ...workflowStorageCases,
     ...workflowDeploymentCases,
+    ...scheduleCases.workflows,
     ...valueCases.workflows,
   ],
   streams: [...streamCases, ...valueCases.streams],

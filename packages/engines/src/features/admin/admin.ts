@@ -9,6 +9,7 @@ import { StoredRules } from '../cron/stored-rules.ts';
 import { inspectSaga, type SagaDetails } from '../inspection/sagas.ts';
 import { Lock } from '../lock/lock.ts';
 import { unblockKey } from '../outbox/dead-letters.ts';
+import { Queue } from '../queue/queue.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
 import { WorkflowRuns } from '../workflow/runs.ts';
 
@@ -45,6 +46,11 @@ export class Admin {
    */
   async runJob(name: string, options?: AdminOptions): Promise<boolean> {
     return requestExtraRun(await this.#job(name, timeoutOf('runJob', options)));
+  }
+
+  /** Returns a queue, to add or manage its jobs and schedules. Its workers apply their `schema` to what is added. */
+  queue(name: string, options?: AdminOptions): Queue {
+    return new Queue(this.#context as Context<never>, name, { timeoutMs: timeoutOf('queue', options) });
   }
 
   /** Returns the runs of a workflow, to inspect, signal, cancel, terminate or redrive them. */

@@ -45,7 +45,12 @@ export interface Calendar extends Times {
 }
 
 /** Validates a schedule. `warnings` receives doubts about its meaning. */
-export async function calendarOf({ cron, timeZone, everyMs }: ScheduleOptions, warnings?: Warnings): Promise<Calendar> {
+export async function calendarOf(options: ScheduleOptions, warnings?: Warnings): Promise<Calendar> {
+  return parseCalendar(options, warnings);
+}
+
+/** Like `calendarOf`, for callers that cannot await. */
+export function parseCalendar({ cron, timeZone, everyMs }: ScheduleOptions, warnings?: Warnings): Calendar {
   if ((cron === undefined) === (everyMs === undefined)) throw invalid('a job needs either cron or everyMs');
   if (cron !== undefined) return cronCalendar(cron, timeZone ?? 'UTC', warnings);
   if (timeZone !== undefined) throw invalid('timeZone applies only to cron, not to everyMs');
@@ -82,8 +87,7 @@ class ParsedExpressions extends LruMap<Cron> {
   }
 }
 
-/** Imports the cron library on first use, so that programs without cron jobs do not load it. */
-async function cronCalendar(cron: string, timeZone: string, warnings: Warnings | undefined): Promise<Calendar> {
+function cronCalendar(cron: string, timeZone: string, warnings: Warnings | undefined): Calendar {
   if (typeof cron !== 'string') throw invalid(`cron must be a string such as '0 3 * * *', not ${shown(cron)}`);
   // This is Quartz syntax, which numbers the weekdays from 1. Its numbers would mean other days here.
   if (cron.includes('?'))

@@ -10,6 +10,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import { isInstance, nameOf, truncate } from '../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import type { Calendar } from './calendar.ts';
+import { chooseTime, LATE_MS, type MissedRunPolicy, passedLocally } from './missed.ts';
 
 /** The prefix of the records and leases of jobs. */
 export const JOB_PREFIX = 'job/';
@@ -18,12 +19,6 @@ export const JOB_PREFIX = 'job/';
  * The state of a job run. `retrying` means that it waits for an attempt, usually after a failure or an interruption.
  */
 export type JobOutcome = 'running' | 'retrying' | 'done' | 'failed' | 'missed';
-
-/**
- * What to do about scheduled times that passed while no instance was up, or while the previous run continued: run only
- * the `last`, run `all` in order, or run `none`.
- */
-export type MissedRunPolicy = 'last' | 'all' | 'none';
 
 export interface StoredRun {
   readonly scheduledAt: number;
@@ -78,9 +73,6 @@ export interface JobRules extends Declaration {
   readonly since?: number;
 }
 
-/** A run that starts up to this late has not been missed. */
-export const LATE_MS = 60_000;
-
 /** Errors are stored with every run, so they are truncated to this many characters. */
 const ERROR_LENGTH_MAX = 500;
 /** Every instance reads the record, and some backends limit its size. So only this many runs keep `errorDetails`. */
@@ -134,10 +126,8 @@ export function claim(record: JobRecord, rules: JobRules, now: number, token: st
   const due = dueAt(record, rules, now);
   if (due === undefined || due > now) return { record };
   if (open !== undefined) return claimAgain(record, open, rules, now, token);
-  const scheduledAt = rules.missed === 'all' ? due : Math.max(due, rules.calendar.last(now) ?? due);
-  const missedSince = scheduledAt > due ? due : undefined;
-  const isMissed =
-    rules.missed === 'none' && (now - queuedMs - scheduledAt > LATE_MS || wasBlockedAt(record, scheduledAt));
+  const lateness = { excusedMs: queuedMs, blockedUntil: blockedUntil(record) };
+  const { scheduledAt, missedSince, isMissed } = chooseTime(rules, due, now, lateness);
   const run: StoredRun = isMissed
     ? { scheduledAt, missedSince, attempts: 0, outcome: 'missed' }
     : { scheduledAt, missedSince, startedAt: now, attempts: 1, outcome: 'running', token };
@@ -215,9 +205,9 @@ export function withPause(record: JobRecord, isPaused: boolean, now: number): Jo
   return { ...record, isPaused: isPaused || undefined, ...(record.isPaused && !isPaused && { resumedAt: now }) };
 }
 
-/** Whether the previous run was still in progress at `time`, or the job was paused. */
-function wasBlockedAt({ runs, resumedAt }: JobRecord, time: number): boolean {
-  return [runs.at(-1)?.endedAt, resumedAt].some((end) => end !== undefined && time < end);
+/** When the previous run or the last pause ended. */
+function blockedUntil({ runs, resumedAt }: JobRecord): number {
+  return Math.max(runs.at(-1)?.endedAt ?? Number.NEGATIVE_INFINITY, resumedAt ?? Number.NEGATIVE_INFINITY);
 }
 
 export type AttemptResult =
@@ -293,9 +283,7 @@ function handledUntil({ schedule, doneUntil, doneLocally }: JobRecord, rules: Jo
   const { calendar, since = now } = rules;
   // During a rolling deployment each version follows its own schedule, and must not skip a time that has just come.
   if (!isSameSchedule(schedule, calendar.text)) return Math.max(doneUntil, Math.min(since, now) - LATE_MS);
-  if (doneLocally?.at !== doneUntil || calendar.zone === undefined) return doneUntil;
-  // If this instance has other time zone rules than the writer, the same local time may still lie ahead of it.
-  return doneUntil + Math.max(0, doneLocally.local - calendar.zone.localOf(doneUntil));
+  return passedLocally(calendar, doneUntil, doneLocally?.at === doneUntil ? doneLocally.local : undefined);
 }
 
 const normalized = (schedule: string): string => schedule.trim().replace(/\s+/g, ' ').toLowerCase();

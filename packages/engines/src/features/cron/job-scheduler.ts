@@ -26,7 +26,6 @@ import {
   crashesOf,
   dueAt,
   JOB_PREFIX,
-  LATE_MS,
   register,
   reserve,
   type StoredRun,
@@ -34,6 +33,7 @@ import {
 } from './job-record.ts';
 import type { Snapshot } from './job-store.ts';
 import { type ClaimedRun, claimRun, recordResult, type ServerTime } from './job-writes.ts';
+import { LATE_MS } from './missed.ts';
 
 /** The record is read this long before a run, which also makes the pool open its connections. */
 const PREFETCH_MS = 1000;

@@ -14,7 +14,7 @@ import type { LockHandle } from '../lock/lock-handle.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import type { Calendar, ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
-import type { MissedRunPolicy } from './job-record.ts';
+import { checkMissed, type MissedRunPolicy } from './missed.ts';
 
 /** Options of `shared.cron()`. */
 export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
@@ -115,10 +115,9 @@ const STALL_MIN_MS = 600_000;
 const STALL_MAX_MS = 3_600_000;
 
 export function settingsOf(backend: Backend<unknown>, options: JobOptions): JobSettings {
-  const { missed = 'last', attemptsMax = 3, historyMax = 50, runMaxMs, warnAfterMs } = options;
+  const { attemptsMax = 3, historyMax = 50, runMaxMs, warnAfterMs } = options;
   const { concurrentMax = Number.POSITIVE_INFINITY } = options;
-  if (!['last', 'all', 'none'].includes(missed))
-    throw invalid(`missed must be 'last', 'all' or 'none', not ${shown(missed)}`);
+  const missed = checkMissed(options.missed);
   for (const [what, value] of Object.entries({ attemptsMax, historyMax }))
     if (!Number.isInteger(value) || value < 1 || value > COUNT_MAX)
       throw invalid(`${what} must be an integer from 1 to ${COUNT_MAX}, not ${shown(value)}`);

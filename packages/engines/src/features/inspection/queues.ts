@@ -5,6 +5,7 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
+import { TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
 import type { ListOptions } from './options.ts';
 
 /** A queue as listed by `shared.queues()`. */
@@ -38,7 +39,9 @@ export async function listQueues<Tx>(
     withTimeout(context.env, timeoutMs, 'listing queues', send);
   const queues: QueueStatus[] = [];
   // One at a time, because counting is expensive and shares the application's pool.
-  for (const name of (await request(() => store.names())).filter((each) => each.startsWith(prefix)).toSorted()) {
+  for (const name of (await request(() => store.names()))
+    .filter((each) => each.startsWith(prefix) && !each.startsWith(TIMER_QUEUE_PREFIX))
+    .toSorted()) {
     const counts = await request(() => store.counts(name, limit));
     const oldestWaitingMs = counts.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(name));
     queues.push({ name, ...counts, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) });

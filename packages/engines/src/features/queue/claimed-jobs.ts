@@ -76,7 +76,7 @@ export class ClaimedJobs<Tx> {
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
     for (const attempt of attempts) {
       this.#prefetched.add(attempt);
-      if (attempt.job.crashes < SUSPECT_CRASHES) continue;
+      if (attempt.job.crashes < SUSPECT_CRASHES || this.#config.settings.isInternal) continue;
       attempt.suspectTurn = this.#config.context.suspects.tryEnter(attempt.job.crashes);
       // A crash counts against every claimed job, so a suspect must not wait here for its turn.
       if (attempt.suspectTurn === undefined) this.#end(attempt, RELEASE);
@@ -133,7 +133,7 @@ export class ClaimedJobs<Tx> {
   }
 
   #start(attempts: readonly Attempt<Tx>[]): void {
-    const { handler } = this.#config;
+    const { handler, settings } = this.#config;
     const call: Call = { jobsLeft: attempts.length };
     this.#calls++;
     for (const attempt of attempts) {
@@ -142,7 +142,12 @@ export class ClaimedJobs<Tx> {
     }
     if (handler.kind !== 'batch') {
       const attempt = attempts[0]!;
-      const ending = handler.kind === 'single' ? attempt.run(handler.run) : attempt.runToOutcome(handler.run);
+      const ending =
+        handler.kind === 'single'
+          ? attempt.run(handler.run)
+          : settings.isInternal
+            ? handler.run(attempt)
+            : attempt.runToOutcome(handler.run);
       void ending.then((outcome) => this.#finish(attempt, outcome));
       return;
     }

@@ -18,9 +18,11 @@ import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
 import { outsideAll } from '../lock/scopes.ts';
+import { Schedules } from '../schedule/schedules.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
 import { BulkChange, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
+import { withCompanions } from './companions.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
 import {
@@ -55,6 +57,7 @@ import {
   type WorkSettings,
   workSettings,
 } from './options.ts';
+import { companionsOf } from './own-companions.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Results } from './results.ts';
 import { storeKeepMs } from './retention.ts';
@@ -83,6 +86,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly #store: QueueStore<Tx>;
   readonly #schema: QueueSchema | undefined;
   readonly #timeoutMs: number;
+  #schedules: Schedules<In, Tx> | undefined;
 
   /** @internal */
   constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}) {
@@ -92,6 +96,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     this.#store = queueStoreOf(context);
     this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
+  }
+
+  /** The stored schedules that add jobs to this queue. Its workers serve them. */
+  get schedules(): Schedules<In, Tx> {
+    const owner = { queue: this.name, timeoutMs: this.#timeoutMs, schema: this.#schema, defaultInput: null };
+    this.#schedules ??= new Schedules(this.#context, owner);
+    return this.#schedules;
   }
 
   /**
@@ -259,7 +270,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   #startWorker(
     handler: { readonly kind: WorkerConfig<Tx>['handler']['kind']; readonly run: unknown },
     settings: WorkSettings,
-    { signal }: QueueWorkOptions<In, R>,
+    options: QueueWorkOptions<In, R>,
   ): QueueWorker {
     const context = this.#context;
     for (const option of ['keyRateLimit', 'queueRateLimit'] as const)
@@ -284,8 +295,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       advice: 'each job goes to only one handler, so stop the first worker, or use another queue',
     };
     // A workflow declares its workers itself.
-    const worker = handler.kind === 'outcome' ? begin() : context.declarations.start(declaration, begin);
-    return stopOnAbort(context, signal, worker);
+    const beginAll = () => withCompanions(context, begin(), companionsOf(context, this), options);
+    const worker = handler.kind === 'outcome' ? begin() : context.declarations.start(declaration, beginAll);
+    return stopOnAbort(context, options.signal, worker);
   }
 
   /** Returns a job, or undefined if it does not exist or is no longer kept. */
@@ -372,12 +384,15 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Deletes the whole queue, and returns the number of jobs. It cancels running jobs and waits for them to stop. The
+   * Deletes the whole queue with its schedules, and returns the number of jobs. It cancels running jobs and waits for them to stop. The
    * queue is not paused afterwards. Stop the producers first, because jobs that are added meanwhile may stay.
    */
   async deleteAll(options: QueueDeleteAllOptions = {}): Promise<number> {
     checkKnown('queue.deleteAll', options, { ...BULK_OPTIONS, waitMaxMs: true });
-    const count = await this.#inBulk(options).deleteAll(checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0));
+    const waitMaxMs = checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0);
+    const bulk = this.#inBulk(options);
+    await this.schedules.deleteAll(options.signal);
+    const count = await bulk.deleteAll(waitMaxMs);
     await this.#request(() => storeKeepMs(this.#context.backend.records, this.name, undefined));
     return count;
   }

@@ -151,7 +151,9 @@ export class Worker<Tx> implements QueueWorker {
     void this.#listen();
     const { concurrentMax, queueConcurrentMax, queueRateLimit, versions } = settings;
     const report = { queue: name, concurrentMax, queueConcurrentMax, queueRateLimit, versions };
-    const unlist = context.state(WorkerDirectory).add(() => ({ ...report, running: this.#jobs.runningCount }));
+    const unlist = settings.isInternal
+      ? undefined
+      : context.state(WorkerDirectory).add(() => ({ ...report, running: this.#jobs.runningCount }));
     const end = async (): Promise<void> => {
       this.#phase = 'stopped';
       this.#jobs.clear();
@@ -159,7 +161,7 @@ export class Worker<Tx> implements QueueWorker {
       this.#stopped.abort();
       this.#jobsWatch?.[Symbol.dispose]();
       this.#retentionWatch?.[Symbol.dispose]();
-      await Promise.all([unlist(), this.#hooks.running.emptied()]);
+      await Promise.all([unlist?.(), this.#hooks.running.emptied()]);
       workers.delete(this);
       context.holdings.delete(holding);
     };
@@ -348,7 +350,7 @@ export class Worker<Tx> implements QueueWorker {
     if (!this.#wantsJobs || !settlesAll || this.#now < resumesAt) return undefined;
     const { context, settings } = this.#config;
     const { room, hasSuspect } = this.#jobs;
-    const acceptsSuspect = !hasSuspect && context.suspects.admitsClaim();
+    const acceptsSuspect = settings.isInternal ?? (!hasSuspect && context.suspects.admitsClaim());
     const { ttlMs, queueConcurrentMax: runningMax, versions } = settings;
     const limit = Math.min(room, claimMax);
     return { claimId: randomId(context.env), limit, ttlMs, acceptsSuspect, runningMax, versions };

@@ -11,6 +11,7 @@ import type { Message, Outbox } from '../outbox/outbox.ts';
 import { COMPLETE_WITHIN, type QueueJob } from '../queue/job.ts';
 import type { QueueEntry, QueueJobOptions } from '../queue/options.ts';
 import type { Queue } from '../queue/queue.ts';
+import type { Schedules, SchedulesWithin } from '../schedule/schedules.ts';
 import type { StreamEntry } from '../stream/events.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/options.ts';
@@ -86,6 +87,16 @@ export class Within<Tx = never> {
       value,
       options,
     );
+  }
+
+  /**
+   * Returns the methods that change the schedules of a queue or a workflow.
+   *
+   * @example
+   * shared.within(tx).schedules(reports).put('acme-daily', { cron: '0 7 * * *' });
+   */
+  schedules<I, Own>(owner: { readonly schedules: Schedules<I, Own> }): SchedulesWithin<I> {
+    return expecting(owner, 'schedules', 'a queue or a workflow').schedules.within(this.#tx as never);
   }
 
   /**

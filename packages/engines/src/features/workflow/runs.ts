@@ -7,6 +7,7 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
+import { Schedules } from '../schedule/schedules.ts';
 import { MissingVersions } from './missing-versions.ts';
 import { checkWorkflowName, type WorkflowSignalOptions } from './options.ts';
 import {
@@ -61,6 +62,11 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     this.#context = context;
     this.#limits = limits;
     this.store = context.state(RunStores).of(name, checkAbove('timeoutMs', timeoutMs, 0));
+  }
+
+  /** The stored schedules that start runs of this workflow. Its workers serve them. */
+  get schedules(): Schedules<I, Tx> {
+    return new Schedules(this.#context, { queue: this.store.queue, timeoutMs: this.store.timeoutMs });
   }
 
   /**

@@ -3,6 +3,7 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import type { QueueWorker } from '../queue/worker.ts';
+import { companionsOf } from './companions.ts';
 import { startWorker } from './execution/worker.ts';
 import {
   type Definition,
@@ -85,7 +86,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
    * its runs finish their current steps and continue on another worker.
    */
   work(options: WorkflowWorkOptions = {}): QueueWorker {
-    return startWorker(this.#definition, this.store, options);
+    return startWorker(this.#definition, this.store, options, companionsOf(this.#definition.context, this));
   }
 
   /**

@@ -13,6 +13,8 @@ const NAMED: readonly OperationKind[] = [
   'outbox.deliver',
   'queue.add',
   'queue.run',
+  'schedule.start',
+  'schedule.skip',
   'stream.append',
   'stream.consume',
   'saga.step',

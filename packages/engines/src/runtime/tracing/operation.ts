@@ -39,6 +39,10 @@ export interface OperationDetails {
     readonly traceContext?: Readonly<Record<string, string>> | undefined;
     isInterrupted?: boolean;
   };
+  /** One attempt to start the job or run for a time of the schedule `id`. Its name is that of the queue. */
+  'schedule.start': { readonly id: string; readonly scheduledAt: Date };
+  /** A time of the schedule `id` has started nothing. It ends immediately. */
+  'schedule.skip': { readonly id: string; readonly scheduledAt: Date; readonly outcome: 'skipped' | 'missed' };
   /** Appending `count` events to a stream. What a `start` subscriber writes into `traceContext` is stored with them. */
   'stream.append': { readonly count: number; readonly traceContext: Record<string, string> };
   /**
@@ -124,6 +128,8 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'outbox.deliver',
   'queue.add',
   'queue.run',
+  'schedule.start',
+  'schedule.skip',
   'stream.append',
   'stream.consume',
   'saga.step',

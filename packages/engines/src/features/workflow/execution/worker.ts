@@ -1,10 +1,12 @@
 /** The worker of a workflow: a queue worker whose jobs are runs. */
+
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Running } from '../../../runtime/declarations.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
 import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
+import { type Companion, withCompanions } from '../../queue/companions.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
 import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, type RunData } from '../storage/format.ts';
@@ -24,7 +26,12 @@ const KEEP_MS = 30 * 86_400_000;
 /** How long a run in a format that this release does not know is put off. */
 const NEWER_FORMAT_DELAY_MS = 30_000;
 
-export function startWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker {
+export function startWorker(
+  definition: Definition,
+  store: RunStore,
+  options: WorkflowWorkOptions,
+  companions: readonly Companion[],
+): QueueWorker {
   checkKnown('workflow.work', options, OPTIONS);
   const { context, name, version, functions } = definition;
   const declaration = {
@@ -33,7 +40,9 @@ export function startWorker(definition: Definition, store: RunStore, options: Wo
     allowsClosures: true,
     advice: 'stop the first worker, or use another name or version',
   };
-  const worker = context.declarations.start(declaration, () => runWorker(definition, store, options));
+  const worker = context.declarations.start(declaration, () =>
+    withCompanions(context, runWorker(definition, store, options), companions, options),
+  );
   return stopOnAbort(context, options.signal, worker);
 }
 

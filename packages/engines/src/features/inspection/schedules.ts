@@ -1,0 +1,45 @@
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { companionQueueOf } from '../queue/companions.ts';
+import { checkInteger } from '../queue/options.ts';
+import { queueStoreOf } from '../queue/store.ts';
+import { scheduleOwners, TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
+import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
+import type { QueuesOptions } from './queues.ts';
+
+/** A queue or workflow that has schedules, as listed by `shared.schedules()`. */
+export interface ScheduleStatus {
+  /** What its schedules start: jobs of a `queue`, or runs of a `workflow`. */
+  readonly kind: 'queue' | 'workflow';
+  /** The name of the queue or workflow. */
+  readonly name: string;
+  /** Its schedules that have a next time. One that a transaction has changed also counts until its former next time. */
+  readonly active: number;
+  /** For how many milliseconds a due time has been waiting for a worker, or 0. */
+  readonly overdueMs: number;
+}
+
+export async function listSchedules<Tx>(context: Context<Tx>, options: QueuesOptions = {}): Promise<ScheduleStatus[]> {
+  checkKnown('schedules', options, { limit: true, timeoutMs: true });
+  const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
+  const timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
+  const store = queueStoreOf(context);
+  const request = <T>(send: () => Promise<T>): Promise<T> =>
+    withTimeout(context.env, timeoutMs, 'listing schedules', send);
+  const found: ScheduleStatus[] = [];
+  for (const queue of (await scheduleOwners(context, timeoutMs)).toSorted()) {
+    const timers = companionQueueOf(TIMER_QUEUE_PREFIX, queue);
+    const { waiting, delayed, running } = await request(() => store.counts(timers, limit));
+    const overdueMs = waiting === 0 ? 0 : ((await request(async () => store.waitingMs?.(timers))) ?? 0);
+    const isWorkflow = queue.startsWith(QUEUE_PREFIX);
+    found.push({
+      kind: isWorkflow ? 'workflow' : 'queue',
+      name: isWorkflow ? queue.slice(QUEUE_PREFIX.length) : queue,
+      active: Math.min(limit, waiting + delayed + running),
+      overdueMs,
+    });
+  }
+  return found;
+}

@@ -1,0 +1,155 @@
+/**
+ * The internal queues that a worker serves beside its own, such as the timers of its schedules. Most are never used. So
+ * a companion has no worker until its queue has a job, and until then costs one lookup in the wait loop's request.
+ */
+import { OwnContext } from '@quorate/patterns/base';
+import type { DueAnswer } from '../../ports/due-work.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import type { Running } from '../../runtime/declarations.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
+import { checkKnown, NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
+import { outsideAll } from '../lock/scopes.ts';
+import type { OutcomeHandler } from './attempt.ts';
+import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './options.ts';
+import { queueStoreOf } from './store.ts';
+import { type QueueWorker, Worker } from './worker.ts';
+
+/** A shorter interval would keep the wait loop of an idle process from slowing down. */
+const STANDBY_POLL_MS = 5000;
+const HASH_MARK = '#';
+
+export interface Companion {
+  readonly queue: string;
+  readonly concurrentMax: number;
+  /** Its jobs never end, so `stopWhenEmpty()` does not wait for the delayed ones. */
+  readonly isRecurring?: boolean;
+  /** Those who add its jobs send no notification, so its worker must keep polling. */
+  readonly isPolled?: boolean;
+  /** Called when its worker starts. */
+  handler(): OutcomeHandler;
+}
+
+export type CompanionOptions = Pick<QueueWorkOptions, 'ttlMs' | 'pollMs'>;
+
+/** The name of an internal queue. If it would be too long, it has a hash of the owner's name. */
+export function companionQueueOf(prefix: string, owner: string): string {
+  const name = prefix + owner;
+  return new TextEncoder().encode(name).length <= NAME_MAX_BYTES ? name : prefix + HASH_MARK + fingerprintOf([owner]);
+}
+
+/** The companions of one coordinator that have no worker yet. */
+export class Companions {
+  readonly standingBy: Map<string, Set<Standby>> = new Map();
+
+  /** Called when this process has added a job, which then need not wait for a poll. */
+  wake(queue: string): void {
+    for (const standby of this.standingBy.get(queue) ?? []) standby.start();
+  }
+}
+
+/** Serves one companion until `stop()`. */
+export class Standby {
+  readonly #context: Context<unknown>;
+  readonly #companion: Companion;
+  readonly #options: CompanionOptions;
+  #watch: Disposable | undefined;
+  #worker: QueueWorker | undefined;
+  #isStandingBy = true;
+
+  constructor(context: Context<unknown>, companion: Companion, { ttlMs, pollMs }: CompanionOptions) {
+    this.#context = context;
+    this.#companion = companion;
+    this.#options = { ttlMs, pollMs };
+    const { standingBy } = context.state(Companions);
+    standingBy.set(companion.queue, (standingBy.get(companion.queue) ?? new Set<Standby>()).add(this));
+    this.#lookAgain(true);
+  }
+
+  start(): void {
+    if (!this.#leaveStandby() || this.#context.shutdown.phase !== 'open') return;
+    const context = this.#context;
+    const { queue: name, concurrentMax, isPolled } = this.#companion;
+    const common = workSettings(context.env, { ...this.#options, concurrentMax, keepMs: 0 });
+    const settings = { ...common, backsOff: common.backsOff && isPolled !== true, isInternal: true };
+    const handler = { kind: 'outcome', run: this.#companion.handler() } as const;
+    const config = { context, name, store: queueStoreOf(context), schema: undefined, handler, settings };
+    this.#worker = withoutAsyncContext(() =>
+      outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() })),
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#leaveStandby();
+    await this.#worker?.stop();
+  }
+
+  async stopWhenEmpty(options: QueueEmptyOptions): Promise<void> {
+    if (this.#isStandingBy && (await this.#hasJobs())) this.start();
+    this.#leaveStandby();
+    await this.#worker?.stopWhenEmpty(this.#companion.isRecurring === true ? {} : options);
+  }
+
+  /** Returns false if it has left before. */
+  #leaveStandby(): boolean {
+    if (!this.#isStandingBy) return false;
+    this.#isStandingBy = false;
+    this.#watch?.[Symbol.dispose]();
+    const { standingBy } = this.#context.state(Companions);
+    const all = standingBy.get(this.#companion.queue)!;
+    all.delete(this);
+    if (all.size === 0) standingBy.delete(this.#companion.queue);
+    return true;
+  }
+
+  #lookAgain(isFirst: boolean): void {
+    if (!this.#isStandingBy) return;
+    const { env, waitLoop } = this.#context;
+    const pollMs = this.#options.pollMs ?? STANDBY_POLL_MS;
+    const since = env.clock.monotonic() - (isFirst ? pollMs : 0);
+    const isDue = ({ dueInMs }: DueAnswer): boolean => dueInMs < Number.POSITIVE_INFINITY;
+    const query = { kind: 'queue', name: this.#companion.queue } as const;
+    this.#watch = waitLoop.watch(query, { pollMs, since, isDue }, (answer) => {
+      if (answer !== undefined) this.start();
+      else void this.#hasJobs().then((hasJobs) => (hasJobs ? this.start() : this.#lookAgain(false)));
+    });
+  }
+
+  /** Never rejects. If the backend fails, the owner's worker reports it. */
+  async #hasJobs(): Promise<boolean> {
+    const { queue } = this.#companion;
+    const count = () => queueStoreOf(this.#context).counts(queue, 1);
+    const counts = await withTimeout(this.#context.env, REQUEST_TIMEOUT_MS, `request for queue ${queue}`, count).catch(
+      () => undefined,
+    );
+    return counts !== undefined && counts.waiting + counts.delayed + counts.running > 0;
+  }
+}
+
+/** Returns a worker that also serves `companions`, for as long as `worker` runs. */
+export function withCompanions(
+  context: Context<unknown>,
+  worker: QueueWorker & Running,
+  companions: readonly Companion[],
+  options: CompanionOptions,
+): QueueWorker & Running {
+  if (worker.stopping.aborted) return worker;
+  const standbys = companions.map((companion) => new Standby(context, companion, options));
+  const stopCompanions = (): Promise<unknown> => Promise.all(standbys.map((each) => each.stop()));
+  worker.stopping.addEventListener('abort', () => void stopCompanions().catch(() => {}), { once: true });
+  const stop = async (): Promise<void> => void (await Promise.all([worker.stop(), stopCompanions()]));
+  const stopWhenEmpty = async (emptyOptions: QueueEmptyOptions = {}): Promise<void> => {
+    checkKnown('worker.stopWhenEmpty', emptyOptions, { includeDelayed: true });
+    try {
+      // The companions go first, because they add jobs.
+      await Promise.all(standbys.map((each) => each.stopWhenEmpty(emptyOptions)));
+      await worker.stopWhenEmpty(emptyOptions);
+    } catch (error) {
+      await stop();
+      throw error;
+    }
+  };
+  return { stopping: worker.stopping, stop, stopWhenEmpty, [Symbol.asyncDispose]: stop };
+}

@@ -1,0 +1,31 @@
+/** What the worker of a plain queue serves beside its jobs. */
+import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
+import type { Context } from '../../runtime/context.ts';
+import { scheduleCompanion } from '../schedule/timers.ts';
+import type { Companion } from './companions.ts';
+import { newJob, VALUE_MAX_BYTES } from './new-jobs.ts';
+import type { QueueJobOptions } from './options.ts';
+
+interface Owner {
+  readonly name: string;
+  addJobs(jobs: readonly NewQueueJob[]): Promise<AddedIds>;
+}
+
+export function companionsOf(context: Context<unknown>, queue: Owner): Companion[] {
+  const { env, values } = context;
+  const { name } = queue;
+  // The signals of a workflow are in a plain queue, and its own worker has the companions.
+  if (name.startsWith('workflow-signals/')) return [];
+  /** A repeat must not bring back a job that has been cancelled meanwhile. */
+  const addOnce = (data: string, options: QueueJobOptions): Promise<AddedIds> =>
+    queue.addJobs([{ ...newJob(env, data, options, name), replacesCancelled: false }]);
+  return [
+    scheduleCompanion(context, {
+      queue: name,
+      subject: `queue ${name}`,
+      unfinished: ['waiting', 'delayed', 'running'],
+      start: (id, input, options) =>
+        addOnce(input ?? values.encode('input', null, VALUE_MAX_BYTES), { ...options, id }),
+    }),
+  ];
+}

@@ -1,0 +1,242 @@
+import { readEach } from '../../runtime/async/read-each.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkFrom, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkMissed } from '../cron/missed.ts';
+import { newJob } from '../queue/new-jobs.ts';
+import { checkInteger } from '../queue/options.ts';
+import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
+import type { ScheduleCallOptions, ScheduleDefinition, ScheduleInfo, ScheduleListOptions } from './options.ts';
+import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredDefinition, startedIdOf } from './record.ts';
+import { type Change, ScheduleStore } from './store.ts';
+
+const FIELDS: Names<ScheduleDefinition> = {
+  cron: true,
+  timeZone: true,
+  everyMs: true,
+  missed: true,
+  overlap: true,
+  input: true,
+  key: true,
+  keyConcurrentMax: true,
+  priority: true,
+};
+/** The record is rewritten at each of its times. */
+const INPUT_MAX_BYTES = 2 ** 16;
+/** Leaves room for the prefix of its record, and for the time in the ids of its runs. */
+const ID_MAX_BYTES = 256;
+/** A hundred years. */
+const EVERY_MAX_MS = 3_155_760_000_000;
+const NEXT_TIMES = 5;
+/** The request for the server's time may have to wait for the connection that the transaction is using. */
+const CLOCK_WAIT_MS = 250;
+
+export interface ScheduleOwner {
+  /** The queue that receives the jobs, or that holds the runs. */
+  readonly queue: string;
+  readonly timeoutMs: number;
+  readonly schema?: QueueSchema | undefined;
+  /** Stands in for a missing input. */
+  readonly defaultInput?: null;
+}
+
+/**
+ * The stored schedules of a queue or a workflow. Any process can change them, and the workers of that queue or workflow
+ * start one job or run for each time. `I` is the type of the input.
+ */
+export class Schedules<I = unknown, Tx = never> {
+  readonly #context: Context<unknown>;
+  readonly #owner: ScheduleOwner;
+  readonly #store: ScheduleStore<unknown>;
+  readonly #rules: ScheduleRules;
+
+  /** @internal */
+  constructor(context: Context<unknown>, owner: ScheduleOwner) {
+    this.#context = context;
+    this.#owner = owner;
+    this.#store = new ScheduleStore(context, owner.queue, owner.timeoutMs);
+    this.#rules = context.state(ScheduleRules);
+  }
+
+  /**
+   * Creates a schedule, or replaces its definition. It keeps its pause and its last outcome, so you can call this at
+   * every start. New times count from now.
+   *
+   * @example
+   * await reports.schedules.put('acme-daily', { cron: '0 7 * * *', timeZone: 'Europe/Berlin', input: { tenant: 'acme' } });
+   */
+  async put(id: string, definition: ScheduleDefinition<I>, options: ScheduleCallOptions<Tx> = {}): Promise<void> {
+    const tx = txOf('put', id, options);
+    const stored = this.#stored(definition);
+    const { schema } = this.#owner;
+    if (schema !== undefined) await validated(schema, this.#inputOf(stored), 'input');
+    await this.#readClock(tx);
+    let isTimerKept = false;
+    const change: Change = (before) => {
+      const record = this.#rules.defined(before, stored, this.#now);
+      isTimerKept = record.timer === before?.timer;
+      return record;
+    };
+    const { record } = await this.#store.change(id, change, tx);
+    if (isTimerKept && tx === undefined) await this.#store.restoreTimer(id, record);
+  }
+
+  /** Returns a schedule with its next times and its last outcome, or undefined if it does not exist. */
+  async get(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<ScheduleInfo<I> | undefined> {
+    const { record } = await this.#store.read(id, txOf('get', id, options));
+    return record && this.#infoOf(id, record);
+  }
+
+  /** Lists schedules in the order of their ids. Pass `next` as the `cursor` of the following page. */
+  async list(
+    options: ScheduleListOptions = {},
+  ): Promise<{ readonly schedules: readonly ScheduleInfo<I>[]; readonly next: string | undefined }> {
+    checkKnown('schedules.list', options, { prefix: true, limit: true, cursor: true });
+    const { prefix = '', cursor } = options;
+    const limit = checkInteger('limit', options.limit ?? 100, 1, 1000);
+    if (prefix !== '') checkId(prefix, 'prefix');
+    if (cursor !== undefined && !checkId(cursor, 'cursor').startsWith(prefix))
+      throw invalid(`cursor must be the next of a page with the same prefix, not ${shown(cursor)}`);
+    const ids = await this.#store.ids(prefix, cursor, limit + 1);
+    const schedules = await readEach(ids.slice(0, limit), (id) => this.get(id));
+    return { schedules, next: ids.length > limit ? ids[limit - 1] : undefined };
+  }
+
+  /** Stops a schedule until `resume()`. What it has started continues. Returns false if it does not exist. */
+  async pause(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<boolean> {
+    return (await this.#store.change(id, this.#pausing(true), txOf('pause', id, options))).existed;
+  }
+
+  /** Undoes `pause()`. `missed` decides about the times that have passed. Returns false if it does not exist. */
+  async resume(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<boolean> {
+    const tx = txOf('resume', id, options);
+    await this.#readClock(tx);
+    return (await this.#store.change(id, this.#pausing(false), tx)).existed;
+  }
+
+  /** Deletes a schedule. What it has started continues. Returns false if it does not exist. */
+  async delete(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<boolean> {
+    return (await this.#store.change(id, () => undefined, txOf('delete', id, options))).existed;
+  }
+
+  /** @internal */
+  async deleteAll(signal: AbortSignal | undefined): Promise<void> {
+    for (;;) {
+      signal?.throwIfAborted();
+      const ids = await this.#store.ids('', undefined, 100);
+      if (ids.length === 0) return;
+      await readEach(ids, (id) => this.delete(id));
+    }
+  }
+
+  /** @internal */
+  within(tx: Tx): SchedulesWithin<I> {
+    const apply = (id: string, change: Change): boolean => this.#store.changeWithin(checkId(id), change, tx);
+    return {
+      put: (id, definition) => {
+        const stored = this.#stored(definition);
+        const { schema } = this.#owner;
+        if (schema !== undefined) validateSynchronously(schema, this.#inputOf(stored), 'input');
+        apply(id, (record) => this.#rules.defined(record, stored, this.#now));
+      },
+      pause: (id) => apply(id, this.#pausing(true)),
+      resume: (id) => apply(id, this.#pausing(false)),
+      delete: (id) => apply(id, () => undefined),
+    };
+  }
+
+  #pausing(isPaused: boolean): Change {
+    return (record) => record && this.#rules.withPause(record, isPaused, this.#now);
+  }
+
+  get #now(): number {
+    return Math.floor(this.#context.serverClock.now());
+  }
+
+  async #readClock(tx: Tx | undefined): Promise<void> {
+    const { env, serverClock } = this.#context;
+    if (tx === undefined) await serverClock.refresh();
+    else await withTimeout(env, CLOCK_WAIT_MS, 'reading the server time', () => serverClock.refresh()).catch(() => {});
+  }
+
+  #stored(definition: ScheduleDefinition<I>): StoredDefinition {
+    checkKnown('schedules.put', definition ?? null, FIELDS);
+    const { cron, timeZone, everyMs, overlap = 'skip', key, keyConcurrentMax, priority } = definition;
+    if ((cron === undefined) === (everyMs === undefined)) throw invalid('a schedule needs either cron or everyMs');
+    if (cron !== undefined) checkName(cron, 'cron');
+    if (timeZone !== undefined) checkName(timeZone, 'timeZone');
+    if (everyMs !== undefined && checkFrom('everyMs', everyMs, 1) > EVERY_MAX_MS)
+      throw invalid(`everyMs must be at most ${EVERY_MAX_MS}, not ${everyMs}`);
+    if (overlap !== 'skip' && overlap !== 'allow')
+      throw invalid(`overlap must be 'skip' or 'allow', not ${shown(overlap)}`);
+    const { env, values } = this.#context;
+    // Both throw now what a worker would meet later.
+    this.#rules.calendarOf({ cron, timeZone, everyMs });
+    newJob(env, '', { key, keyConcurrentMax, priority });
+    const missed = checkMissed(definition.missed);
+    const input =
+      definition.input === undefined ? undefined : values.encode('input', definition.input, INPUT_MAX_BYTES);
+    return { cron, timeZone, everyMs, missed, overlap, key, keyConcurrentMax, priority, input };
+  }
+
+  #inputOf({ input }: StoredDefinition): unknown {
+    return input === undefined ? this.#owner.defaultInput : this.#context.values.decode(input);
+  }
+
+  #infoOf(id: string, record: ScheduleRecord): ScheduleInfo<I> {
+    const { values } = this.#context;
+    const { definition, last, isPaused = false } = record;
+    const started = last?.outcome === 'missed' ? undefined : lastStarted(record);
+    return {
+      id,
+      ...definition,
+      input: values.inspect(definition.input) as I,
+      isPaused,
+      nextAt: isPaused ? [] : this.#nextTimes(record).map((time) => new Date(time)),
+      last: last && {
+        scheduledAt: new Date(last.scheduledAt),
+        at: new Date(last.at),
+        outcome: last.outcome,
+        id: started && startedIdOf(id, started.scheduledAt),
+        missedSince: last.missedSince === undefined ? undefined : new Date(last.missedSince),
+      },
+      error: values.inspectText(record.error),
+    };
+  }
+
+  #nextTimes(record: ScheduleRecord): number[] {
+    const times = record.nextAt === undefined ? [] : [record.nextAt];
+    try {
+      const calendar = this.#rules.calendarOf(record.definition);
+      let next = this.#rules.following(record);
+      while (next !== undefined && times.push(next) < NEXT_TIMES) next = calendar.next(next);
+    } catch {
+      // This process does not know the time zone. The schedule must still be listed.
+    }
+    return times;
+  }
+}
+
+/** The changes of {@link Schedules} inside a synchronous transaction. Get it from `shared.within(tx).schedules()`. */
+export interface SchedulesWithin<I = unknown> {
+  /** Like {@link Schedules.put}. A schema must validate synchronously. */
+  put(id: string, definition: ScheduleDefinition<I>): void;
+  /** Like {@link Schedules.pause}. */
+  pause(id: string): boolean;
+  /** Like {@link Schedules.resume}. */
+  resume(id: string): boolean;
+  /** Like {@link Schedules.delete}. */
+  delete(id: string): boolean;
+}
+
+function checkId(id: string, what: string = 'the id of a schedule'): string {
+  if (checkName(id, what) !== '' && new TextEncoder().encode(id).length <= ID_MAX_BYTES) return id;
+  throw invalid(`${what} must have 1 to ${ID_MAX_BYTES} bytes of UTF-8, not ${shown(id)}`);
+}
+
+function txOf<Tx>(method: string, id: string, options: ScheduleCallOptions<Tx>): Tx | undefined {
+  checkKnown(`schedules.${method}`, options, { tx: true });
+  checkId(id);
+  return options.tx;
+}

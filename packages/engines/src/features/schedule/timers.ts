@@ -1,0 +1,215 @@
+/**
+ * Handles the timers of schedules, beside a worker of their queue or workflow.
+ *
+ * A time is started first and recorded afterwards. A crash in between repeats the start, which the id of the run or job
+ * makes harmless. Only the record's `nextAt` is ever started, so the next worker knows what may have been started.
+ */
+import { Batcher } from '@quorate/env/async';
+import { reasonOf } from '@quorate/patterns/base';
+import type { QueueJobState, QueueOutcome } from '../../ports/queue-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isOutage, isTransient } from '../../runtime/errors/classify.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { clampDuration } from '../../runtime/validation/arguments.ts';
+import { errorText } from '../cron/job-record.ts';
+import { type ChosenTime, chooseTime } from '../cron/missed.ts';
+import type { HeldJob } from '../queue/attempt.ts';
+import { type Companion, companionQueueOf } from '../queue/companions.ts';
+import { storedIdOf } from '../queue/job-ids.ts';
+import type { QueueJobOptions } from '../queue/options.ts';
+import { queueStoreOf } from '../queue/store.ts';
+import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredOutcome, startedIdOf } from './record.ts';
+import { type Change, type Found, ScheduleStore, TIMER_QUEUE_PREFIX, type Timer, UNNAMED_MAX_MS } from './store.ts';
+
+const START = new Operation('schedule.start');
+const SKIP = new Operation('schedule.skip');
+
+const TIMERS_AT_ONCE = 200;
+const RETRY_MIN_MS = 100;
+/** The longest waits before another attempt: after a transient error or for a previous run, and after other errors. */
+const SOON_MS = 5000;
+const LATER_MS = 60_000;
+/** A write waits for a transaction that is changing the schedule. Repeating it would only occupy more connections. */
+const WRITE_TIMEOUT_MS = 30_000;
+const DONE: QueueOutcome = { kind: 'complete', result: undefined };
+
+/** What the schedules of a queue or workflow start. */
+export interface ScheduleTarget {
+  readonly queue: string;
+  /** As in messages: `workflow reports`. */
+  readonly subject: string;
+  /** The states in which a job makes a time with `overlap: 'skip'` skip. */
+  readonly unfinished: readonly QueueJobState[];
+  /** Adds a job with this id, unless one exists in any state. `input` is as it is stored. */
+  start(
+    id: string,
+    input: string | undefined,
+    options: Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority'>,
+  ): Promise<unknown>;
+}
+
+export function scheduleCompanion(context: Context<unknown>, target: ScheduleTarget): Companion {
+  return {
+    queue: companionQueueOf(TIMER_QUEUE_PREFIX, target.queue),
+    concurrentMax: TIMERS_AT_ONCE,
+    isRecurring: true,
+    handler() {
+      const timers = new Timers(context, target);
+      return (held) => timers.handle(held);
+    },
+  };
+}
+
+/** One claim of a timer. */
+interface Turn {
+  readonly id: string;
+  readonly held: HeldJob;
+  /** The record as it was last read or written. */
+  found: Found;
+}
+
+const releaseFor = (delayMs: number): QueueOutcome => ({
+  kind: 'release',
+  delayMs: clampDuration(Math.max(1, Math.ceil(delayMs))),
+});
+
+/** The longer something has been waiting, the longer it waits before the next attempt. */
+const retryAfter = (waitedMs: number, maxMs: number): QueueOutcome =>
+  releaseFor(Math.min(maxMs, Math.max(RETRY_MIN_MS, waitedMs / 2)));
+
+class Timers {
+  readonly #context: Context<unknown>;
+  readonly #target: ScheduleTarget;
+  readonly #store: ScheduleStore<unknown>;
+  readonly #rules: ScheduleRules;
+  readonly #states: Batcher<string, QueueJobState | undefined>;
+
+  constructor(context: Context<unknown>, target: ScheduleTarget) {
+    this.#context = context;
+    this.#target = target;
+    this.#store = new ScheduleStore(context, target.queue, WRITE_TIMEOUT_MS);
+    this.#rules = context.state(ScheduleRules);
+    this.#states = new Batcher({ concurrentMax: 1, itemsMax: TIMERS_AT_ONCE, send: (ids) => this.#readStates(ids) });
+  }
+
+  async handle(held: HeldJob): Promise<QueueOutcome> {
+    const timer: Timer = JSON.parse(held.job.data);
+    const turn: Turn = { id: timer.id, held, found: { record: undefined, revision: 0n } };
+    try {
+      await this.#context.serverClock.refresh();
+      turn.found = await this.#store.read(timer.id);
+      if (turn.found.record?.timer !== held.job.id) return await this.#unnamed(timer, turn.found);
+      const waiting = await this.#handleDue(turn, turn.found.record);
+      if (waiting !== undefined) return waiting;
+      // Crashes would add up over the life of a timer, and make it a suspect.
+      if (held.job.crashes > 0) await this.#change(turn, (record) => record && this.#rules.withNewTimer(record));
+      const { record } = turn.found;
+      return record?.timer === held.job.id ? releaseFor(record.nextAt! - this.#now) : DONE;
+    } catch (error) {
+      return this.#failed(turn, error);
+    }
+  }
+
+  get #now(): number {
+    return Math.floor(this.#context.serverClock.now());
+  }
+
+  /** The timer has been replaced, or it is ahead of its record. */
+  async #unnamed({ id, ahead }: Timer, { record, revision }: Found): Promise<QueueOutcome> {
+    const ageMs = this.#now - (ahead?.atMs ?? 0);
+    if (ahead?.revision === `${revision}` && ageMs < UNNAMED_MAX_MS) return retryAfter(ageMs, LATER_MS);
+    await this.#store.restoreTimer(id, record);
+    return DONE;
+  }
+
+  /** Handles one time, if one is due. Returns an outcome only if that time has to wait. */
+  async #handleDue(turn: Turn, record: ScheduleRecord): Promise<QueueOutcome | undefined> {
+    const { id } = turn;
+    const now = this.#now;
+    const due = record.nextAt!;
+    if (due > now) return undefined;
+    const { scheduledAt, isMissed } = this.#choose(record, due, now);
+    if ((scheduledAt > due || isMissed) && (await this.#stateOf(id, due)) !== undefined)
+      return this.#record(turn, due, 'started');
+    if (scheduledAt > due) {
+      const missedSince = record.missedSince ?? due;
+      await this.#change(turn, (found) =>
+        found?.nextAt === due && found.timer === record.timer
+          ? this.#rules.movedTo(found, scheduledAt, missedSince)
+          : found,
+      );
+    }
+    const current = turn.found.record;
+    if (current?.nextAt !== scheduledAt || current.timer !== record.timer) return undefined;
+    if (isMissed) return this.#record(turn, scheduledAt, 'missed');
+    const previous = current.definition.overlap === 'skip' ? lastStarted(current) : undefined;
+    if (previous !== undefined && (await this.#isUnfinished(id, previous))) {
+      // The times of a backlog take turns. Otherwise the first would make all others skip.
+      const isBacklog = current.definition.missed === 'all' && scheduledAt <= previous.at;
+      return isBacklog ? retryAfter(now - previous.at, SOON_MS) : this.#record(turn, scheduledAt, 'skipped');
+    }
+    if (turn.held.interruption === 'lost') return releaseFor(0);
+    const { input, key, keyConcurrentMax, priority } = current.definition;
+    const start = (): Promise<unknown> =>
+      this.#target.start(startedIdOf(id, scheduledAt), input, { key, keyConcurrentMax, priority });
+    await (START.isObserved ? START.trace(this.#callOf(id, scheduledAt), start) : start());
+    return this.#record(turn, scheduledAt, 'started');
+  }
+
+  #choose({ definition, since, resumedAt }: ScheduleRecord, due: number, now: number): ChosenTime {
+    const last = (until: number): number | undefined => {
+      const time = this.#rules.calendarOf(definition).last(until);
+      return time !== undefined && time > since ? time : undefined;
+    };
+    return chooseTime({ calendar: { last }, missed: definition.missed }, due, now, { blockedUntil: resumedAt });
+  }
+
+  async #record(turn: Turn, scheduledAt: number, outcome: StoredOutcome['outcome']): Promise<undefined> {
+    const last = { scheduledAt, at: this.#now, outcome, missedSince: turn.found.record?.missedSince };
+    await this.#change(turn, (record) => record && this.#rules.handled(record, last));
+    if (outcome !== 'started' && SKIP.isObserved) SKIP.begin({ ...this.#callOf(turn.id, scheduledAt), outcome })();
+    return undefined;
+  }
+
+  #callOf(id: string, scheduledAt: number) {
+    return { engine: this.#context.backend.name, name: this.#target.queue, id, scheduledAt: new Date(scheduledAt) };
+  }
+
+  async #change(turn: Turn, change: Change): Promise<void> {
+    turn.found = await this.#store.change(turn.id, change, undefined, turn.found);
+  }
+
+  /** The time stays due. Never rejects. */
+  async #failed(turn: Turn, error: unknown): Promise<QueueOutcome> {
+    const { warnings, values } = this.#context;
+    const { record } = turn.found;
+    const waitedMs = this.#now - (record?.nextAt ?? 0);
+    // The health monitor reports outages.
+    if (isOutage(error) || isTransient(error)) return retryAfter(record === undefined ? 0 : waitedMs, SOON_MS);
+    const message = `schedule ${turn.id} of ${this.#target.subject} cannot start, and keeps trying: ${reasonOf(error)}`;
+    warnings.once('QUORATE_QUEUE', message, { key: `schedule ${this.#target.queue} ${reasonOf(error)}`, error });
+    const text = values.encodeText(errorText(error));
+    const note: Change = (found) => (found?.timer === turn.held.job.id ? { ...found, error: text } : found);
+    if (record !== undefined) await this.#change(turn, note).catch(() => {});
+    return retryAfter(waitedMs, LATER_MS);
+  }
+
+  async #isUnfinished(id: string, { scheduledAt }: StoredOutcome): Promise<boolean> {
+    const state = await this.#stateOf(id, scheduledAt);
+    return state !== undefined && this.#target.unfinished.includes(state);
+  }
+
+  #stateOf(id: string, scheduledAt: number): Promise<QueueJobState | undefined> {
+    return this.#states.add(storedIdOf(this.#target.queue, startedIdOf(id, scheduledAt)));
+  }
+
+  async #readStates(ids: readonly string[]): Promise<(QueueJobState | undefined)[]> {
+    const { queue, subject } = this.#target;
+    const read = () => queueStoreOf(this.#context).get(queue, [...new Set(ids)], 0);
+    const jobs = await withTimeout(this.#context.env, REQUEST_TIMEOUT_MS, `request for ${subject}`, read);
+    const states = new Map(jobs.map(({ id, state }) => [id, state]));
+    return ids.map((id) => states.get(id));
+  }
+}
