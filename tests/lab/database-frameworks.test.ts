@@ -11,6 +11,10 @@ import { expect, onTestFinished, test } from 'vitest';
 
 const MOUNTS: Record<string, (handler: DashboardHandler) => RequestListener | Promise<RequestListener>> = {
   Express: (handler) => express().use(express.json()).use('/a/b', handler),
+  'Express with a parser for every body': (handler) =>
+    express()
+      .use(express.raw({ type: () => true }))
+      .use('/a/b', handler),
   async Fastify(handler) {
     const app = Fastify();
     await app.register(handler, { prefix: '/a/b' }).ready();
@@ -33,8 +37,8 @@ test.each(Object.keys(MOUNTS))('the dashboard works under a prefix in %s', async
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}/a/b`;
-  const send = (rest: string, role = 'admin', method = 'GET'): Promise<Response> =>
-    fetch(base + rest, { method, headers: { role, 'x-quorate-dashboard': '1', origin: new URL(base).origin } });
+  const send = (rest: string, role = 'admin', method = 'GET', body: string | null = null): Promise<Response> =>
+    fetch(base + rest, { method, body, headers: { role, 'x-quorate-dashboard': '1', origin: new URL(base).origin } });
 
   for (const slash of ['', '/']) {
     const page = await send(slash);
@@ -49,4 +53,7 @@ test.each(Object.keys(MOUNTS))('the dashboard works under a prefix in %s', async
   expect((await shared.queue('emails').counts()).isPaused).toBe(false);
   expect((await send(pause, 'admin', 'POST')).status).toBe(200);
   expect((await shared.queue('emails').counts()).isPaused).toBe(true);
+  const resume = JSON.stringify({ queue: 'emails', padding: 'x'.repeat(50_000) });
+  expect((await send('?api=action&section=queues&action=resume', 'admin', 'POST', resume)).status).toBe(200);
+  expect(await (await send('', 'guest')).text()).toBe('You are not authorised to use this dashboard.\n');
 });

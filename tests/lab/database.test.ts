@@ -21,6 +21,8 @@ const reported = (page: Page, text: string): Promise<void> => page.getByRole('st
 async function confirm(page: Page, within: Page | Locator, name: string): Promise<void> {
   await button(within, name).click();
   await button(page.getByRole('dialog'), name).click();
+  // Rows stay in place while the pointer is over them.
+  await page.mouse.move(0, 0);
 }
 
 describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeout: 300_000 }, () => {
@@ -41,7 +43,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     // Chromium's sandbox does not work as root. The browser opens only our own pages.
     browser = await chromium.launch({ executablePath: path!, args: ['--no-sandbox'] });
     page = await browser.newPage({ reducedMotion: 'reduce' });
-    page.setDefaultTimeout(100_000);
+    page.setDefaultTimeout(30_000);
     page.on('pageerror', (error) => complaints.push(String(error)));
     page.on('console', (message) => {
       if (message.type() === 'error' && !message.text().startsWith('Failed to load')) complaints.push(message.text());
@@ -88,7 +90,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await page.getByRole('img', { name: /^Wait time.* The peak is [\d.]+ s\./ }).waitFor();
     await page.getByRole('link', { name: `Dead ${dead}` }).click();
     await page.getByRole('heading', { name: 'Dead letters' }).waitFor();
-    await page.getByRole('searchbox').fill('etimedout');
+    await page.getByRole('main').getByRole('searchbox').fill('etimedout');
     await page.keyboard.press('Enter');
     await page.getByText(`Searched ${dead} jobs.`).waitFor();
     expect(await row(page, '550 mailbox').count()).toBe(0);
@@ -235,7 +237,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
   test('offers no actions to a read-only user', async () => {
     await open('queues?queue=emails', '/support/');
     expect(await page.getByRole('banner').textContent()).toBe('SupportmemoryRead-only');
-    expect(await page.getByRole('button').allTextContents()).toEqual(['Search']);
+    expect(await page.locator('main button:not(.excerpt)').allTextContents()).toEqual(['Search']);
   });
 
   test('causes no script errors or content security policy violations', () => {

@@ -1,11 +1,12 @@
 import type { Client } from '@quorate/cluster/client';
 import { clusterReader } from './cluster/api/cluster-reader.ts';
 import type { ClusterStatus } from './cluster/status.ts';
+import { abridged, fullText } from './excerpts.ts';
 import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
 import { allSections } from './sections/all.ts';
 import { FEATURE_CHECKS, membersCheck } from './sections/overview/checks.ts';
 import { overviewSection } from './sections/overview/section.ts';
-import type { Params, Session, View } from './views.ts';
+import type { Params, Preview, Session, View } from './views.ts';
 
 /** Bounds the load that the dashboard puts on a pool that it shares with the application. */
 const VIEWS_IN_FLIGHT_MAX = 8;
@@ -59,6 +60,23 @@ export class DashboardApi {
   }
 
   async view(params: Params): Promise<View> {
+    return abridged(await this.#read(params));
+  }
+
+  /** Returns the whole text of a value that `view()` has shortened. */
+  async value(params: Params): Promise<string> {
+    const { digest: _, ...ofView } = params;
+    return fullText(await this.#read(ofView), required(params, 'digest'));
+  }
+
+  async preview(params: Params): Promise<Preview> {
+    const { previews = {} } = this.#section(params);
+    const name = required(params, 'action');
+    if (!Object.hasOwn(previews, name)) throw notFound(`There is no preview of the action ${name}.`);
+    return inTime(previews[name]!(this.#shared, params));
+  }
+
+  async #read(params: Params): Promise<View> {
     const key = JSON.stringify([this.#actionsDone, params]);
     let view = this.#inFlight.get(key);
     if (view === undefined) {
@@ -85,7 +103,7 @@ export class DashboardApi {
   }
 }
 
-function inTime(view: Promise<View>): Promise<View> {
+function inTime<T>(view: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const expire = (): void => reject(new Error(`the database did not respond within ${VIEW_TIMEOUT_MS / 1000} s`));
     const timer = setTimeout(expire, VIEW_TIMEOUT_MS).unref();

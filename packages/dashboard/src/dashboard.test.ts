@@ -98,7 +98,9 @@ test.each<[Params, number]>([
   [{ ...PAUSE, action: 'cancel-all', state: 'dead' }, 400],
   [{ ...PAUSE, action: 'selection', each: 'cancel', rows: '{' }, 400],
   [{ ...PAUSE, action: 'selection', each: 'constructor', rows: '[]' }, 400],
-  [{ ...PAUSE, action: 'redrive', job: 'gone' }, 409],
+  [{ ...PAUSE, action: 'redrive', job: 'gone', seen: 'dead.1.0' }, 409],
+  [{ ...PAUSE, action: 'redrive', job: 'gone' }, 400],
+  [{ ...PAUSE, queue: 'workflow/orders' }, 404],
   [{ api: 'action', section: 'cron', action: 'run', job: 'gone' }, 404],
 ])('bad request %# is refused with a message', async (params, status) => {
   const response = await send(params);

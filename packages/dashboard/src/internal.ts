@@ -2,7 +2,7 @@
 export { DashboardApi } from './api.ts';
 export { NodeDashboard } from './cluster/node-dashboard.ts';
 export { handlerOf, send } from './http/frameworks.ts';
-export { jsonReply, type Reply } from './http/replies.ts';
+export { type Reply, refusalReply } from './http/replies.ts';
 export { Router } from './http/router.ts';
 export { scheduleText } from './sections/schedule-text.ts';
 export type { Session, Table, View } from './views.ts';

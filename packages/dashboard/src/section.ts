@@ -1,5 +1,5 @@
 import type { Coordinator } from '@quorate/engines';
-import type { Params, View } from './views.ts';
+import type { Params, Preview, Value, View } from './views.ts';
 
 export type Shared = Coordinator<never>;
 
@@ -14,6 +14,30 @@ export interface Section {
   view(shared: Shared, params: Params): Promise<View>;
   /** Each action returns a sentence about its effect, and throws if it had none. */
   readonly actions?: Readonly<Record<string, (shared: Shared, params: Params) => Promise<string>>>;
+  /** What the action of the same name would do. It must not change anything. */
+  readonly previews?: Readonly<Record<string, (shared: Shared, params: Params) => Promise<Preview>>>;
+  /** Looks up an id, a key or a tag for the search box. It must not take longer as the data grows. */
+  find?(shared: Shared, term: string): Promise<Matches>;
+}
+
+/** Something that the search box has found. */
+export interface Match {
+  /** Such as `Run`. */
+  readonly type: string;
+  readonly name: string;
+  /** Its view in the section. */
+  readonly to: Params;
+  /** The queue, workflow or stream that it belongs to. */
+  readonly within?: string;
+  readonly state?: Value;
+  readonly at?: Date | undefined;
+  readonly detail?: Value;
+}
+
+export interface Matches {
+  readonly matches: readonly Match[];
+  /** Links to the matches that are not listed, and to places that were not searched completely. */
+  readonly more?: readonly { readonly text: string; readonly to: Params }[];
 }
 
 /** A request that the dashboard refuses. It has had no effect. */
@@ -36,4 +60,11 @@ export function required(params: Params, name: string): string {
   const value = params[name];
   if (value === undefined) throw new HttpError(400, `The parameter ${name} is missing.`);
   return value;
+}
+
+/** Refuses an action unless its target is in the state that the parameter `seen` names. */
+export function expectSeen(params: Params, current: string | undefined, subject: string): void {
+  if (required(params, 'seen') === current) return;
+  const what = current === undefined ? 'no longer exists' : 'has changed since the page showed it';
+  throw conflict(`${subject} ${what}, so nothing was done.`);
 }

@@ -22,22 +22,51 @@ export interface Badge {
   readonly tone: Tone;
 }
 
+/** An input of a dialog or a filter. */
+export interface Field {
+  readonly name: string;
+  readonly label: string;
+  readonly value?: string | undefined;
+  readonly isRequired?: boolean;
+  /** The page adds the browser's time zone to a time that is entered without one. */
+  readonly isTime?: boolean;
+  /** Makes it a list to choose from. */
+  readonly options?: readonly { readonly value: string; readonly label: string }[];
+}
+
+export type Fact = readonly [label: string, value: Value];
+
 /** A button that runs one of the section's actions. */
 export interface Action {
   readonly label: string;
   readonly name: string;
+  /** The target, and in `seen` the state in which the view has shown it. */
   readonly params: Params;
   /** A question that the user must confirm first. */
   readonly confirm?: string;
-  /** Text boxes below the question. What the user enters is added to `params`. */
-  readonly fields?: readonly {
-    readonly name: string;
-    readonly label: string;
-    readonly value: string;
-    readonly isRequired?: boolean;
-  }[];
+  /** What the action affects, shown below the question. */
+  readonly facts?: readonly Fact[];
+  /** What the user enters is added to `params`. */
+  readonly fields?: readonly Field[];
+  /** The dialog asks the server for a {@link Preview} of the input, and shows it before the user can confirm. */
+  readonly hasPreview?: boolean;
   /** The view to open afterwards, if the action removes what the current one shows. */
   readonly goTo?: Params;
+}
+
+/** What an action would do. */
+export interface Preview {
+  readonly message: string;
+  /** Added to the parameters of the action, so that it does exactly this. */
+  readonly params?: Params;
+}
+
+/** Text that a table shows on one line, and in full on a click. */
+export interface Excerpt {
+  readonly kind: 'code' | 'error';
+  readonly text: string;
+  /** Set if `text` is only the beginning. The page then requests the rest by this value. */
+  readonly digest?: string;
 }
 
 /** A value in a table or a list of facts. Null is shown as a dash. */
@@ -48,9 +77,12 @@ export type Value =
   | Badge
   /** `isCapped` means that counting stopped at `count`. `tone` applies unless the count is 0. */
   | { readonly kind: 'count'; readonly count: number; readonly isCapped?: boolean; readonly tone?: Tone }
-  | { readonly kind: 'time'; readonly atMs: number }
+  /** Tables show a time relative to now, unless it `isExact`. */
+  | { readonly kind: 'time'; readonly atMs: number; readonly isExact?: boolean }
+  /** A bar of a timeline. Its ends are fractions of the whole. */
+  | { readonly kind: 'span'; readonly from: number; readonly to: number; readonly tone: Tone }
   | { readonly kind: 'duration'; readonly ms: number }
-  | { readonly kind: 'code' | 'error'; readonly text: string }
+  | Excerpt
   | { readonly kind: 'group'; readonly values: readonly Value[] };
 
 /** A tile with one figure. With `to`, it is a link. */
@@ -81,6 +113,10 @@ export interface Chart {
 export interface Row {
   /** Unique in its table. */
   readonly id: string;
+  /** The state in which the row shows its subject. An action on selected rows gets it. */
+  readonly seen?: string;
+  /** The level of the row in a tree, from 0. */
+  readonly depth?: number;
   readonly cells: readonly Value[];
   readonly actions?: readonly Action[];
 }
@@ -98,10 +134,16 @@ export interface Table {
   readonly search?: string;
   /** Says which part of the data the rows cover. */
   readonly note?: string | undefined;
-  /** The value of the parameter `page` for the following page. */
+  /** Inputs that each set the parameter of their name. */
+  readonly filters?: readonly Field[];
+  /** The parameter that selects the page, if the table has pages. */
+  readonly pageParam?: string | undefined;
+  /** Its value for the following page. */
   readonly next?: string | undefined;
+  /** Its value for the preceding page. For lists that can only be read forwards, the browser remembers it. */
+  readonly previous?: string | undefined;
   readonly actions?: readonly Action[];
-  /** Gives the rows checkboxes. These actions get the ids of the checked rows in the parameter `rows`, as JSON. */
+  /** Gives the rows checkboxes. These actions get the `id` and `seen` of each checked row in `rows`, as JSON. */
   readonly selectionActions?: readonly Action[];
   /** The orders in which the rows can be shown. Each sets the parameter `sort`, and the first is the default. */
   readonly sorts?: readonly { readonly id: string; readonly label: string }[];
@@ -111,7 +153,7 @@ export type Block =
   | Table
   | { readonly kind: 'stats'; readonly stats: readonly Stat[] }
   | { readonly kind: 'charts'; readonly charts: readonly Chart[] }
-  | { readonly kind: 'facts'; readonly facts: readonly (readonly [label: string, value: Value])[] }
+  | { readonly kind: 'facts'; readonly facts: readonly Fact[] }
   | { readonly kind: 'text'; readonly title: string; readonly text: string; readonly tone?: Tone }
   | { readonly kind: 'notice'; readonly text: string; readonly tone: Tone };
 
@@ -122,6 +164,8 @@ export interface View {
   readonly badges?: readonly Badge[];
   readonly actions?: readonly Action[];
   readonly blocks: readonly Block[];
+  /** Whether the view changes quickly and is cheap to read, so that the page should refresh it more often. */
+  readonly isLive?: boolean;
 }
 
 /** What the page needs before it can show a view. */

@@ -1,10 +1,18 @@
 /** Connects the router to each framework, which is recognised by the arguments that it passes. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { EngineError } from '@quorate/engines';
+import { BODY_MAX_BYTES, parsedBody, readBody } from './body.ts';
 import { jsonReply, type Reply } from './replies.ts';
 import type { HttpRequest, Router } from './router.ts';
 
-type NodeRequest = Pick<IncomingMessage, 'method' | 'url' | 'headers'>;
+/** A request of `node:http`, Express or Fastify. That of Fastify is not a stream. */
+type NodeRequest = Pick<IncomingMessage, 'method' | 'url' | 'headers'> &
+  Partial<Pick<IncomingMessage, 'readable' | 'iterator'>> & { readonly body?: unknown };
+
+/** The context of Hono, which keeps a body that middleware has read. */
+interface HonoContext {
+  readonly req?: { text(): Promise<string> };
+}
 
 interface FastifyReply {
   code(status: number): FastifyReply;
@@ -13,7 +21,12 @@ interface FastifyReply {
 }
 
 interface Fastify {
-  route(route: { method: string[]; url: string; handler(request: NodeRequest, reply: FastifyReply): unknown }): void;
+  route(route: {
+    method: string[];
+    url: string;
+    bodyLimit: number;
+    handler(request: NodeRequest, reply: FastifyReply): unknown;
+  }): void;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: none of the frameworks is imported
@@ -35,6 +48,9 @@ const fromNode = (request: NodeRequest): HttpRequest => ({
   url: request.url ?? '/',
   header: (name) =>
     (request.headers[name] ?? (name === 'host' ? request.headers[':authority'] : undefined))?.toString(),
+  // Destroying the request would close the connection before the refusal of a large body is sent.
+  body: async () =>
+    request.readable === true ? readBody(request.iterator!({ destroyOnReturn: false })) : parsedBody(request.body),
   native: request,
 });
 
@@ -64,6 +80,7 @@ function registerInFastify(router: Router, fastify: Fastify, done: () => void): 
   fastify.route({
     method: ['GET', 'POST'],
     url: '/',
+    bodyLimit: BODY_MAX_BYTES,
     async handler(request, reply) {
       const { status, headers, body } = await router.respond(fromNode(request));
       return reply.code(status).headers(headers).send(body);
@@ -76,6 +93,10 @@ async function serveFetch(router: Router, request: Request, native: unknown): Pr
   const { method, url } = request;
   const header = (name: string): string | undefined =>
     request.headers.get(name) ?? (name === 'host' ? new URL(url).host : undefined);
-  const { status, headers, body } = await router.respond({ method, url, header, native });
+  const read = async (): Promise<string> =>
+    request.bodyUsed
+      ? parsedBody(await (native as HonoContext).req?.text())
+      : readBody(request.body as AsyncIterable<Uint8Array> | null);
+  const { status, headers, body } = await router.respond({ method, url, header, body: read, native });
   return new Response(method === 'HEAD' ? null : body, { status, headers });
 }

@@ -39,6 +39,12 @@ export function jsonReply(status: number, value: object, headers?: Reply['header
   return reply(status, 'application/json', JSON.stringify(value), headers);
 }
 
+/** Refuses a request with JSON if the page's script has sent it, and otherwise with text that a visitor can read. */
+export function refusalReply(url: string, status: number, message: string, headers?: Reply['headers']): Reply {
+  if (/[?&]api=/.test(url)) return jsonReply(status, { message } satisfies Failure, headers);
+  return reply(status, 'text/plain', `${message}\n`, headers);
+}
+
 export function failureReply(error: unknown, redact: (error: unknown) => unknown): Reply {
   if (error instanceof HttpError) return jsonReply(error.status, { message: error.message } satisfies Failure);
   const { code, reason, retryable, outcome }: Partial<EngineError> = Object(error);

@@ -1,20 +1,25 @@
 /**
- * The dashboard's HTTP interface. It ignores the path and never reads a body, so it works under any prefix, behind a
- * proxy that rewrites paths, and after any body parser.
+ * The dashboard's HTTP interface. It ignores the path, so it works under any prefix and behind a proxy that rewrites
+ * paths.
  *
  *     GET                          the page
  *     GET  ?file=NAME              its script, style sheet and icon
  *     GET  ?api=session            the sections, and whether the user may act
  *     GET  ?api=cluster            the members of a Quorate cluster
  *     GET  ?api=view&section=…     a view
+ *     GET  ?api=value&digest=…     the whole text of a value in that view
+ *     POST ?api=preview&section=…  what an action would do
  *     POST ?api=action&section=…   an action
+ *
+ * The query of an action names its target, for access logs. Its other parameters are a JSON object in the body.
  */
 
 import type { DashboardApi } from '../api.ts';
 import { HttpError, notFound } from '../section.ts';
 import type { Params } from '../views.ts';
+import { parametersIn } from './body.ts';
 import { fileReply, pageReply } from './page.ts';
-import { failureReply, jsonReply, type Reply } from './replies.ts';
+import { failureReply, jsonReply, type Reply, refusalReply } from './replies.ts';
 
 /** A request of any framework. */
 export interface HttpRequest {
@@ -22,6 +27,8 @@ export interface HttpRequest {
   /** A path or a whole URL, with the query. */
   readonly url: string;
   header(name: string): string | undefined;
+  /** Rejects if the body is too large. */
+  body(): Promise<string>;
   /** The framework's own object, for `authorize`. */
   readonly native: unknown;
 }
@@ -50,7 +57,7 @@ export class Router {
   async respond(request: HttpRequest): Promise<Reply> {
     const access = await this.#authorize(request.native);
     if (access !== true && access !== 'read-only')
-      return jsonReply(403, { message: 'You are not authorised to use this dashboard.' });
+      return refusalReply(request.url, 403, 'You are not authorised to use this dashboard.');
     return this.#route(request, access === 'read-only').catch((error: unknown) =>
       failureReply(error, this.#options.redact),
     );
@@ -59,7 +66,7 @@ export class Router {
   async #route(request: HttpRequest, isReadOnly: boolean): Promise<Reply> {
     const params = paramsOf(request.url);
     const { api, file } = params;
-    const methods = api === 'action' ? ['POST'] : ['GET', 'HEAD'];
+    const methods = api === 'action' || api === 'preview' ? ['POST'] : ['GET', 'HEAD'];
     if (!methods.includes(request.method))
       return jsonReply(405, { message: `Use ${methods[0]}.` }, { allow: methods.join(', ') });
     if (api === undefined) return file === undefined ? pageReply() : fileReply(file);
@@ -72,9 +79,15 @@ export class Router {
         return jsonReply(200, await this.#api.cluster());
       case 'view':
         return jsonReply(200, await this.#api.view(params));
-      case 'action':
+      case 'value':
+        return jsonReply(200, { text: await this.#api.value(params) });
+      case 'preview':
+      case 'action': {
         if (isReadOnly) throw new HttpError(403, 'The dashboard is read-only.');
-        return jsonReply(200, { message: await this.#act(params) });
+        // The query wins, so that an access log shows what was done.
+        const all = { ...parametersIn(await request.body()), ...params };
+        return jsonReply(200, api === 'action' ? { message: await this.#act(all) } : await this.#api.preview(all));
+      }
       default:
         throw notFound(`There is no API ${api}.`);
     }
@@ -83,7 +96,8 @@ export class Router {
   async #act(params: Params): Promise<string> {
     // The value of a signal is the user's data, which does not belong in a log.
     const { api: _, value: __, section, action, ...target } = params;
-    const entry = { command: `${section}-${action}`, about: String(new URLSearchParams(target)) };
+    const about = String(new URLSearchParams(target)).slice(0, QUERY_LENGTH_MAX);
+    const entry = { command: `${section}-${action}`, about };
     try {
       const message = await this.#api.act(params);
       this.#options.audit(entry);

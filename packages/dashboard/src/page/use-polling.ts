@@ -19,7 +19,7 @@ export interface Polled<T> {
  */
 export function usePolling<T>(
   subject: string,
-  everyMs: number,
+  everyMs: number | ((last: T | undefined) => number),
   read: () => Promise<T>,
   request?: string,
 ): { readonly shown: Signal<Polled<T>>; readonly refresh: () => void } {
@@ -44,7 +44,8 @@ export function usePolling<T>(
         shown.value = found;
         if (found.problem === undefined) tookMs = performance.now() - startedAt;
       }
-      timer = setTimeout(() => void look(), Math.max(everyMs, REST_FACTOR * tookMs));
+      const pauseMs = typeof everyMs === 'number' ? everyMs : everyMs(shown.peek().value);
+      timer = setTimeout(() => void look(), Math.max(pauseMs, REST_FACTOR * tookMs));
     };
     void look();
     return () => {

@@ -3,9 +3,6 @@ import type { ErrorDetails } from '@quorate/engines';
 import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import type { Badge, Block, Link, Params, Tone, Value } from '../views.ts';
 
-/** The length of a payload or an error in a table. */
-const EXCERPT_LENGTH_MAX = 200;
-
 export const link = (text: string, to: Params): Link => ({ kind: 'link', text, to });
 
 export const badge = (text: string, tone: Tone): Badge => ({ kind: 'badge', text, tone });
@@ -15,6 +12,18 @@ export const group = (...values: readonly Value[]): Value => ({ kind: 'group', v
 export const count = (count: number | undefined, tone?: Tone): Value =>
   count === undefined ? null : { kind: 'count', count, ...(tone && { tone }) };
 
+/** A count that was read with the limit `max + 1`. */
+export const capped = (count: number, max: number, tone?: Tone): Value => ({
+  kind: 'count',
+  count: Math.min(count, max),
+  isCapped: count > max,
+  ...(tone && { tone }),
+});
+
+export const exactTime = (at: Date | number): Value => ({ kind: 'time', atMs: Number(at), isExact: true });
+
+export const notice = (text: string, tone: Tone): Block => ({ kind: 'notice', text, tone });
+
 export const time = (at: Date | number | undefined): Value =>
   at === undefined ? null : { kind: 'time', atMs: Number(at) };
 
@@ -23,31 +32,28 @@ export const duration = (ms: number | undefined): Value => (ms === undefined ? n
 export const elapsed = (from: Date | undefined, to: Date | undefined): Value =>
   from === undefined || to === undefined ? null : duration(Math.max(0, Number(to) - Number(from)));
 
-const shortened = (text: string): string =>
-  text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}…` : text;
-
-export const errorExcerpt = (text: string | undefined): Value =>
-  text === undefined ? null : { kind: 'error', text: shortened(text) };
+/** `abridged()` shortens long excerpts before a view is sent. */
+export const errorExcerpt = (text: string | undefined): Value => (text === undefined ? null : { kind: 'error', text });
 
 export const jsonExcerpt = (value: unknown): Value =>
-  value === undefined ? null : { kind: 'code', text: shortened(toJsonText(value)) };
+  value === undefined ? null : { kind: 'code', text: toJsonText(value) };
 
 /** Shows the stack and the causes, if they were recorded. */
 export const errorBlock = (title: string, text: string | undefined, details?: ErrorDetails): Block[] =>
   text === undefined ? [] : [{ kind: 'text', title, text: details ? formatErrorDetails(details) : text, tone: 'bad' }];
 
 export const jsonBlock = (title: string, value: unknown): Block[] =>
-  value === undefined ? [] : [{ kind: 'text', title, text: indented(value) }];
+  value === undefined ? [] : [{ kind: 'text', title, text: indented(toJsonText(value)) }];
 
 /** Indentation grows with the square of the depth, so deeply nested values stay on one line. */
-function indented(value: unknown): string {
-  const compact = toJsonText(value);
-  let [depth, depthMax] = [0, 0];
+export function indented(compact: string): string {
+  let depth = 0;
+  let depthMax = 0;
   for (const [bracket] of compact.matchAll(/[[\]{}]/g)) {
     depth += bracket === '[' || bracket === '{' ? 1 : -1;
     depthMax = Math.max(depthMax, depth);
   }
-  return depthMax > 32 ? compact : toJsonText(value, 2);
+  return depthMax > 32 ? compact : JSON.stringify(JSON.parse(compact), null, 2);
 }
 
 /** Formats a count with its noun: `1 job`, `1,200 jobs`. */

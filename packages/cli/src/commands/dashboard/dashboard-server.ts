@@ -6,7 +6,7 @@ import { type AddressInfo, isIP } from 'node:net';
 import { formatAddress } from '@quorate/cluster/client';
 import { hasAccessToken, isSameSecret } from '@quorate/dashboard/cluster-api';
 import type { DashboardApi } from '@quorate/dashboard/internal';
-import { handlerOf, jsonReply, type Reply, Router, send } from '@quorate/dashboard/internal';
+import { handlerOf, type Reply, Router, refusalReply, send } from '@quorate/dashboard/internal';
 import { queryOf } from '@quorate/gateways/internal';
 
 export interface ServerSettings {
@@ -57,18 +57,14 @@ function refusalOf(request: IncomingMessage, { host, allowedHosts, access }: Ser
     .replace(/^\[(.*)\]$/, '$1')
     .toLowerCase();
   if (isIP(name) === 0 && !['localhost', host, ...allowedHosts].some((each) => each.toLowerCase() === name))
-    return jsonReply(421, {
-      message: `The host name ${name} is not allowed. If it is yours, pass it to --allow-host.`,
-    });
+    return refusalReply(url, 421, `The host name ${name} is not allowed. If it is yours, pass it to --allow-host.`);
   // The page and its files have no data. They load without the token, which the page keeps in local storage.
   if (access.kind === 'token' && queryOf(url).has('api') && !hasAccessToken(request, access.secret))
-    return jsonReply(403, { message: 'Open the URL that the command printed. It contains the current access token.' });
+    return refusalReply(url, 403, 'Open the URL that the command printed. It contains the current access token.');
   if (access.kind === 'password' && !hasPassword(headers.authorization, access.secret))
-    return jsonReply(
-      401,
-      { message: 'A password is required.' },
-      { 'www-authenticate': 'Basic realm="Quorate", charset="UTF-8"' },
-    );
+    return refusalReply(url, 401, 'A password is required.', {
+      'www-authenticate': 'Basic realm="Quorate", charset="UTF-8"',
+    });
   return undefined;
 }
 

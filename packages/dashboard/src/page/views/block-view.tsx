@@ -1,10 +1,9 @@
 import type { JSX } from 'preact';
 import type { Block, Stat } from '../../views.ts';
-import { Facts } from '../facts.tsx';
 import { ChartView } from './chart-view.tsx';
 import { useScope } from './scope.ts';
 import { TableView } from './table-view.tsx';
-import { ValueView } from './value-view.tsx';
+import { FactsView, ValueView } from './value-view.tsx';
 
 export function BlockView({ block }: { readonly block: Block }): JSX.Element {
   switch (block.kind) {
@@ -27,12 +26,7 @@ export function BlockView({ block }: { readonly block: Block }): JSX.Element {
         </div>
       );
     case 'facts':
-      return (
-        <Facts
-          class="card details"
-          of={block.facts.map(([label, value]) => [label, <ValueView key={label} value={value} />])}
-        />
-      );
+      return <FactsView class="card details" facts={block.facts} />;
     case 'text':
       return (
         <section class="card" aria-label={block.title}>

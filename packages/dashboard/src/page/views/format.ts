@@ -25,3 +25,27 @@ export const formatCompact = (amount: number): string => COMPACT.format(amount);
 
 export const formatClock = (atMs: number): string =>
   new Date(atMs).toLocaleTimeString('en-GB', { hour: '2-digit', minute: '2-digit' });
+
+/** The browser's time zone, such as `Europe/Berlin`. */
+export const ZONE: string = Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+const pad = (number: number): string => String(number).padStart(2, '0');
+
+function offsetAt(date: Date): string {
+  const minutes = -date.getTimezoneOffset();
+  return `${minutes < 0 ? '-' : '+'}${pad(Math.floor(Math.abs(minutes) / 60))}:${pad(Math.abs(minutes) % 60)}`;
+}
+
+/** Formats a local time in a form that every time field accepts: `2030-01-31 12:00:00 +01:00`. */
+export function formatExact(atMs: number): string {
+  const date = new Date(atMs);
+  const day = `${date.getFullYear()}-${pad(date.getMonth() + 1)}-${pad(date.getDate())}`;
+  return `${day} ${[date.getHours(), date.getMinutes(), date.getSeconds()].map(pad).join(':')} ${offsetAt(date)}`;
+}
+
+/** Adds the browser's offset to a time without one. Other text is returned unchanged, and the server validates it. */
+export function withZone(text: string): string {
+  const [, day, clock = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d)?))?$/.exec(text) ?? [];
+  const local = new Date(`${day}T${clock}`);
+  return day === undefined || Number.isNaN(Number(local)) ? text : `${day} ${clock} ${offsetAt(local)}`;
+}

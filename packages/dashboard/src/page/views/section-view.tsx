@@ -1,14 +1,18 @@
+import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
-import type { View } from '../../views.ts';
+import { useLayoutEffect } from 'preact/hooks';
+import type { Excerpt, View } from '../../views.ts';
 import { fetchView } from '../requests.ts';
 import { usePolling } from '../use-polling.ts';
 import { ActionButtons, useActions } from './actions.tsx';
 import { BlockView } from './block-view.tsx';
+import { FullValue } from './full-value.tsx';
 import { formatRoute, type Route } from './route.ts';
 import { type Scope, ScopeContext } from './scope.ts';
 import { ValueView } from './value-view.tsx';
 
 const POLL_MS = 3000;
+const LIVE_POLL_MS = 1000;
 /** A search reads much more than it shows. */
 const SEARCH_POLL_MS = 30_000;
 
@@ -19,27 +23,45 @@ interface Props {
   readonly children: ComponentChildren;
 }
 
+interface Shown {
+  readonly hash: string;
+  /** How many actions had ended when the view was requested. */
+  readonly actionsDone: number;
+  readonly view: View;
+}
+
 /** Polls the view that `route` selects, and runs its actions. */
 export function SectionView({ route, isReadOnly, children }: Props): JSX.Element {
   const hash = formatRoute(route);
+  const actionsDone = useSignal(0);
   const everyMs = 'search' in route.params ? SEARCH_POLL_MS : POLL_MS;
   // The previous view stays on screen while the next one loads, which keeps the focus and the scroll position.
-  const { shown, refresh } = usePolling(
+  const { shown, refresh } = usePolling<Shown>(
     route.section,
-    everyMs,
-    async () => ({ hash, view: await fetchView(route) }),
+    (last) => (last?.view.isLive === true ? LIVE_POLL_MS : everyMs),
+    async () => ({ hash, actionsDone: actionsDone.peek(), view: await fetchView(route) }),
     hash,
   );
-  const { start, isBusy, feedback } = useActions(route.section, refresh);
+  const { start, isBusy, feedback } = useActions(route, () => {
+    actionsDone.value++;
+    refresh();
+  });
+  const expanded = useSignal<Excerpt | undefined>(undefined);
+  const expand = (excerpt?: Excerpt): void => {
+    expanded.value = excerpt;
+  };
+  useLayoutEffect(() => expand(), [hash]);
   const { value, problem } = shown.value;
   const isCurrent = value?.hash === hash;
   const view = isCurrent || problem === undefined ? value?.view : undefined;
   const scope: Scope = {
     route,
     isReadOnly,
-    isBusy: isBusy || !isCurrent,
+    shownHash: value?.hash,
+    isBusy: isBusy || !isCurrent || (value.actionsDone < actionsDone.value && problem === undefined),
     hrefOf: ({ section = route.section, ...params }) => formatRoute({ section, params }),
     start,
+    expand,
   };
   return (
     <ScopeContext.Provider value={scope}>
@@ -52,6 +74,7 @@ export function SectionView({ route, isReadOnly, children }: Props): JSX.Element
         ))}
         {children}
         {feedback}
+        {expanded.value !== undefined && <FullValue excerpt={expanded.value} onClose={() => expand()} />}
       </main>
     </ScopeContext.Provider>
   );

@@ -1,25 +1,26 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import type { Table } from '../../views.ts';
+import type { Row, Table } from '../../views.ts';
 import { ActionButtons } from './actions.tsx';
 import { useScope } from './scope.ts';
+import { type SteadyRows, useSteadyRows } from './steady-rows.ts';
+import { Filters, Footer, SearchBox, Sorts } from './table-controls.tsx';
 import { ValueView } from './value-view.tsx';
+
+/** A row that changes its state loses its check mark, because the user has selected something else. */
+const selectionKey = ({ id, seen }: Row): string => JSON.stringify([id, seen]);
 
 export function TableView({ table }: { readonly table: Table }): JSX.Element {
   const { route } = useScope();
-  const { title, rows, empty, search, sorts, actions = [], selectionActions = [] } = table;
+  const { title, rows, empty, search, sorts, filters, actions = [], selectionActions = [] } = table;
+  const steady = useSteadyRows(table);
   const checked = useSignal<readonly string[]>([]);
   useLayoutEffect(() => {
     checked.value = [];
   }, [JSON.stringify(route)]);
   // A row that has left the page must not be changed unseen.
-  const selected = rows.map(({ id }) => id).filter((id) => checked.value.includes(id));
-  const onSelected = selectionActions.map((action) => ({
-    ...action,
-    label: `${action.label} (${selected.length})`,
-    params: { ...action.params, rows: JSON.stringify(selected) },
-  }));
+  const selected = rows.filter((row) => checked.value.includes(selectionKey(row)));
   const term = search === undefined ? undefined : route.params['search'];
   return (
     <div class="card">
@@ -27,37 +28,49 @@ export function TableView({ table }: { readonly table: Table }): JSX.Element {
         <h3>{title}</h3>
         {search !== undefined && <SearchBox label={search} />}
         {sorts !== undefined && <Sorts sorts={sorts} />}
-        <ActionButtons actions={selected.length > 0 ? onSelected : actions} />
+        {selected.length === 0 ? (
+          <ActionButtons actions={actions} />
+        ) : (
+          <ActionButtons
+            actions={selectionActions.map((action) => ({ ...action, label: `${action.label} (${selected.length})` }))}
+            input={{ rows: JSON.stringify(selected.map(({ id, seen }) => ({ id, seen }))) }}
+          />
+        )}
       </div>
-      {rows.length > 0 ? (
-        <Rows table={table} checked={checked} />
-      ) : (
-        <div class="empty">
-          <strong>{term === undefined ? empty.title : `Nothing matches “${term}”`}</strong>
-          {term === undefined && empty.hint !== undefined && <p>{empty.hint}</p>}
-        </div>
-      )}
+      {filters !== undefined && <Filters fields={filters} />}
+      <div {...steady.listeners}>
+        {steady.rows.length > 0 ? (
+          <Rows table={table} steady={steady} checked={checked} />
+        ) : (
+          <div class="empty">
+            <strong>{term === undefined ? empty.title : `Nothing matches “${term}”`}</strong>
+            {term === undefined && empty.hint !== undefined && <p>{empty.hint}</p>}
+          </div>
+        )}
+      </div>
       <Footer table={table} />
+      {steady.isOutdated && <div class="footer">The list has changed. It is updated when the pointer leaves it.</div>}
     </div>
   );
 }
 
 interface RowsProps {
   readonly table: Table;
+  readonly steady: SteadyRows;
   readonly checked: Signal<readonly string[]>;
 }
 
-function Rows({ table: { title, columns, rows, isSummary, selectionActions = [] }, checked }: RowsProps): JSX.Element {
+function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked }: RowsProps): JSX.Element {
   const { isReadOnly } = useScope();
   const hasActions = !isReadOnly && rows.some(({ actions = [] }) => actions.length > 0);
-  const isSelectable = !isReadOnly && selectionActions.length > 0;
-  const checkbox = (label: string, ids: readonly string[]): JSX.Element => (
+  const isSelectable = !isReadOnly && rows.some(({ seen }) => seen !== undefined);
+  const checkbox = (label: string, keys: readonly string[]): JSX.Element => (
     <input
       type="checkbox"
       aria-label={label}
-      checked={ids.every((id) => checked.value.includes(id))}
+      checked={keys.every((key) => checked.value.includes(key))}
       onChange={({ currentTarget }) => {
-        checked.value = [...checked.value.filter((id) => !ids.includes(id)), ...(currentTarget.checked ? ids : [])];
+        checked.value = [...checked.value.filter((key) => !keys.includes(key)), ...(currentTarget.checked ? keys : [])];
       }}
     />
   );
@@ -66,14 +79,7 @@ function Rows({ table: { title, columns, rows, isSummary, selectionActions = [] 
       <table class={hasActions ? 'list with-actions' : isSummary ? 'list summary' : 'list'}>
         <thead>
           <tr>
-            {isSelectable && (
-              <td>
-                {checkbox(
-                  'Select all on this page',
-                  rows.map(({ id }) => id),
-                )}
-              </td>
-            )}
+            {isSelectable && <td>{checkbox('Select all on this page', rows.map(selectionKey))}</td>}
             {(hasActions ? [...columns, 'Actions'] : columns).map((column) => (
               <th key={column} scope="col">
                 {column}
@@ -82,17 +88,20 @@ function Rows({ table: { title, columns, rows, isSummary, selectionActions = [] 
           </tr>
         </thead>
         <tbody>
-          {rows.map(({ id, cells, actions = [] }) => (
-            <tr key={id}>
-              {isSelectable && <td>{checkbox(`Select ${id}`, [id])}</td>}
-              {cells.map((cell, position) => (
+          {rows.map((row) => (
+            <tr key={row.id} inert={row.isGone === true}>
+              {isSelectable && <td>{checkbox(`Select ${row.id}`, [selectionKey(row)])}</td>}
+              {row.cells.map((cell, position) => (
                 <td key={position}>
+                  {position === 0 && row.depth !== undefined && row.depth > 0 && (
+                    <span class="branch" aria-hidden="true">{`${'\u2003'.repeat(row.depth - 1)}└ `}</span>
+                  )}
                   <ValueView value={cell} />
                 </td>
               ))}
               {hasActions && (
                 <td>
-                  <ActionButtons actions={actions} />
+                  <ActionButtons actions={row.actions ?? []} />
                 </td>
               )}
             </tr>
@@ -100,74 +109,5 @@ function Rows({ table: { title, columns, rows, isSummary, selectionActions = [] 
         </tbody>
       </table>
     </section>
-  );
-}
-
-function Sorts({ sorts }: { readonly sorts: NonNullable<Table['sorts']> }): JSX.Element {
-  const { route, hrefOf } = useScope();
-  const { sort = sorts[0]?.id, page: _page, ...others } = route.params;
-  return (
-    <select
-      aria-label="Order"
-      value={sort}
-      onChange={({ currentTarget }) => {
-        location.hash = hrefOf({ ...others, sort: currentTarget.value });
-      }}
-    >
-      {sorts.map(({ id, label }) => (
-        <option key={id} value={id}>
-          {label}
-        </option>
-      ))}
-    </select>
-  );
-}
-
-function SearchBox({ label }: { readonly label: string }): JSX.Element {
-  const { route, hrefOf } = useScope();
-  const { search = '', page: _page, ...others } = route.params;
-  const text = useSignal(search);
-  useLayoutEffect(() => {
-    text.value = search;
-  }, [search]);
-  const submit = (): void => {
-    const term = text.value.trim();
-    location.hash = hrefOf(term === '' ? others : { ...others, search: term });
-  };
-  return (
-    <form
-      onSubmit={(event) => {
-        event.preventDefault();
-        submit();
-      }}
-    >
-      <input
-        type="search"
-        aria-label={label}
-        placeholder={label}
-        maxLength={200}
-        value={text.value}
-        onInput={({ currentTarget }) => {
-          text.value = currentTarget.value;
-          if (text.value === '' && search !== '') submit();
-        }}
-      />
-      <button type="submit">Search</button>
-    </form>
-  );
-}
-
-/** Only the table with the search box is paged. */
-function Footer({ table: { note, next, search } }: { readonly table: Table }): JSX.Element | null {
-  const { route, hrefOf } = useScope();
-  const { page, ...others } = route.params;
-  const isLaterPage = search !== undefined && page !== undefined;
-  if (note === undefined && next === undefined && !isLaterPage) return null;
-  return (
-    <div class="footer">
-      <span>{note}</span>
-      {isLaterPage && <a href={hrefOf(others)}>First page</a>}
-      {next !== undefined && <a href={hrefOf({ ...others, page: next })}>Next page</a>}
-    </div>
   );
 }

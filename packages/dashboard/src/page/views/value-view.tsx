@@ -1,10 +1,20 @@
 import type { JSX } from 'preact';
-import type { Value } from '../../views.ts';
-import { formatDuration, formatRelative } from './format.ts';
+import type { Fact, Value } from '../../views.ts';
+import { Facts } from '../facts.tsx';
+import { formatDuration, formatExact, formatRelative } from './format.ts';
 import { useScope } from './scope.ts';
 
-export function ValueView({ value }: { readonly value: Value }): JSX.Element {
-  const { hrefOf } = useScope();
+/** An excerpt of up to this length always fits its cell. */
+const FITTING_LENGTH = 32;
+
+interface Props {
+  readonly value: Value;
+  /** Shows a time with its date and zone, and an excerpt on several lines. */
+  readonly isDetailed?: boolean;
+}
+
+export function ValueView({ value, isDetailed = false }: Props): JSX.Element {
+  const { hrefOf, expand } = useScope();
   if (value === null) return <span class="none">–</span>;
   if (typeof value === 'string') return <bdi>{value}</bdi>;
   switch (value.kind) {
@@ -24,21 +34,31 @@ export function ValueView({ value }: { readonly value: Value }): JSX.Element {
         </span>
       );
     case 'time': {
-      const date = new Date(value.atMs);
+      const relative = formatRelative(value.atMs, Date.now());
+      const exact = formatExact(value.atMs);
       return (
-        <time dateTime={date.toISOString()} title={date.toString()}>
-          {formatRelative(value.atMs, Date.now())}
+        <time dateTime={new Date(value.atMs).toISOString()} title={value.isExact === true ? relative : exact}>
+          {value.isExact === true ? exact : relative}
+          {isDetailed && value.isExact !== true && <small> {exact}</small>}
         </time>
       );
     }
+    case 'span':
+      return (
+        <svg class={`span ${value.tone}`} aria-hidden="true">
+          <rect x={`${99 * value.from}%`} width={`${1 + 99 * (value.to - value.from)}%`} height="100%" rx="2" />
+        </svg>
+      );
     case 'duration':
       return <span class="count">{formatDuration(value.ms)}</span>;
     case 'code':
     case 'error':
+      if (value.text.length <= FITTING_LENGTH || (isDetailed && value.digest === undefined))
+        return <bdi class={`excerpt ${value.kind}`}>{value.text}</bdi>;
       return (
-        <bdi class={`excerpt ${value.kind}`} title={value.text}>
+        <button type="button" class={`excerpt ${value.kind}`} title="Show all" onClick={() => expand(value)}>
           {value.text}
-        </bdi>
+        </button>
       );
     case 'group':
       return (
@@ -50,3 +70,7 @@ export function ValueView({ value }: { readonly value: Value }): JSX.Element {
       );
   }
 }
+
+export const FactsView = ({ facts, class: name }: { facts: readonly Fact[]; class: string }): JSX.Element => (
+  <Facts class={name} of={facts.map(([label, value]) => [label, <ValueView key={label} value={value} isDetailed />])} />
+);

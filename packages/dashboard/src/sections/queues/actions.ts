@@ -1,100 +1,145 @@
-import type { FinishedJobState, Queue } from '@quorate/engines';
-import { conflict, HttpError, required, type Section, type Shared } from '../../section.ts';
+import type { Queue, QueueJobInfo, QueueJobState, QueueStore } from '@quorate/engines';
+import { attach, isInternalQueue, storedIdsOf, withTimeout } from '@quorate/engines/internal';
+import { conflict, expectSeen, notFound, required, type Section, type Shared } from '../../section.ts';
 import type { Params } from '../../views.ts';
+import { changePages, changeSelected } from '../bulk.ts';
+import { integerIn, oneOf } from '../inputs.ts';
 import { counted } from '../values.ts';
+import { whyWaiting } from './waiting.ts';
 
-const SELECTED_MAX = 1000;
 const PRIORITY_MAX = 1000;
-const HOUR_MS = 3_600_000;
+export const HOUR_MS = 3_600_000;
+const REQUEST_TIMEOUT_MS = 10_000;
+const BULK_PAGE_JOBS = 1000;
 /** A browser waits for the response, so deleting a queue does not wait long for its running jobs. */
 const DELETE_WAIT_MAX_MS = 15_000;
 
-export const queueOf = (shared: Shared, params: Params): Queue => shared.queue(required(params, 'queue'));
-
-interface JobAction {
-  /** Returns false if the job is in the wrong state. */
-  run(queue: Queue, id: string): Promise<boolean>;
-  readonly done: string;
-  readonly refused: string;
+export function queueOf(shared: Shared, params: Params): Queue {
+  const name = required(params, 'queue');
+  if (isInternalQueue(name)) throw notFound(`The queue ${name} is internal. Use the page of its feature.`);
+  return shared.queue(name);
 }
 
-const NOT_QUEUED = 'The job is no longer waiting or delayed.';
+/** Changes whenever the job changes its state or is rescheduled. */
+export const seenOf = ({ state, attempts, finishedAt, runAt }: QueueJobInfo): string =>
+  [state, attempts, Number(finishedAt ?? runAt ?? 0)].join('.');
 
-const JOB_ACTIONS: Readonly<Record<string, JobAction>> = {
+/** Sends a request to the store, for the changes that `Queue` offers only without a condition. */
+function request<T>(shared: Shared, send: (store: QueueStore) => Promise<T>): Promise<T> {
+  const { env, backend } = attach(shared, 'dashboard');
+  return withTimeout(env, REQUEST_TIMEOUT_MS, 'changing jobs', () => send(backend.queues as QueueStore));
+}
+
+interface JobAction {
+  readonly states: readonly QueueJobState[];
+  /** Returns false if the job has left its state since it was read. The store checks that with the change. */
+  run(shared: Shared, queue: Queue, job: QueueJobInfo): Promise<boolean>;
+  readonly done: string;
+  /** Whether the job is due afterwards, so that the operator should learn what still holds it back. */
+  readonly makesDue?: boolean;
+}
+
+const JOB_ACTIONS = {
   cancel: {
-    run: (queue, id) => queue.cancel(id),
+    states: ['waiting', 'delayed', 'running'],
+    run: (_, queue, { id }) => queue.cancel(id),
     done: 'Cancelled the job. If it is running, its handler is asked to stop.',
-    refused: 'The job has finished.',
   },
   redrive: {
-    run: (queue, id) => queue.redrive(id),
-    done: 'The job will run again.',
-    refused: 'The job is no longer a dead letter.',
+    states: ['dead'],
+    run: (_, queue, { id }) => queue.redrive(id),
+    done: 'The job is due again.',
+    makesDue: true,
   },
-  run: { run: (queue, id) => queue.runNow(id), done: 'The job is due now.', refused: NOT_QUEUED },
+  run: {
+    states: ['delayed'],
+    run: (_, queue, { id }) => queue.runNow(id),
+    done: 'The job is due now.',
+    makesDue: true,
+  },
   delay: {
-    run: (queue, id) => queue.update(id, { delayMs: HOUR_MS }),
-    done: 'The job is due in an hour.',
-    refused: NOT_QUEUED,
+    states: ['waiting', 'delayed'],
+    run: (_, queue, { id, runAt }) =>
+      queue.update(id, runAt === undefined ? { delayMs: HOUR_MS } : { runAt: new Date(Number(runAt) + HOUR_MS) }),
+    done: 'Delayed the job by an hour.',
   },
   prioritise: {
-    run: (queue, id) => queue.update(id, { priority: PRIORITY_MAX }),
+    states: ['waiting', 'delayed'],
+    run: (_, queue, { id }) => queue.update(id, { priority: PRIORITY_MAX }),
     done: 'The job has the highest priority.',
-    refused: NOT_QUEUED,
   },
   delete: {
-    run: (queue, id) => queue.delete(id),
+    states: ['completed', 'dead', 'cancelled'],
+    // `queue.delete()` would also cancel and delete a job that has been redriven meanwhile.
+    run: async (shared, { name }, { id }) =>
+      (await request(shared, (store) => store.delete!(name, storedIdsOf(name, id)))) > 0,
     done: 'Deleted the job.',
-    refused: 'The job is running, or has been deleted.',
   },
-};
+} satisfies Record<string, JobAction>;
 
-function selectedIn(params: Params): string[] {
-  const text = required(params, 'rows');
-  try {
-    const ids: unknown = JSON.parse(text);
-    if (Array.isArray(ids) && ids.length <= SELECTED_MAX && ids.every((id) => typeof id === 'string')) return ids;
-  } catch {
-    // It is refused below.
-  }
-  throw new HttpError(400, `The parameter rows must be a JSON array of up to ${SELECTED_MAX} job ids.`);
+const JOB_ACTION_NAMES = Object.keys(JOB_ACTIONS) as (keyof typeof JOB_ACTIONS)[];
+
+async function changeJob(action: JobAction, shared: Shared, params: Params): Promise<string> {
+  const queue = queueOf(shared, params);
+  const job = await queue.get(required(params, 'job'));
+  expectSeen(params, job && seenOf(job), 'The job');
+  if (!action.states.includes(job!.state)) throw conflict(`This cannot be done to a job that is ${job!.state}.`);
+  if (!(await action.run(shared, queue, job!))) throw conflict('The job has just changed, so nothing was done.');
+  const obstacle = action.makesDue === true ? await whyWaiting(queue, job!).catch(() => undefined) : undefined;
+  return obstacle === undefined ? action.done : `${action.done} ${obstacle}`;
+}
+
+/** Changes the jobs of a state, except those that have arrived after the time `seen`, at which the page showed it. */
+function changeAll(
+  shared: Shared,
+  params: Params,
+  state: QueueJobState,
+  verb: string,
+  change: 'redrive' | 'cancel' | 'delete',
+): Promise<string> {
+  const { name } = queueOf(shared, params);
+  const seenAtMs = integerIn(params, 'seen');
+  return changePages<string>(verb, 'job', async (cursor) => {
+    const { jobs, next } = await request(shared, (store) => store.list(name, state, BULK_PAGE_JOBS, cursor, 0));
+    const ids = jobs.filter((job) => Math.floor(job.finishedAtMs ?? job.addedAtMs) <= seenAtMs).map(({ id }) => id);
+    return { changed: ids.length === 0 ? 0 : await request(shared, (store) => store[change]!(name, ids)), next };
+  });
+}
+
+async function setPaused(queue: Queue, isPaused: boolean): Promise<void> {
+  if ((await queue.counts({ limit: 1 })).isPaused === isPaused)
+    throw conflict(`${queue.name} has been ${isPaused ? 'paused' : 'resumed'} already.`);
+  await (isPaused ? queue.pause() : queue.resume());
 }
 
 export const ACTIONS: NonNullable<Section['actions']> = {
   ...Object.fromEntries(
-    Object.entries(JOB_ACTIONS).map(([name, { run, done, refused }]) => [
+    JOB_ACTION_NAMES.map((name) => [
       name,
-      async (shared: Shared, params: Params) => {
-        if (!(await run(queueOf(shared, params), required(params, 'job')))) throw conflict(refused);
-        return done;
-      },
+      (shared: Shared, params: Params) => changeJob(JOB_ACTIONS[name], shared, params),
     ]),
   ),
   async selection(shared, params) {
-    const [queue, name, ids] = [queueOf(shared, params), required(params, 'each'), selectedIn(params)];
-    if (!Object.hasOwn(JOB_ACTIONS, name)) throw new HttpError(400, `There is no action ${name} for selected jobs.`);
-    let changed = 0;
-    // One at a time, because the pool is the application's.
-    for (const id of ids) if (await JOB_ACTIONS[name]!.run(queue, id)) changed++;
-    if (changed === 0) throw conflict('The selected jobs have all changed their state.');
-    return `Applied to ${counted(changed, 'job')}.${changed < ids.length ? ' The others had changed their state.' : ''}`;
+    const queue = queueOf(shared, params);
+    const { states, run }: JobAction = JOB_ACTIONS[oneOf(params, 'each', JOB_ACTION_NAMES)];
+    return changeSelected(params, 'job', async ({ id, seen }) => {
+      const job = await queue.get(id);
+      return job !== undefined && seenOf(job) === seen && states.includes(job.state) && run(shared, queue, job);
+    });
   },
   async pause(shared, params) {
-    await queueOf(shared, params).pause();
+    await setPaused(queueOf(shared, params), true);
     return `Paused ${params['queue']}. Running jobs continue.`;
   },
   async resume(shared, params) {
-    await queueOf(shared, params).resume();
+    await setPaused(queueOf(shared, params), false);
     return `Resumed ${params['queue']}.`;
   },
-  'redrive-all': async (shared, params) =>
-    `${counted(await queueOf(shared, params).redriveAll(), 'job')} will run again.`,
-  async 'cancel-all'(shared, params) {
-    const state = required(params, 'state') as 'waiting' | 'delayed';
-    return `Cancelled ${counted(await queueOf(shared, params).cancelAll({ state }), 'job')}.`;
-  },
+  'redrive-all': async (shared, params) => changeAll(shared, params, 'dead', 'Redrove', 'redrive'),
+  'cancel-all': async (shared, params) =>
+    changeAll(shared, params, oneOf(params, 'state', ['waiting', 'delayed']), 'Cancelled', 'cancel'),
   purge: async (shared, params) =>
-    `Deleted ${counted(await queueOf(shared, params).purge(required(params, 'state') as FinishedJobState), 'job')}.`,
+    changeAll(shared, params, oneOf(params, 'state', JOB_ACTIONS.delete.states), 'Deleted', 'delete'),
   async 'delete-queue'(shared, params) {
     const count = await queueOf(shared, params).deleteAll({ waitMaxMs: DELETE_WAIT_MAX_MS });
     return `Deleted ${params['queue']} with ${counted(count, 'job')}.`;

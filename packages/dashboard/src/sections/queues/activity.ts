@@ -1,6 +1,7 @@
 import type { Queue, QueueJobInfo } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Chart } from '../../views.ts';
+import { serverTime } from '../server-time.ts';
 import { type Finish, FinishHistory, STEP_MS, windowStartMs } from './finish-history.ts';
 import { scan } from './scan.ts';
 
@@ -19,10 +20,8 @@ export class QueueActivity {
   async charts(shared: Shared, name: string): Promise<Chart[]> {
     const jobsMax = this.#queues.has(name) ? SAMPLE_JOBS : FIRST_SAMPLE_JOBS;
     const { completed, dead } = this.#historiesOf(name);
-    // Jobs carry the times of the server's clock.
-    const now = async (): Promise<number> => Math.floor((await shared.backend.now?.()) ?? Date.now());
-    await sample(shared.queue(name), 'dead', dead, jobsMax, await now());
-    const nowMs = await now();
+    await sample(shared.queue(name), 'dead', dead, jobsMax, await serverTime(shared));
+    const nowMs = await serverTime(shared);
     await sample(shared.queue(name), 'completed', completed, jobsMax, nowMs);
     const axis = { startMs: windowStartMs(nowMs), stepMs: STEP_MS };
     return [

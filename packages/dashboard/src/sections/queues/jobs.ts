@@ -1,10 +1,23 @@
 /** The list of a queue's jobs, and the view of one job. */
 import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
-import type { Action, Block, Params, Row, Table, View } from '../../views.ts';
-import { matches, PAGE_ROWS } from '../paging.ts';
-import { badge, count, counted, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
+import type { Action, Badge, Block, Params, Row, Table, Value, View } from '../../views.ts';
+import { cursorFooter, matches, PAGE_ROWS } from '../paging.ts';
+import {
+  badge,
+  count,
+  counted,
+  errorBlock,
+  errorExcerpt,
+  jsonBlock,
+  jsonExcerpt,
+  link,
+  notice,
+  time,
+} from '../values.ts';
+import { HOUR_MS, seenOf } from './actions.ts';
 import { scan } from './scan.ts';
 import { isFinished, STATES } from './states.ts';
+import { whyWaiting } from './waiting.ts';
 
 /** No index covers payloads, so a search reads this many jobs and then offers to continue. */
 const SEARCH_JOBS_MAX = 10_000;
@@ -16,15 +29,27 @@ interface Found extends Pick<Table, 'note' | 'next'> {
   readonly jobs: readonly QueueJobInfo[];
 }
 
-export async function jobsTable(queue: Queue, state: QueueJobState, params: Params): Promise<Table> {
-  const { jobs, ...footer } = await findJobs(queue, state, params);
+/** The jobs of one state, as they were counted at the time `atMs` of the backend. */
+export interface JobList {
+  readonly state: QueueJobState;
+  readonly count: Value;
+  readonly atMs: number;
+}
+
+export async function jobsTable(queue: Queue, list: JobList, params: Params): Promise<Table> {
+  const { state } = list;
+  const { jobs, note, next } = await findJobs(queue, state, params);
   const { title, time: timeColumn } = STATES[state];
   const has = (field: keyof QueueJobInfo): boolean => jobs.some((job) => job[field] !== undefined);
   const columns: readonly (readonly [string, (job: QueueJobInfo) => Row['cells'][number], isShown?: boolean])[] = [
     ['Job', ({ id }) => ({ ...link(id, { queue: queue.name, job: id }), isCode: true })],
     ['State', stateBadge, jobs.some((job) => job.state !== state)],
     ['Key', ({ key }) => key ?? null, has('key')],
-    ['Payload', ({ data, isAbridged }) => (isAbridged ? 'Large: open the job' : jsonExcerpt(data))],
+    [
+      'Payload',
+      ({ id, data, isAbridged }) =>
+        isAbridged ? link('Large: open the job', { queue: queue.name, job: id }) : jsonExcerpt(data),
+    ],
     ['Progress', ({ progress }) => jsonExcerpt(progress), state === 'running' && has('progress')],
     ['Last error', ({ error }) => errorExcerpt(error), has('error')],
     ['Attempts', ({ attempts }) => count(attempts)],
@@ -39,14 +64,16 @@ export async function jobsTable(queue: Queue, state: QueueJobState, params: Para
     columns: shown.map(([name]) => name),
     rows: jobs.map((job) => ({
       id: job.id,
+      ...(job.state === state && { seen: seenOf(job) }),
       cells: shown.map(([, cellOf]) => cellOf(job)),
       actions: jobActions(queue.name, job),
     })),
     empty: { title: `No ${params['page'] === undefined ? '' : 'more '}${title.toLowerCase()}` },
     // Next to search results, these would seem to apply only to the results.
-    actions: isWholeList ? stateActions(queue.name, state) : [],
-    selectionActions: jobs.every((job) => job.state === state) ? selectionActions(queue.name, state) : [],
-    ...footer,
+    actions: isWholeList ? stateActions(queue.name, list) : [],
+    selectionActions: selectionActions(queue.name, state),
+    ...cursorFooter(next),
+    note,
   };
 }
 
@@ -55,8 +82,7 @@ async function findJobs(queue: Queue, state: QueueJobState, params: Params): Pro
   if (search === undefined)
     return queue.list(state, { limit: PAGE_ROWS, cursor, valueMaxBytes: LISTED_VALUE_MAX_BYTES });
   const exact = Buffer.byteLength(search) <= ID_MAX_BYTES ? await queue.get(search) : undefined;
-  if (exact !== undefined) return { jobs: [exact] };
-  const jobs: QueueJobInfo[] = [];
+  const jobs: QueueJobInfo[] = exact !== undefined && cursor === undefined ? [exact] : [];
   let searched = 0;
   const next = await scan(queue, state, {
     cursor,
@@ -64,7 +90,9 @@ async function findJobs(queue: Queue, state: QueueJobState, params: Params): Pro
     visit(batch) {
       searched += batch.length;
       // A cursor exists only between batches, so a page has all the matches of its last batch.
-      jobs.push(...batch.filter(({ id, key, error, json }) => matches(params, [id, key, error, json])));
+      jobs.push(
+        ...batch.filter(({ id, key, error, json }) => id !== exact?.id && matches(params, [id, key, error, json])),
+      );
       return jobs.length < PAGE_ROWS;
     },
   });
@@ -88,12 +116,14 @@ export async function jobView(queue: Queue, id: string): Promise<View> {
     job.runAt === undefined ? (['Last started', time(job.startedAt)] as const) : (['Due', time(job.runAt)] as const),
     ['Finished', time(job.finishedAt)],
   ] as const;
+  const obstacle = job.state === 'waiting' ? await whyWaiting(queue, job) : undefined;
   return {
     title: id,
     trail,
     badges: [stateBadge(job)],
     actions: [...jobActions(queue.name, job), ...otherActions(queue.name, job)],
     blocks: [
+      ...(obstacle === undefined ? [] : [notice(obstacle, 'warning')]),
       { kind: 'facts', facts },
       ...errorBlock('Last error', job.error, job.errorDetails),
       ...jsonBlock('Payload', job.data),
@@ -123,61 +153,67 @@ function historyBlocks({ log, errors }: QueueJobInfo): Block[] {
   ];
 }
 
-const stateBadge = ({ state }: QueueJobInfo) => badge(STATES[state].label, STATES[state].tone);
+export const stateBadge = ({ state }: QueueJobInfo): Badge => badge(STATES[state].label, STATES[state].tone);
 
-function jobActions(queue: string, { id: job, state }: QueueJobInfo): Action[] {
-  if (state === 'dead') return [{ label: 'Redrive', name: 'redrive', params: { queue, job } }];
+function jobActions(queue: string, job: QueueJobInfo): Action[] {
+  const { id, state } = job;
+  const params = { queue, job: id, seen: seenOf(job) };
+  if (state === 'dead') return [{ label: 'Redrive', name: 'redrive', params }];
   if (isFinished(state)) return [];
-  const confirm = `Cancel job ${job}? A cancelled job cannot be run again.`;
-  const cancel = { label: 'Cancel job', name: 'cancel', params: { queue, job }, confirm };
-  return state === 'delayed' ? [{ label: 'Run now', name: 'run', params: { queue, job } }, cancel] : [cancel];
+  const confirm = `Cancel job ${id}? A cancelled job cannot be run again.`;
+  const cancel = { label: 'Cancel job', name: 'cancel', params, confirm };
+  return state === 'delayed' ? [{ label: 'Run now', name: 'run', params }, cancel] : [cancel];
 }
 
 /** The actions that only the view of one job has room for. */
-function otherActions(queue: string, { id: job, state }: QueueJobInfo): Action[] {
+function otherActions(queue: string, job: QueueJobInfo): Action[] {
+  const { id, state, runAt } = job;
   if (state === 'running') return [];
-  const params = { queue, job };
-  const remove = {
-    label: 'Delete',
-    name: 'delete',
-    params,
-    confirm: `Delete job ${job} permanently?`,
-    goTo: { queue, state },
-  };
-  if (isFinished(state)) return [remove];
+  const params = { queue, job: id, seen: seenOf(job) };
+  if (isFinished(state))
+    return [
+      { label: 'Delete', name: 'delete', params, confirm: `Delete job ${id} permanently?`, goTo: { queue, state } },
+    ];
+  const facts = [
+    ['Due', time(runAt) ?? 'now'],
+    ['Due afterwards', runAt === undefined ? 'in 1 h' : time(Number(runAt) + HOUR_MS)],
+  ] as const;
   return [
     { label: 'Highest priority', name: 'prioritise', params },
-    { label: 'Delay an hour', name: 'delay', params },
-    remove,
+    { label: 'Delay an hour', name: 'delay', params, confirm: `Delay job ${id} by an hour?`, facts },
   ];
 }
 
 function selectionActions(queue: string, state: QueueJobState): Action[] {
   const action = (label: string, each: string, confirm?: string): Action => ({
-    ...{ label, name: 'selection', params: { queue, each } },
+    label,
+    name: 'selection',
+    params: { queue, each },
     ...(confirm !== undefined && { confirm }),
   });
   return [
     ...(state === 'dead' ? [action('Redrive', 'redrive')] : []),
     ...(state === 'delayed' ? [action('Run now', 'run')] : []),
-    ...(isFinished(state) ? [] : [action('Cancel', 'cancel', 'Cancel the selected jobs? They cannot be run again.')]),
-    ...(state === 'running' ? [] : [action('Delete', 'delete', 'Delete the selected jobs permanently?')]),
+    isFinished(state)
+      ? action('Delete', 'delete', 'Delete the selected jobs permanently?')
+      : action('Cancel', 'cancel', 'Cancel the selected jobs? They cannot be run again.'),
   ];
 }
 
-function stateActions(queue: string, state: QueueJobState): Action[] {
+function stateActions(queue: string, { state, count, atMs }: JobList): Action[] {
   if (state === 'running') return [];
   const all = `all ${STATES[state].title.toLowerCase()} of ${queue}`;
-  if (!isFinished(state))
-    return [
-      {
-        label: 'Cancel all',
-        name: 'cancel-all',
-        params: { queue, state },
-        confirm: `Cancel ${all}? They cannot be run again.`,
-      },
-    ];
-  const purge = { label: 'Delete all', name: 'purge', params: { queue, state }, confirm: `Delete ${all} permanently?` };
-  const redrive = { label: 'Redrive all', name: 'redrive-all', params: { queue }, confirm: `Run ${all} again?` };
-  return state === 'dead' ? [redrive, purge] : [purge];
+  const action = (label: string, name: string, confirm: string): Action => ({
+    label,
+    name,
+    params: { queue, state, seen: String(atMs) },
+    confirm,
+    facts: [
+      ['Jobs', count],
+      [isFinished(state) ? 'Finished by' : 'Added by', time(atMs)],
+    ],
+  });
+  if (!isFinished(state)) return [action('Cancel all', 'cancel-all', `Cancel ${all}? They cannot be run again.`)];
+  const purge = action('Delete all', 'purge', `Delete ${all} permanently?`);
+  return state === 'dead' ? [action('Redrive all', 'redrive-all', `Run ${all} again?`), purge] : [purge];
 }

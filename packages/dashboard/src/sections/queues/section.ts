@@ -1,12 +1,15 @@
 import type { Queue, QueueCounts, QueueJobState } from '@quorate/engines';
-import { HttpError, type Section, type Shared } from '../../section.ts';
+import { isInternalQueue } from '@quorate/engines/internal';
+import type { Section, Shared } from '../../section.ts';
 import type { Action, Badge, Params, Row, Table, Value, View } from '../../views.ts';
+import { oneOf } from '../inputs.ts';
 import { matches, pageOf } from '../paging.ts';
-import { badge, count, duration, group, link, time } from '../values.ts';
+import { serverTime } from '../server-time.ts';
+import { badge, capped, count, duration, group, link, time } from '../values.ts';
 import { ACTIONS, queueOf } from './actions.ts';
 import { QueueActivity } from './activity.ts';
 import { jobsTable, jobView } from './jobs.ts';
-import { STATE_NAMES, STATES, stateNamed } from './states.ts';
+import { STATE_NAMES, STATES } from './states.ts';
 
 const TITLE = 'Queues';
 /** Counting takes time in proportion to the result. It stops here in the list of queues, and in the view of one. */
@@ -38,14 +41,18 @@ export function queuesSection(): Section {
 
 async function listView(shared: Shared, params: Params): Promise<View> {
   // `shared.queues()` would also count the queues on other pages.
-  const names = (await shared.backend.queues!.names()).toSorted();
+  const names = (await shared.backend.queues!.names()).filter((name) => !isInternalQueue(name)).sort();
   const counted = new Map<string, QueueCounts>();
   const countsOf = async (name: string): Promise<QueueCounts> => {
     if (!counted.has(name)) counted.set(name, await shared.queue(name).counts({ limit: LIST_COUNT_MAX + 1 }));
     return counted.get(name)!;
   };
-  const sort = SORTS.find(({ id }) => id === (params['sort'] ?? 'name'))?.id;
-  if (sort === undefined) throw new HttpError(400, `The order must be one of ${SORTS.map(({ id }) => id).join(', ')}.`);
+  const sort = oneOf(
+    params,
+    'sort',
+    SORTS.map(({ id }) => id),
+    'name',
+  );
   const found = names.filter((name) => matches(params, [name]));
   const isSorted = sort === 'name' || found.length <= SORTED_QUEUES_MAX;
   if (sort !== 'name' && isSorted) {
@@ -87,7 +94,8 @@ async function listView(shared: Shared, params: Params): Promise<View> {
 
 async function queueView(shared: Shared, params: Params, activity: QueueActivity): Promise<View> {
   const queue = queueOf(shared, params);
-  const selected = stateNamed(params['state'] ?? 'waiting');
+  const selected = oneOf(params, 'state', STATE_NAMES, 'waiting');
+  const atMs = await serverTime(shared);
   const counts = await queue.counts({ limit: QUEUE_COUNT_MAX + 1 });
   const stats = STATE_NAMES.map((state) => ({
     label: STATES[state].label,
@@ -106,13 +114,14 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
         name: 'delete-queue',
         params: { queue: queue.name },
         confirm: `Cancel the running jobs of ${queue.name}, and delete all its jobs permanently?`,
+        facts: stats.map(({ label, value }) => [label, value]),
         goTo: {},
       },
     ],
     blocks: [
       { kind: 'charts', charts: await activity.charts(shared, queue.name) },
       { kind: 'stats', stats },
-      await jobsTable(queue, selected, params),
+      await jobsTable(queue, { state: selected, count: countOf(counts, selected, QUEUE_COUNT_MAX), atMs }, params),
       await workersTable(queue),
     ],
   };
@@ -140,12 +149,8 @@ async function workersTable(queue: Queue): Promise<Table> {
   };
 }
 
-const countOf = (counts: QueueCounts, state: QueueJobState, max: number): Value => ({
-  kind: 'count',
-  count: Math.min(counts[state], max),
-  isCapped: counts[state] > max,
-  ...(state === 'dead' && { tone: 'bad' }),
-});
+const countOf = (counts: QueueCounts, state: QueueJobState, max: number): Value =>
+  capped(counts[state], max, state === 'dead' ? 'bad' : undefined);
 
 const badgesOf = ({ isPaused }: QueueCounts): Badge[] => (isPaused ? [badge('Paused', 'warning')] : []);
 

@@ -1,5 +1,4 @@
 import type { QueueJobInfo, QueueJobState } from '@quorate/engines';
-import { HttpError } from '../../section.ts';
 import type { Tone } from '../../views.ts';
 
 interface StateInfo {
@@ -24,9 +23,3 @@ export const STATE_NAMES = Object.keys(STATES) as readonly QueueJobState[];
 
 export const isFinished = (state: QueueJobState): state is 'completed' | 'dead' | 'cancelled' =>
   state === 'completed' || state === 'dead' || state === 'cancelled';
-
-export function stateNamed(name: string): QueueJobState {
-  const state = STATE_NAMES.find((each) => each === name);
-  if (state === undefined) throw new HttpError(400, `The state must be one of ${STATE_NAMES.join(', ')}, not ${name}.`);
-  return state;
-}

@@ -2,7 +2,7 @@ import type { WorkflowRunState, WorkflowRuns, WorkflowStatus } from '@quorate/en
 import { wouldExposeSignal } from '@quorate/engines/internal';
 import { conflict, HttpError, required, type Section, type Shared } from '../../section.ts';
 import type { Params, Stat, Table, Value, View } from '../../views.ts';
-import { PAGE_ROWS, pageOf } from '../paging.ts';
+import { cursorFooter, PAGE_ROWS, pageOf } from '../paging.ts';
 import { counted, errorExcerpt, jsonExcerpt, link, time } from '../values.ts';
 import { runActions, runView, STATES, TITLE } from './run.ts';
 
@@ -134,6 +134,6 @@ async function runsTable(workflow: WorkflowRuns, state: WorkflowRunState, params
     })),
     empty: { title: search === undefined ? `No ${state} runs` : 'No run has this id' },
     actions: state === 'stuck' && search === undefined && runs.length > 0 ? [redriveAll] : [],
-    next,
+    ...cursorFooter(next),
   };
 }
