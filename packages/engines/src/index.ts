@@ -141,6 +141,7 @@ export type {
   WorkflowCallOptions,
   WorkflowChildOptions,
   WorkflowFunction,
+  WorkflowLimitOptions,
   WorkflowReceiveOptions,
   WorkflowReference,
   WorkflowScope,

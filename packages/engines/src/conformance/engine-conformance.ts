@@ -25,6 +25,7 @@ import { syncTransactionCases } from './sync-transactions.ts';
 import { valueCases } from './values.ts';
 import { workflowDeploymentCases } from './workflow-deployments.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
+import { workflowStepCases } from './workflow-steps.ts';
 import { workflowStorageCases } from './workflow-storage.ts';
 import { workflowCases } from './workflows.ts';
 
@@ -66,6 +67,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowStorageCases,
     ...workflowDeploymentCases,
     ...scheduleCases.workflows,
+    ...workflowStepCases,
     ...valueCases.workflows,
   ],
   streams: [...streamCases, ...valueCases.streams],

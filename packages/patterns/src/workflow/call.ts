@@ -15,6 +15,8 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'compensates' | '
   /** False while the function has no use for the outcome, as after a lost race. */
   isAwaited: boolean;
   isAnnounced?: boolean;
+  /** When a limit first refused the coming attempt. */
+  blockedAtMs?: number | undefined;
   /** Set once it has been cancelled. `error` is set if the whole run was. */
   cancellation?: { readonly error: E | undefined };
   /** Whether the driver has been told to stop its attempt or its child. */

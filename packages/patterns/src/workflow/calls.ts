@@ -11,6 +11,8 @@ export class Calls<E> {
   busy = 0;
   /** The number of children among the open calls. */
   children = 0;
+  /** The steps that wait for a limit, and may try again before their time. */
+  readonly wakeable: Set<Call<E>> = new Set();
   readonly #agenda: Agenda<E>;
   readonly #occurrences = new Map<string, number>();
   /** The calls that may have to be started, and those that may have to be stopped. */
@@ -56,6 +58,7 @@ export class Calls<E> {
 
   move(call: Call<E>, phase: Call<E>['phase'], untilMs?: number): void {
     this.busy += Number(phase === 'busy') - Number(call.phase === 'busy');
+    this.wakeable.delete(call);
     call.phase = phase;
     call.untilMs = untilMs;
     if (phase === 'over') this.open.delete(workflowCallKey(call.id));
@@ -131,6 +134,7 @@ export class Calls<E> {
       attempt: call.failures + 1,
       deferredMs: call.deferredMs,
       ...(call.isAnnounced === true && { isAnnounced: true }),
+      ...(call.blockedAtMs !== undefined && { blockedAtMs: call.blockedAtMs }),
       ...(undone?.kind === 'done' && { result: undone.value }),
     };
   }

@@ -20,6 +20,8 @@ export type WorkflowEffect<E = unknown> =
       readonly result?: unknown;
       /** Set if the attempt already has a `running` entry. */
       readonly isAnnounced?: true;
+      /** The time of the attempt's `waiting` entry, if a limit has refused it before. */
+      readonly blockedAtMs?: number;
     }
   /** The attempt that has called `committing()` may now append its own entry. */
   | { readonly kind: 'commit'; readonly call: WorkflowCallId }

@@ -39,7 +39,7 @@ export type WorkflowOutcome<E = unknown> =
 /** What can happen to one call. */
 export type WorkflowCallEvent<E = unknown> =
   | WorkflowOutcome<E>
-  /** A sleep or a receive has begun, or a child has been started. */
+  /** A sleep or a receive has begun, a child has been started, or a limit has refused a step. */
   | { readonly kind: 'waiting'; readonly untilMs?: number | undefined; readonly workflow?: string | undefined }
   /** An attempt is taking long. This is optional, and only informs people. */
   | { readonly kind: 'running' }
@@ -60,6 +60,8 @@ export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
   readonly atMs: number;
   /** How long the attempt took. */
   readonly tookMs?: number | undefined;
+  /** Set if progress was reported from a step during the attempt. */
+  readonly hasReported?: true;
   /** The position in the inbox of the message that ended the call. A receive that is done without one has timed out. */
   readonly message?: number | undefined;
 };

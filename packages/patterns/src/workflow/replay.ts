@@ -129,6 +129,26 @@ export class WorkflowReplay<E = unknown> {
     this.#agenda.addAttempt(call, atMs);
   }
 
+  /**
+   * Reports that a limit has refused an attempt, which is requested again at `untilMs`. This needs no entry, because a
+   * replay requests it immediately.
+   *
+   * @param isWakeable Whether `unblock()` ends the wait.
+   */
+  block(id: WorkflowCallId, untilMs: number, isWakeable: boolean): void {
+    const call = this.#calls.get(id)!;
+    this.#calls.move(call, 'waiting', untilMs);
+    if (isWakeable) this.#calls.wakeable.add(call);
+  }
+
+  /** Ends the wait of one wakeable attempt, or of all. Returns false if there was none. */
+  unblock(id?: WorkflowCallId): boolean {
+    const { wakeable } = this.#calls;
+    const calls = id === undefined ? [...wakeable] : [this.#calls.get(id)!].filter((call) => wakeable.has(call));
+    for (const call of calls) this.#calls.move(call, 'new');
+    return calls.length > 0;
+  }
+
   /** Registers a call of the function, and returns its id. */
   call(call: WorkflowCall): WorkflowCallId {
     const { type, waitMs, isCleanup, isCancelled } = call;
@@ -270,7 +290,8 @@ export class WorkflowReplay<E = unknown> {
     switch (entry.kind) {
       case 'waiting':
         call.workflow = entry.workflow;
-        this.#calls.move(call, 'waiting', entry.untilMs);
+        if (call.id.type === 'step' || call.id.type === 'transaction') call.blockedAtMs = entry.atMs;
+        else this.#calls.move(call, 'waiting', entry.untilMs);
         return [];
       case 'retry':
         this.#applyRetry(call, entry);
@@ -286,6 +307,7 @@ export class WorkflowReplay<E = unknown> {
 
   #applyRetry(call: Call<E>, { untilMs, atMs, error, isDeferred }: WorkflowCallEntry<E> & { kind: 'retry' }): void {
     call.isAnnounced = false;
+    call.blockedAtMs = undefined;
     if (untilMs === undefined) {
       if (call.phase === 'busy') this.#stuck = { why: `${describeWorkflowCall(call.id)} keeps failing`, error };
       call.failures = 0;

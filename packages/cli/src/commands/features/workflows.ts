@@ -24,14 +24,14 @@ async function listWorkflows(shared: Coordinator<never>, time: ListOptions): Ret
 
 async function listRuns(workflow: WorkflowRuns, flags: ListingFlags): ReturnType<Listing['ask']> {
   const { limit = LIMIT_DEFAULT } = flags;
-  const runs: Omit<WorkflowRunSummary, 'input' | 'result'>[] = [];
+  const runs: Omit<WorkflowRunSummary, 'input' | 'progress' | 'result'>[] = [];
   for (const state of STATES.filter((each) => each === (flags.state ?? each))) {
     let left = limit;
     let cursor: string | undefined;
     do {
       const page = await workflow.list(state, { limit: Math.min(left, PAGE_MAX), cursor });
       // Leave out the application's values, which may be confidential.
-      for (const { input: _input, result: _result, ...run } of page.runs) runs.push(run);
+      for (const { input: _input, progress: _progress, result: _result, ...run } of page.runs) runs.push(run);
       left -= page.runs.length;
       cursor = page.next;
     } while (cursor !== undefined && left > 0);
@@ -62,6 +62,7 @@ function describe(run: WorkflowRunInfo): string {
     'cancellation requested': run.cancelledAt?.toISOString(),
     finished: run.finishedAt?.toISOString(),
     input: toJsonText(run.input),
+    progress: toJsonText(run.progress),
     result: toJsonText(run.result),
     error: run.error,
     note: run.isTruncated ? 'the journal is too large to be shown in full' : undefined,

@@ -59,7 +59,7 @@ export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>
 
 export type HeldJob = Pick<
   Attempt<never>,
-  'job' | 'claimId' | 'renewedAt' | 'interruption' | 'onInterrupt' | 'prepareTransaction'
+  'job' | 'claimId' | 'renewedAt' | 'progress' | 'interruption' | 'onInterrupt' | 'prepareTransaction'
 >;
 
 /** What a worker and its attempts share. */

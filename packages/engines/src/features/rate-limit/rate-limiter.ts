@@ -117,6 +117,11 @@ export class RateLimiter {
     this.#queueOf(options.key).forgetDenials();
   }
 
+  /** The least time in which an exhausted limit regains `amount`, in milliseconds. @internal */
+  refillMs(amount: number): number {
+    return this.#policy.refillMs(amount);
+  }
+
   /** For middleware, which has no coordinator. @internal */
   warnOnce(message: string): void {
     this.#context.warnings.once('QUORATE_RATE_LIMIT', message);
@@ -203,8 +208,8 @@ export class RateLimiter {
 const wholeAmount = (amount: number): number => Math.max(0, Math.floor(amount + 1e-6));
 
 /** Checks the shape instead of the class, because the limiter may come from another copy of this package. */
-export function checkLimit(limit: unknown): void {
+export function checkLimit(limit: unknown, what: string = 'limit'): void {
   const { acquire, remaining } = Object(limit) as Partial<RateLimiter>;
   if (typeof acquire !== 'function' || typeof remaining !== 'function')
-    throw invalid(`limit must be a rate limiter from shared.limit(), not ${shown(limit)}`);
+    throw invalid(`${what} must be a rate limiter from shared.limit(), not ${shown(limit)}`);
 }

@@ -19,7 +19,7 @@ import {
  *
  * - `queued`: it waits for a worker or for its key.
  * - `running`: a worker is executing it.
- * - `waiting`: it waits for a time, a signal or a child.
+ * - `waiting`: it waits for a time, a signal, a child or the limits of a step.
  * - `stuck`: it cannot continue until someone fixes the cause and redrives it.
  * - `completed`: its function has returned.
  * - `failed`, `cancelled`: its function has thrown, or it was cancelled. Its compensations have run.
@@ -64,6 +64,8 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly startedAt: Date;
   /** When it finished or became stuck. */
   readonly finishedAt: Date | undefined;
+  /** The latest value of `wf.progress()`. */
+  readonly progress: unknown;
   /** What the function returned. */
   readonly result: R | undefined;
   /** Why it has not completed, if it has finished or is stuck, or if no worker has its version. */
@@ -121,6 +123,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     parent: parent && { workflow: parent.workflow, id: parent.id },
     startedAt: new Date(job.addedAtMs),
     finishedAt: job.finishedAtMs === undefined ? undefined : new Date(job.finishedAtMs),
+    progress: values.inspect(job.progress),
     result: outcome?.kind === 'done' ? (outcome.value as R) : undefined,
     error: job.state === 'dead' ? values.inspectText(job.error) : errorDetails?.message,
     errorDetails,

@@ -2,6 +2,7 @@
 
 import type { StoredValue } from '../../runtime/values/stored.ts';
 import type { QueueJobOptions } from '../queue/options.ts';
+import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
 
 /** One attempt of a step. */
 export interface WorkflowAttempt {
@@ -55,8 +56,21 @@ export interface WorkflowCallOptions {
   readonly cleanup?: boolean | undefined;
 }
 
+/** Limits on the attempts of a step or a transaction. While it waits for them, it uses no attempt and no worker. */
+export interface WorkflowLimitOptions {
+  /** A rate limiter from `shared.limit()`. Each attempt consumes 1. */
+  readonly rateLimit?: RateLimiter | undefined;
+  /** The steps with this key share their `concurrentMax`, in all workflows. By default, those with this name do. */
+  readonly concurrencyKey?: string | undefined;
+  /** How many of those steps may run at once across all workers, from 1 to 100. Default 1 if there is a key. */
+  readonly concurrentMax?: number | undefined;
+}
+
 /** Options of {@link WorkflowScope.step}. */
-export interface WorkflowStepOptions<T = unknown> extends WorkflowCallOptions, WorkflowAttemptOptions {
+export interface WorkflowStepOptions<T = unknown>
+  extends WorkflowCallOptions,
+    WorkflowAttemptOptions,
+    WorkflowLimitOptions {
   /** Undoes the step if the run fails or is cancelled. It may be called for a step that has had no effect. */
   readonly compensate?: ((undo: WorkflowUndo<T>) => unknown) | undefined;
 }
@@ -64,7 +78,8 @@ export interface WorkflowStepOptions<T = unknown> extends WorkflowCallOptions, W
 /** Options of {@link WorkflowScope.transaction}. */
 export interface WorkflowTransactionOptions<Tx = never, T = unknown>
   extends WorkflowCallOptions,
-    WorkflowAttemptOptions {
+    WorkflowAttemptOptions,
+    WorkflowLimitOptions {
   /** Undoes a committed transaction if the run fails or is cancelled. It also takes effect exactly once. */
   readonly compensate?: ((tx: Tx, undo: WorkflowUndo<T> & { readonly result: T }) => unknown) | undefined;
 }
@@ -109,6 +124,11 @@ export interface WorkflowScope<Tx = never> {
     work: (tx: Tx, attempt: WorkflowAttempt) => T | PromiseLike<T>,
     options?: WorkflowTransactionOptions<Tx, StoredValue<T>>,
   ): Promise<StoredValue<T>>;
+  /**
+   * Sets the `progress` that `get()` returns, to a value of up to 16 KiB. It is stored in the background, and takes no
+   * journal entry. Unlike the other methods, it may also be called inside a step.
+   */
+  progress(value: unknown): void;
   /** Waits for `ms` milliseconds. The run uses no worker meanwhile. */
   sleep(name: string, ms: number, options?: WorkflowCallOptions): Promise<void>;
   /** Waits for the next signal with this name, and returns its value. A signal that arrived earlier is kept. */

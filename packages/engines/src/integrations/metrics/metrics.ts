@@ -19,6 +19,8 @@ const NAMED: readonly OperationKind[] = [
   'stream.consume',
   'saga.step',
   'workflow.step',
+  'workflow.wait',
+  'workflow.output',
   'workflow.end',
   'workflow.stuck',
   'cache.fill',

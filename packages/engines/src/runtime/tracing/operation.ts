@@ -77,6 +77,10 @@ export interface OperationDetails {
     readonly attempt: number;
     isInterrupted?: boolean;
   };
+  /** A step has begun to wait for its `rateLimit` or `concurrentMax`. It ends immediately. */
+  'workflow.wait': { readonly id: string; readonly step: string };
+  /** Storing `count` chunks of a run's output. */
+  'workflow.output': { readonly id: string; readonly count: number };
   /** The end of a workflow's run. It fails if the run has, and `isInterrupted` says that it was cancelled. */
   'workflow.end': { readonly id: string; readonly isInterrupted: boolean };
   /** A workflow's run has become stuck. It fails immediately. */
@@ -134,6 +138,8 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'stream.consume',
   'saga.step',
   'workflow.step',
+  'workflow.wait',
+  'workflow.output',
   'workflow.end',
   'workflow.stuck',
   'limit.take',

@@ -8,6 +8,7 @@ import {
   type WorkflowCallId,
   type WorkflowEffect,
   type WorkflowProgress,
+  type WorkflowReplay,
   workflowCallKey,
 } from '@quorate/patterns/transactions';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
@@ -34,7 +35,9 @@ import {
   type Task,
 } from './function-host.ts';
 import { claimLost, Journal, type Reservation, Terminated } from './journal.ts';
+import type { RunProgress } from './progress.ts';
 import type { RunCache } from './run-cache.ts';
+import { StepGate } from './step-gate.ts';
 import { StepAttempt, type StepRun } from './steps.ts';
 
 /** A parent checks its children this often, in case one has ended without a message. */
@@ -85,6 +88,9 @@ export class Activation implements StepRun, ParentRun {
   /** How many records of the inbox the run had read when it was suspended, if that is known. */
   #seenBefore: number = Number.POSITIVE_INFINITY;
   #deliveries = 0;
+  /** Set once the function has seen the journal that earlier claims have written. */
+  #hasCaughtUp = false;
+  #gate: StepGate | undefined;
 
   constructor(worker: WorkerState, claim: HeldJob, data: RunData) {
     this.definition = worker.definition;
@@ -102,6 +108,19 @@ export class Activation implements StepRun, ParentRun {
 
   get orderedKey(): string | undefined {
     return this.data.isOrdered && this.#claim.job.key;
+  }
+
+  get kernel(): WorkflowReplay<ErrorDetails> {
+    return this.#host.kernel;
+  }
+
+  get progress(): RunProgress {
+    return this.#host.progress;
+  }
+
+  get gate(): StepGate {
+    this.#gate ??= new StepGate(this, this.#wake);
+    return this.#gate;
   }
 
   /** Never rejects. Resolves with undefined if the claim should be left to expire. */
@@ -122,6 +141,8 @@ export class Activation implements StepRun, ParentRun {
       if (!isResumed) await this.#load();
       if (this.journal.usage > 1) return this.#oversized();
       this.#host.onDefect = this.#wake;
+      this.progress.onChange = () => this.#saveProgress();
+      if (isResumed) this.kernel.unblock();
       if (!isResumed) await this.#host.start(run, context.values.unpack(this.data, ['input']));
       return await this.#loop();
     } catch (error) {
@@ -135,6 +156,7 @@ export class Activation implements StepRun, ParentRun {
       return this.#claim.interruption === 'lost' ? undefined : RELEASE;
     } finally {
       this.#interrupt(false, undefined);
+      this.#gate?.close();
       offAbort(this.#worker.draining, onDrain);
       if (listeners.get(this.jobId) === onMessage) listeners.delete(this.jobId);
     }
@@ -165,6 +187,10 @@ export class Activation implements StepRun, ParentRun {
     this.#host.kernel.committing(call, this.#nowMs);
     this.#wake();
     return new Promise((resolve) => this.#commits.push(resolve));
+  }
+
+  #saveProgress(): void {
+    this.#claim.progress = this.progress.take(this.definition.context.values) ?? this.#claim.progress;
   }
 
   readonly #wake = (): void => this.#pause.wake();
@@ -228,8 +254,10 @@ export class Activation implements StepRun, ParentRun {
     isIdle: boolean,
   ): QueueOutcome | Promise<QueueOutcome | undefined> | undefined {
     if (progress.kind === 'stuck') return this.#stuck(progress);
-    if (progress.kind === 'finished') return isIdle ? this.#finish(progress) : this.#waitUntil(undefined);
     const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
+    this.#hasCaughtUp ||= deliveries.length === 0;
+    if (this.#hasCaughtUp) this.#saveProgress();
+    if (progress.kind === 'finished') return isIdle ? this.#finish(progress) : this.#waitUntil(undefined);
     if (deliveries.length > 0) return this.#deliver(deliveries);
     this.#checkLimits();
     if (this.#halt !== undefined && isIdle) return this.#halt();
@@ -347,6 +375,7 @@ export class Activation implements StepRun, ParentRun {
     const { definition, store, journal, jobId } = this;
     const host = this.#host;
     const { cache } = this.#worker;
+    this.#gate?.close();
     host.onDefect = defectReporter({ definition, store, cache }, jobId, journal.count);
     // A claim that has brought nothing new may be the one that was scheduled to check all children.
     const all = journal.hasWritten || journal.seen > this.#seenBefore ? undefined : host.kernel.children;

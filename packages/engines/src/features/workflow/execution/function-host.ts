@@ -23,6 +23,7 @@ import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, type RunData, storable } from '../storage/format.ts';
 import { follow, watchCombinators } from './call-promises.ts';
+import { RunProgress } from './progress.ts';
 import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
 import { type Branch, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
 
@@ -80,6 +81,7 @@ let unwatch: (() => void)[] = [];
 
 export class FunctionHost implements ScopeTarget {
   readonly kernel: WorkflowReplay<ErrorDetails> = new WorkflowReplay();
+  readonly progress: RunProgress = new RunProgress();
   /** Called when the function misbehaves, which can also happen while its run is waiting. */
   onDefect: (defect: Defect) => void = ignore;
   /** A step or a child that the function had not awaited when it returned. */
@@ -149,6 +151,15 @@ export class FunctionHost implements ScopeTarget {
     return this.#register(name, task, branch) as Promise<never>;
   }
 
+  reportProgress(value: unknown): void {
+    try {
+      this.progress.report(value, !this.#isInTurn);
+    } catch (error) {
+      if (!this.#isInTurn) throw error;
+      void this.refuse('wf.progress()', error);
+    }
+  }
+
   refuse(what: string, error: unknown): Promise<never> {
     this.#break(this.#isInTurn ? `${what}: ${reasonOf(error)}` : reasonOf(error), error);
     // A step must end, so that it releases what it holds. The function itself is dropped.
@@ -201,6 +212,7 @@ export class FunctionHost implements ScopeTarget {
     const { task, promise, branch, resolve, reject } = this.#pending.get(key)!;
     this.#pending.delete(key);
     branch?.delete(promise);
+    if (delivery.kind === 'deliver' && 'hasReported' in delivery.outcome) this.progress.discard();
     if (task.compensate !== undefined) this.#undoable.set(key, task);
     if (delivery.kind === 'reject') reject(this.#toThrow(cancellationOf(delivery.call, delivery.error), true));
     else if (delivery.outcome.kind === 'failed') reject(this.#toThrow(errorFromDetails(delivery.outcome.error), false));

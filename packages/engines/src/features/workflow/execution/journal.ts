@@ -60,6 +60,10 @@ export class Terminated extends Error {}
 /** The entries that say that the function has ended. */
 const ENDINGS: readonly string[] = ['aborted', 'returned'];
 
+/** A step counts once, even if it has also been shown as running, or as waiting for a limit. */
+const isCounted = (entry: Entry): boolean =>
+  entry.kind !== 'running' && !(entry.kind === 'waiting' && ['step', 'transaction'].includes(entry.call.type));
+
 /** How much of one list has been read or written. */
 class ListState {
   /** The number of records, and the last of them. */
@@ -345,7 +349,7 @@ export class Journal {
     const items = itemsIn<Entry | Note>(this.#run.definition.context.values, record, 'decode');
     for (const item of items) if (item.kind === 'starting') this.#announced.add(childKey(item.child));
     const entries = items.filter((item): item is Entry => !isNote(item));
-    this.#journal.add(record, entries.filter(({ kind }) => kind !== 'running').length);
+    this.#journal.add(record, entries.filter(isCounted).length);
     for (const entry of entries) {
       this.#unread.addEntry(entry);
       this.#waits.add(entry);

@@ -11,10 +11,12 @@ import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slo
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { callSynchronously } from '../../transactions/sync-stores.ts';
-import { type CallEntry, type Entry, keyOf, type RunData, stepKeyOf, storable } from '../storage/format.ts';
+import { type CallEntry, keyOf, type RunData, stepKeyOf, storable } from '../storage/format.ts';
 import type { StepRequest, Task } from './function-host.ts';
-import { type ClaimedRun, claimLost, type Journal, type Reservation } from './journal.ts';
+import { claimLost, type Journal, type Reservation } from './journal.ts';
+import type { RunProgress } from './progress.ts';
 import { eventAfter, isConflict } from './step-failure.ts';
+import type { Admission, GatedRun, StepGate } from './step-gate.ts';
 
 const STEP = new Operation('workflow.step');
 
@@ -25,11 +27,11 @@ const CONFLICTS_MAX = 10;
 const DETACHED_MS = 5000;
 
 /** What an attempt needs of its run. */
-export interface StepRun extends ClaimedRun {
+export interface StepRun extends GatedRun {
   readonly data: RunData;
   readonly journal: Pick<Journal, 'records'>;
-  /** Writes an entry now. */
-  append(entry: Entry): Promise<void>;
+  readonly gate: StepGate;
+  readonly progress: RunProgress;
   /** Writes the outcome of an attempt, after those of earlier events. */
   attempted(entry: CallEntry): void;
   /** Waits until the earlier events have been written, and then lets a transaction write its entry. */
@@ -39,7 +41,7 @@ export interface StepRun extends ClaimedRun {
 /**
  * - `timeout`: the attempt has failed, whatever its callback does later.
  * - `cancelled`: a failure is final.
- * - `stopped`: a failure does not count, because the step runs again elsewhere.
+ * - `stopped`: a failure does not count, because the step runs again.
  */
 type Interruption = 'timeout' | 'cancelled' | 'stopped';
 
@@ -50,6 +52,7 @@ export class StepAttempt implements HandlerRun {
   readonly #task: Task;
   readonly #request: StepRequest;
   readonly #startedAt: Instant;
+  readonly #reportsBefore: number;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
   /** Created on demand, because it costs more than a trivial step. */
   #controller: AbortController | undefined;
@@ -59,12 +62,14 @@ export class StepAttempt implements HandlerRun {
   #limit: ((ms: number, errorOf: () => unknown) => void) | undefined;
   #hasEnded = false;
   #isAnnounced = false;
+  #hasLostPermit = false;
 
   constructor(run: StepRun, task: Task, request: StepRequest) {
     this.#run = run;
     this.#task = task;
     this.#request = request;
     this.#startedAt = run.definition.context.env.clock.monotonic();
+    this.#reportsBefore = run.progress.stepReports;
   }
 
   get name(): string {
@@ -99,21 +104,40 @@ export class StepAttempt implements HandlerRun {
 
   /** Resolves when the run has the outcome, or it needs no entry. Rejects only if the journal cannot be written. */
   async run(): Promise<void> {
+    const limits = this.#isCompensation ? undefined : this.#task.limits;
+    const admission = limits && (await this.#run.gate.admit(limits, this.#request));
+    if (limits !== undefined && admission === undefined) return;
+    if (admission !== undefined) this.#watch(admission);
     try {
       const ending = await this.#timed().then(
         (value) => ({ value }),
         (error: unknown) => ({ error }),
       );
       this.#hasEnded = true;
+      if (admission !== undefined) await admission[Symbol.asyncDispose]();
       const reservation = this.#reservation;
       if ('value' in ending)
         await (reservation ? reservation.confirm() : this.#run.attempted(this.#done(ending.value)));
-      else if (this.#interruption?.kind === 'stopped' && reservation?.isUsed !== true) return;
+      else if (this.#interruption?.kind === 'stopped' && reservation?.isUsed !== true) this.#stopped();
       else if (reservation !== undefined) await reservation.resolve(this.#failure(ending.error));
       else this.#run.attempted(this.#failure(ending.error));
     } finally {
       this.#reservation?.end();
     }
+  }
+
+  /** Another step may get a permit that was lost, so this one must stop. */
+  #watch({ permit }: Admission): void {
+    permit?.onEnded(() => {
+      if (permit.isReleased) return;
+      this.#hasLostPermit = true;
+      this.interrupt('stopped', permit.signal.reason);
+    });
+  }
+
+  #stopped(): void {
+    const { kernel, definition } = this.#run;
+    if (this.#hasLostPermit) kernel.block(this.#request.call, Math.floor(definition.context.serverClock.now()), false);
   }
 
   get #isCompensation(): boolean {
@@ -284,7 +308,8 @@ export class StepAttempt implements HandlerRun {
   #entry(event: WorkflowCallEvent<ErrorDetails>): CallEntry {
     const { env, serverClock } = this.#run.definition.context;
     const tookMs = Math.round(env.clock.monotonic() - this.#startedAt);
-    return { ...event, call: this.#request.call, atMs: Math.floor(serverClock.now()), tookMs };
+    const entry = { ...event, call: this.#request.call, atMs: Math.floor(serverClock.now()), tookMs };
+    return this.#run.progress.stepReports > this.#reportsBefore ? { ...entry, hasReported: true } : entry;
   }
 
   #done(value: unknown): CallEntry {

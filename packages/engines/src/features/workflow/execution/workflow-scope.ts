@@ -3,13 +3,20 @@ import type { WorkflowCall } from '@quorate/patterns/transactions';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../../runtime/validation/arguments.ts';
 import { ATTEMPT_OPTIONS, checkAttempts } from '../options.ts';
-import type { WorkflowAttemptOptions, WorkflowCallOptions, WorkflowChildOptions, WorkflowScope } from '../scope.ts';
+import type {
+  WorkflowAttemptOptions,
+  WorkflowCallOptions,
+  WorkflowChildOptions,
+  WorkflowLimitOptions,
+  WorkflowScope,
+} from '../scope.ts';
 import { type RunLimits, storable } from '../storage/format.ts';
 import { cancelPromise, follow, isCancellable, raceOf } from './call-promises.ts';
+import { checkLimits, LIMIT_OPTIONS } from './step-gate.ts';
 
 const CALL_OPTIONS = { cleanup: true } as const;
 const RECEIVE_OPTIONS = { ...CALL_OPTIONS, timeoutMs: true } as const;
-const STEP_OPTIONS = { ...CALL_OPTIONS, ...ATTEMPT_OPTIONS, compensate: true } as const;
+const STEP_OPTIONS = { ...CALL_OPTIONS, ...ATTEMPT_OPTIONS, ...LIMIT_OPTIONS, compensate: true } as const;
 const CHILD_OPTIONS = {
   ...CALL_OPTIONS,
   key: true,
@@ -28,6 +35,7 @@ export interface CallArguments {
   readonly work?: Callback;
   readonly compensate?: Callback | undefined;
   readonly attempts?: WorkflowAttemptOptions;
+  readonly limits?: WorkflowLimitOptions | undefined;
   readonly child?: ChildSpec;
 }
 
@@ -79,6 +87,7 @@ export interface ScopeTarget {
     branch: Branch | undefined,
     validate: () => CallArguments,
   ): Promise<never>;
+  reportProgress(value: unknown): void;
   /** Reports an invalid call, and returns the promise for it. */
   refuse(what: string, error: unknown): Promise<never>;
 }
@@ -90,7 +99,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     (
       name: string,
       work: unknown,
-      options: WorkflowAttemptOptions & WorkflowCallOptions & { compensate?: unknown } = {},
+      options: WorkflowAttemptOptions & WorkflowCallOptions & WorkflowLimitOptions & { compensate?: unknown } = {},
     ): Promise<never> =>
       target.call(type, name, branch, () => {
         checkFunction('work', work);
@@ -99,12 +108,14 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
           work: work as Callback,
           compensate: compensationOf(options.compensate),
           attempts: checkAttempts(options),
+          limits: checkLimits(options),
         };
       });
   return {
     id,
     step: step('step'),
     transaction: step('transaction'),
+    progress: (value) => target.reportProgress(value),
     sleep: (name, ms, options = {}) =>
       target.call('sleep', name, branch, () => ({
         isCleanup: isCleanup(options, CALL_OPTIONS),

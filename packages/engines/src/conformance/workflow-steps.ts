@@ -1,0 +1,73 @@
+/** Cases for the limits of steps, and for the progress and the output of runs. */
+import { sleep } from '../runtime/async/time.ts';
+import { expectEqual, expectThat } from './expect.ts';
+import { type EngineCase, withClients } from './subject.ts';
+import { workflowCase } from './workflow-case.ts';
+
+const QUICK = { pollMs: 50 };
+
+export const workflowStepCases: readonly EngineCase[] = [
+  workflowCase('concurrentMax holds across workers, and waiting uses no attempt', ({ client, queue, subject }) =>
+    withClients(subject, 1, async (other) => {
+      let running = 0;
+      let peak = 0;
+      const work = async ({ attempt }: { readonly attempt: number }): Promise<number> => {
+        peak = Math.max(peak, ++running);
+        await sleep(subject.env, 40);
+        running--;
+        return attempt;
+      };
+      const [calls] = [client, other].map(({ shared }) => {
+        const limits = { concurrencyKey: queue.name, concurrentMax: 2 };
+        const workflow = shared.workflow(queue.name, (wf) => wf.step('call', work, limits));
+        workflow.work(QUICK);
+        return workflow;
+      });
+      const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
+      await Promise.all(ids.map((id) => calls!.start(id, undefined)));
+      expectEqual(await Promise.all(ids.map((id) => calls!.result(id))), [1, 1, 1, 1, 1, 1], 'the attempts');
+      expectThat(peak <= 2, `${peak} steps ran at once`);
+    }),
+  ),
+
+  workflowCase('a step that waits for its rate limit frees its worker, and can be cancelled', async (world) => {
+    const { client, queue, until } = world;
+    const rateLimit = client.shared.limit(queue.name, { perSecond: 0.001, burst: 1 });
+    const calls = client.shared.workflow(queue.name, (wf, isLimited: boolean) =>
+      wf.step('call', () => 'called', isLimited ? { rateLimit } : {}),
+    );
+    calls.work({ ...QUICK, concurrentMax: 1 });
+    await calls.start('first', true);
+    await calls.result('first');
+    await calls.start('second', true);
+    await until('the wait', async () => (await calls.get('second'))?.state === 'waiting');
+    await calls.start('free', false);
+    expectEqual(await calls.result('free'), 'called', 'the result of a run without the limit');
+    await calls.cancel('second');
+    await until('the cancellation', async () => (await calls.get('second'))?.state === 'cancelled');
+    const { steps } = (await calls.get('second'))!;
+    expectEqual(
+      steps.map(({ state, failures }) => [state, failures.length]),
+      [['abandoned', 0]],
+      'the timeline',
+    );
+  }),
+
+  workflowCase('progress is stored while a run executes, waits and ends', async ({ client, queue, until }) => {
+    const progress = async (): Promise<unknown> => (await imports.get('a'))?.progress;
+    const imports = client.shared.workflow(queue.name, async (wf): Promise<void> => {
+      wf.progress(1n);
+      await wf.step('rows', () => until('the first value', async () => (await progress()) === 1n));
+      wf.progress(2);
+      await wf.receive('go');
+      wf.progress(3);
+    });
+    imports.work(QUICK);
+    await imports.start('a', undefined);
+    await until('the wait', async () => (await imports.get('a'))?.state === 'waiting');
+    expectEqual(await progress(), 2, 'the progress of the waiting run');
+    await imports.signal('a', 'go');
+    await imports.result('a');
+    expectEqual(await progress(), 3, 'the progress of the completed run');
+  }),
+];
