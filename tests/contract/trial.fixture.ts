@@ -87,7 +87,15 @@ interface InstanceOptions {
 
 const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'queues', 'streams', 'outboxes', 'actors'];
 /** Methods of ports that send no request, or return a stream. */
-const UNLINKED: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs', 'released', 'watch', 'wakeups', 'endings'];
+const UNLINKED: readonly PropertyKey[] = [
+  'hadWaiters',
+  'renewalLagMs',
+  'released',
+  'watch',
+  'wakeups',
+  'endings',
+  'outputs',
+];
 
 let trials = 0;
 

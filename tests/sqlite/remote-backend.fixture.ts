@@ -5,7 +5,7 @@ import type { SqliteDatabase } from '@quorate/engines/sqlite';
 import { Driver, startProcess } from './database.fixture.ts';
 
 const PORTS = ['leases', 'records', 'logs', 'meters', 'actors', 'outboxes', 'queues', 'streams'] as const;
-const STREAMS = ['released', 'watch', 'wakeups', 'endings'];
+const STREAMS = ['released', 'watch', 'wakeups', 'endings', 'outputs'];
 
 const PROGRAM = `
   const [backends, streams] = [new Map(), new Map()];

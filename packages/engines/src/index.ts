@@ -194,13 +194,24 @@ export type {
 export type { Capability } from './ports/capabilities.ts';
 export type { DueAnswer, DueQuery, DueWork } from './ports/due-work.ts';
 export type {
+  JobIndex,
+  JobIndexEntry,
+  JobIndexRange,
+  JobIndexSearch,
+  JobPhase,
+  UnindexedJob,
+} from './ports/job-index.ts';
+export type {
   InboxResult,
   InboxSignals,
   InboxWrite,
+  JobReopening,
+  JobRestart,
   JournalPage,
   JournalRead,
   JournalStore,
   JournalWrite,
+  OutputWrite,
 } from './ports/journal-store.ts';
 export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';
 export type {

@@ -39,7 +39,7 @@ export class PortLink implements Link {
       get: (_target, name) => {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'released' || name === 'watch' || name === 'wakeups' || name === 'endings')
+        if (name === 'released' || name === 'watch' || name === 'wakeups' || name === 'endings' || name === 'outputs')
           return (what: string, signal: AbortSignal, ...more: unknown[]) =>
             this.#follow(method.call(port, what, signal, ...more), signal, name === 'watch');
         if (LOCAL_METHODS.includes(name)) return method.bind(port);

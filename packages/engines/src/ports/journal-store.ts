@@ -1,4 +1,5 @@
-/** The storage of workflows: two lists that belong to a queue's job. See docs/decisions/0040-workflows.md. */
+/** The storage of workflows: three lists that belong to a queue's job. See docs/decisions/0040-workflows.md. */
+import type { JobIndex } from './job-index.ts';
 
 /** One record for the journal of a job. */
 export interface JournalWrite {
@@ -56,13 +57,49 @@ export interface InboxWrite {
   readonly signals?: InboxSignals | undefined;
 }
 
+/** One record for the output of a job. */
+export interface OutputWrite extends Pick<JournalWrite, 'id' | 'claimId' | 'record'> {
+  /** The number of records that the output has had before this one, including those that were dropped. */
+  readonly position: number;
+  /** The records before this position are dropped. It is at most `position`. */
+  readonly dropBefore?: number | undefined;
+}
+
+/** Makes a released job begin again. Its output, its progress and its terms stay. */
+export interface JobRestart {
+  /** The new payload, as JSON text. */
+  readonly data: string;
+  /** The records of the journal before this position are dropped. At least one record must remain. */
+  readonly journalFrom: number;
+  /** The records of the inbox before this position are dropped. The inbox accepts signals again. */
+  readonly inboxFrom: number;
+  /** These are subtracted from the totals of the inbox's signals, down to 0. */
+  readonly signals: Pick<InboxSignals, 'count' | 'sizeBytes'>;
+}
+
+/** Asks {@link JournalStore.reopen} to continue a job. */
+export interface JobReopening {
+  /** The id of the job. */
+  readonly id: string;
+  /** Its payload, exactly as `get` returned it. */
+  readonly before: string;
+  /** The new payload, as JSON text. */
+  readonly data: string;
+  /** Replaces the job's version. */
+  readonly version?: number | undefined;
+}
+
 /** Asks for the records of one list, from a position to the end. */
 export interface JournalRead {
-  /** The id of the job. Both lists of a job that does not exist are empty. */
+  /** The id of the job. The lists of a job that does not exist are empty. */
   readonly id: string;
   /** Which of the job's lists to read. */
-  readonly list: 'journal' | 'inbox';
-  /** The first position, counted from 0. */
+  readonly list: 'journal' | 'inbox' | 'output';
+  /**
+   * The first position, counted from 0. Dropping records does not change the positions of the others. A read of the
+   * output skips dropped records, and -1 asks for its last record. Of the other lists, dropped positions must not be
+   * read: the result may be any of the records that follow.
+   */
   readonly from: number;
 }
 
@@ -75,12 +112,13 @@ export interface JournalPage {
 }
 
 /**
- * The methods of a `QueueStore` that workflows need. Each job has a journal, which only the holder of its claim can
- * extend, and an inbox, which anyone can. Both are deleted with the job. A job occurs once at most in a write.
+ * The methods of a `QueueStore` that workflows need. Each job has a journal and an output, which only the holder of its
+ * claim can extend, and an inbox, which anyone can. They are deleted with the job. A job occurs once at most in a write.
  *
- * A store with these methods must also honour `follows`, `inboxSeen` and `isAbandoned` in a `QueueOutcome`.
+ * A store with these methods must also honour the `terms` of a new job, and `follows`, `inboxSeen`, `restart`,
+ * `isAbandoned` and `hasFailed` in a `QueueOutcome`.
  */
-export interface JournalStore<Tx = never> {
+export interface JournalStore<Tx = never> extends JobIndex {
   /**
    * Stores each record if its job is running under that claim and has not been cancelled, the journal has the record
    * before it, and the inbox has `lastRead`, all checked atomically. A position that is taken stays as it is, so the
@@ -103,6 +141,18 @@ export interface JournalStore<Tx = never> {
    * It does not wait for a locked job, which would delay the other writes.
    */
   post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]>;
+  /**
+   * Stores each record if its job is running under that claim, and the output has had the record before it. A position
+   * that is taken stays as it is, so the call can be repeated. Returns for each write whether it was accepted.
+   */
+  appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]>;
+  /** Like `endings`, but yields when the output of a job may have grown. */
+  outputs?(queue: string, signal: AbortSignal): AsyncIterable<void>;
+  /**
+   * Makes a completed, cancelled or dead job wait again as `redrive` does, unless its payload has changed. It loses its
+   * result and its error, keeps its lists, and its inbox accepts signals again. Returns whether it was changed.
+   */
+  reopen(queue: string, reopening: JobReopening): Promise<boolean>;
   /** Reads lists in order, until the page has a few megabytes. */
   load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage>;
   /** Returns the ids of the first unfinished jobs of an ordered key, in order. For backends with transactions. */

@@ -2,7 +2,8 @@
  * The storage of job queues. Retries, prefetching, timeouts and shutdown are the worker's job, so that they behave the
  * same on every backend. See docs/decisions/0023-job-queue-port.md.
  */
-import type { JournalStore } from './journal-store.ts';
+import type { JobIndexEntry } from './job-index.ts';
+import type { JobRestart, JournalStore } from './journal-store.ts';
 
 /**
  * The state of a job in a queue.
@@ -69,6 +70,8 @@ export interface NewQueueJob {
   readonly dedupeKey: string | undefined;
   /** Whether that existing job takes over the `data` and the delay of this one. */
   readonly replaces: boolean;
+  /** Puts the job into the index, with at least one term. Set only for a {@link JournalStore}. */
+  readonly terms?: JobIndexEntry['terms'] | undefined;
 }
 
 /**
@@ -108,6 +111,8 @@ export type QueueOutcome = {
       readonly result: string | undefined;
       /** The job ends as `cancelled`, with its result. Set only for a {@link JournalStore}. */
       readonly isAbandoned?: boolean | undefined;
+      /** With `isAbandoned`: its phase in the index is `failed`. */
+      readonly hasFailed?: boolean | undefined;
       /** The worker keeps no finished jobs, so the store may delete this one instead of leaving that to `maintain`. */
       readonly isDiscarded?: boolean | undefined;
     }
@@ -129,6 +134,8 @@ export type QueueOutcome = {
       readonly dedupeKey?: string | undefined;
       /** The delay is ignored if the job's inbox has more records than this. Set only for a {@link JournalStore}. */
       readonly inboxSeen?: number | undefined;
+      /** Applied atomically with the release. Set only for a {@link JournalStore}, and together with `follows`. */
+      readonly restart?: JobRestart | undefined;
     }
 );
 
@@ -255,6 +262,8 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly error: string | undefined;
   /** True if the payload or the result exceeds `valueMaxBytes`. Then `data` is `null`, and `result` is undefined. */
   readonly isAbridged?: boolean | undefined;
+  /** Set if the job has terms. */
+  readonly index?: JobIndexEntry | undefined;
 }
 
 /** The number of jobs in each state, and whether the queue is paused. */
@@ -319,8 +328,8 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   purge(queue: string, state: EndedJobState, limit: number): Promise<number>;
   /** Changes those of the jobs that are waiting or delayed, and returns their number. */
   update?(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number>;
-  /** Deletes those of the jobs that have finished or expired, and returns their number. */
-  delete?(queue: string, ids: readonly string[]): Promise<number>;
+  /** Deletes those of the jobs that have finished or expired, or only those in `state`. Returns their number. */
+  delete?(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number>;
   /** Stops or resumes claims for all workers. */
   setPaused(queue: string, isPaused: boolean): Promise<void>;
   /**

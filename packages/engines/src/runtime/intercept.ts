@@ -10,7 +10,7 @@ export const REQUEST_TIMEOUT_MS = 5000;
 export const LOCAL_METHODS: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs'] satisfies (keyof LeaseStore)[];
 
 /** Port methods that return a stream. */
-const STREAMS: readonly PropertyKey[] = ['released', 'watch', 'wakeups', 'endings'] satisfies (
+const STREAMS: readonly PropertyKey[] = ['released', 'watch', 'wakeups', 'endings', 'outputs'] satisfies (
   | keyof LeaseStore
   | keyof RecordStore
   | keyof QueueStore
