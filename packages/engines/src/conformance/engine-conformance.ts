@@ -24,6 +24,7 @@ import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
 import { valueCases } from './values.ts';
 import { workflowDeploymentCases } from './workflow-deployments.ts';
+import { workflowListCases } from './workflow-lists.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
 import { workflowStepCases } from './workflow-steps.ts';
 import { workflowStorageCases } from './workflow-storage.ts';
@@ -65,6 +66,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowCases,
     ...workflowRuleCases,
     ...workflowStorageCases,
+    ...workflowListCases,
     ...workflowDeploymentCases,
     ...scheduleCases.workflows,
     ...workflowStepCases,

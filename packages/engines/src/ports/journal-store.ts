@@ -144,8 +144,10 @@ export interface JournalStore<Tx = never> extends JobIndex {
   /**
    * Stores each record if its job is running under that claim, and the output has had the record before it. A position
    * that is taken stays as it is, so the call can be repeated. Returns for each write whether it was accepted.
+   *
+   * @param ttlMs As for `append`.
    */
-  appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]>;
+  appendOutput(queue: string, writes: readonly OutputWrite[], ttlMs: number): Promise<readonly boolean[]>;
   /** Like `endings`, but yields when the output of a job may have grown. */
   outputs?(queue: string, signal: AbortSignal): AsyncIterable<void>;
   /**

@@ -1,12 +1,14 @@
-import type { Job } from '../queue-model/job.ts';
+import { haveSameTerms, type Job, termKeys } from '../queue-model/job.ts';
 import {
   indexKeys,
   JOB_INDEXES,
   type JobIndex,
+  type JobList,
   type JobRange,
   type JobTable,
   type JobValues,
 } from '../queue-model/job-table.ts';
+import type { KeyRange } from '../support/job-index.ts';
 import { SortedIndex } from './sorted-index.ts';
 
 interface Row {
@@ -14,8 +16,10 @@ interface Row {
   keys: Partial<Record<JobIndex, string | undefined>>;
   data?: string | undefined;
   result?: string | undefined;
-  journal?: string[];
-  inbox?: string[];
+  /** The records by their positions. */
+  journal?: Map<number, string>;
+  inbox?: Map<number, string>;
+  output?: Map<number, string>;
 }
 
 /** The jobs of one queue within a process. */
@@ -27,6 +31,7 @@ export class MemoryJobTable implements JobTable {
     turn: new SortedIndex(),
     dedupe: new SortedIndex(),
   };
+  readonly #terms = new SortedIndex<string>();
   #position = 0;
 
   get isUsed(): boolean {
@@ -42,11 +47,13 @@ export class MemoryJobTable implements JobTable {
   }
 
   put(job: Job, values?: JobValues): void {
-    const row = this.#rows.get(job.id) ?? { job, keys: {} };
+    const before = this.#rows.get(job.id);
+    this.#replaceTerms(before?.job, job);
+    const row = before ?? { job, keys: {} };
     this.#rows.set(job.id, row);
     row.job = job;
     row.data = values?.data ?? row.data;
-    row.result = values?.result ?? row.result;
+    row.result = values?.result === null ? undefined : (values?.result ?? row.result);
     this.#reindex(row, indexKeys(job));
   }
 
@@ -54,18 +61,25 @@ export class MemoryJobTable implements JobTable {
     return this.#rows.get(id)?.[name];
   }
 
-  putRecord(id: string, list: 'journal' | 'inbox', position: number, record: string): void {
+  putRecord(id: string, list: JobList, position: number, record: string): void {
     const row = this.#rows.get(id)!;
-    row[list] ??= [];
-    row[list][position] = record;
+    row[list] ??= new Map();
+    row[list].set(position, record);
   }
 
-  record(id: string, list: 'journal' | 'inbox', position: number): string {
-    return this.#rows.get(id)![list]![position]!;
+  dropRecords(id: string, list: JobList, before: number): void {
+    const records = this.#rows.get(id)![list];
+    for (let position = before - 1; records?.delete(position) === true; ) position--;
+  }
+
+  record(id: string, list: JobList, position: number): string {
+    return this.#rows.get(id)![list]!.get(position)!;
   }
 
   delete(id: string): void {
-    this.#reindex(this.#rows.get(id)!, {});
+    const row = this.#rows.get(id)!;
+    this.#replaceTerms(row.job, undefined);
+    this.#reindex(row, {});
     this.#rows.delete(id);
   }
 
@@ -75,6 +89,20 @@ export class MemoryJobTable implements JobTable {
 
   count({ index, from, to }: JobRange): number {
     return this.#indexes[index].count(from, to);
+  }
+
+  scanTerms({ from, to, isReversed }: KeyRange, limit: number): string[] {
+    return this.#terms.scan(from, to, limit, isReversed);
+  }
+
+  countTerms({ from, to }: KeyRange): number {
+    return this.#terms.count(from, to);
+  }
+
+  #replaceTerms(before: Job | undefined, after: Job | undefined): void {
+    if (haveSameTerms(before, after)) return;
+    for (const key of termKeys(before)) this.#terms.delete(key);
+    for (const key of termKeys(after)) this.#terms.add(key, key);
   }
 
   #reindex(row: Row, keys: Row['keys']): void {

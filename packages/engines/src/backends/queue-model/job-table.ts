@@ -1,6 +1,10 @@
 /** The storage that {@link QueueModel} runs on. It knows no rule of the queue. */
+import type { JournalRead } from '../../ports/journal-store.ts';
+import type { KeyRange } from '../support/job-index.ts';
 import { hasEnded } from '../support/queue-stages.ts';
 import { claimOrder, type Job, lineOrder, timeKey } from './job.ts';
+
+export type JobList = JournalRead['list'];
 
 export type JobIndex = 'stage' | 'turn' | 'dedupe';
 export const JOB_INDEXES: readonly JobIndex[] = ['stage', 'turn', 'dedupe'];
@@ -25,21 +29,27 @@ export interface JobTable {
   put(job: Job, values?: JobValues): void;
   /** Reads the payload or the result of a job. */
   value(id: string, name: keyof JobValues): string | undefined;
-  /** Adds the next record to the journal or the inbox of a job. */
-  putRecord(id: string, list: 'journal' | 'inbox', position: number, record: string): void;
+  /** Adds the next record to a list of a job. */
+  putRecord(id: string, list: JobList, position: number, record: string): void;
+  /** Deletes the records of a list before a position. */
+  dropRecords(id: string, list: JobList, before: number): void;
   /** Reads a record that exists. */
-  record(id: string, list: 'journal' | 'inbox', position: number): string;
+  record(id: string, list: JobList, position: number): string;
   /** Deletes a job with everything that belongs to it. */
   delete(id: string): void;
   /** Returns the first jobs of a range in the order of their keys, or its last ones in reverse. `limit` is finite. */
   scan(range: JobRange, limit: number, isReversed?: boolean): Job[];
   /** Counts the jobs of a range, and may stop at `limit`. */
   count(range: JobRange, limit: number): number;
+  /** Like `scan` and `count`, for the `termKeys` of all jobs. */
+  scanTerms(range: KeyRange, limit: number): string[];
+  countTerms(range: KeyRange, limit: number): number;
 }
 
 export interface JobValues {
   readonly data?: string | undefined;
-  readonly result?: string | undefined;
+  /** Null deletes it. */
+  readonly result?: string | null | undefined;
 }
 
 export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${turn}/${encodeURIComponent(key)}/`;

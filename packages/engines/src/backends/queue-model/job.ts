@@ -1,5 +1,7 @@
 /** The record of a job in the queue model. Stores keep it as JSON, so a field can be added, but not changed. */
+import type { JobIndexEntry } from '../../ports/job-index.ts';
 import { PRIORITY_MAX, type StoredQueueJob } from '../../ports/queue-store.ts';
+import { entryOf, type JobEnding, keysOf, phaseOf } from '../support/job-index.ts';
 import { isFinished, type JobStage, publicState } from '../support/queue-stages.ts';
 
 /** Positions are hexadecimal numbers of equal length. The payload and the result are stored apart from the record. */
@@ -42,12 +44,34 @@ export interface Job {
   readonly signals?: number | undefined;
   readonly signalBytes?: number | undefined;
   readonly closed?: true | undefined;
+  /** The number of records that its output has had. */
+  readonly output?: number | undefined;
+  /** For each list, the position of the first record that has not been dropped. */
+  readonly journalFrom?: number | undefined;
+  readonly inboxFrom?: number | undefined;
+  readonly outputFrom?: number | undefined;
+  /** Its terms in the index, separated by spaces. */
+  readonly terms?: string | undefined;
+  readonly ending?: JobEnding | undefined;
 }
 
 export const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
 
 export const TIME_DIGITS = 14;
 export const timeKey = (ms: number): string => hex(Math.max(0, Math.floor(ms)), TIME_DIGITS);
+
+export const indexEntryOf = ({ id, seq, added, stage, terms, ending }: Job): JobIndexEntry =>
+  entryOf(terms!, phaseOf(stage, ending), timeKey(added) + seq + id);
+
+const NO_KEYS: readonly string[] = [];
+
+/** The keys of a job in the index of terms. */
+export const termKeys = (job: Job | undefined): readonly string[] =>
+  job?.terms === undefined ? NO_KEYS : keysOf(indexEntryOf(job));
+
+/** Whether two versions of a job have the same {@link termKeys}. */
+export const haveSameTerms = (a: Job | undefined, b: Job | undefined): boolean =>
+  a?.terms === b?.terms && (a?.terms === undefined || phaseOf(a.stage, a.ending) === phaseOf(b!.stage, b!.ending));
 
 /** Sorts higher priorities first. */
 export const rankKey = (priority: number): string => hex(PRIORITY_MAX - priority, 3);
@@ -116,5 +140,6 @@ export function storedOf(
     runAtMs: state === 'delayed' ? dueAtMs : undefined,
     startedAtMs: job.started,
     finishedAtMs: isFinished(state) ? dueAtMs : undefined,
+    ...(job.terms !== undefined && { index: indexEntryOf(job) }),
   };
 }

@@ -1,11 +1,19 @@
-/** The rules of a job's journal and inbox. See `JournalStore`. */
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
+/** The rules of a job's journal, inbox and output. See `JournalStore`. */
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../ports/journal-store.ts';
 import { type InboxState, inboxResultOf, isStored } from '../support/inbox-results.ts';
 import { pageOf } from '../support/journal-pages.ts';
 import type { Job } from './job.ts';
 import { rangeOf, turnPrefix } from './job-table.ts';
 import type { QueueModel } from './queue-model.ts';
-import { type Moment, scheduled } from './transitions.ts';
+import { type Moment, reopened, scheduled } from './transitions.ts';
 
 /** Returns undefined if the write is refused, and the job itself if the position is taken. */
 export function appended(job: Job, { claimId, position, lastRead, closesInbox }: JournalWrite): Job | undefined {
@@ -15,6 +23,14 @@ export function appended(job: Job, { claimId, position, lastRead, closesInbox }:
   if (position < length) return job;
   const next = { ...job, journal: position + 1, crashes: 0 };
   return closesInbox ? { ...next, closed: true } : next;
+}
+
+/** Like `appended`, for the output. */
+export function emitted(job: Job, { claimId, position, dropBefore = 0 }: OutputWrite): Job | undefined {
+  const length = job.output ?? 0;
+  if (job.claim !== claimId || position > length) return undefined;
+  if (position < length) return job;
+  return { ...job, output: position + 1, outputFrom: Math.max(job.outputFrom ?? 0, dropBefore) };
 }
 
 export const inboxStateOf = ({ stage, closed, signals = 0, signalBytes = 0 }: Job): InboxState => ({
@@ -51,6 +67,26 @@ export function append({ table }: QueueModel, write: JournalWrite): { job: Job; 
   return { job, isNew: job !== before };
 }
 
+export function appendOutput({ table }: QueueModel, write: OutputWrite): boolean {
+  const { id, position, record, dropBefore } = write;
+  const before = table.get(id);
+  const job = before && emitted(before, write);
+  if (job === undefined || job === before) return job !== undefined;
+  table.put(job);
+  table.putRecord(id, 'output', position, record);
+  if (dropBefore !== undefined) table.dropRecords(id, 'output', dropBefore);
+  return true;
+}
+
+export function reopen(model: QueueModel, reopening: JobReopening): boolean {
+  const { id, before, data } = reopening;
+  if (payload(model, id) !== before) return false;
+  const [job] = model.change(model.load([id]), (found, at) => reopened(found, reopening, at));
+  // It may have been given a slot since.
+  if (job !== undefined) model.table.put(model.table.get(id)!, { data, result: null });
+  return job !== undefined;
+}
+
 export function post(model: QueueModel, write: InboxWrite): InboxResult {
   const found = model.load([write.id]);
   const [job] = model.change(found, (before, at) => posted(before, write, at));
@@ -69,9 +105,12 @@ export const payload = ({ table }: QueueModel, id: string): string | undefined =
 
 export function load({ table }: QueueModel, reads: readonly JournalRead[]): JournalPage {
   function* rows(): Generator<[number, string]> {
-    for (const [index, { id, list, from }] of reads.entries())
-      for (let position = from, end = table.get(id)?.[list] ?? 0; position < end; position++)
-        yield [index, table.record(id, list, position)];
+    for (const [index, { id, list, from }] of reads.entries()) {
+      const job = table.get(id);
+      const end = job?.[list] ?? 0;
+      const first = Math.max(from < 0 ? end - 1 : from, job?.[`${list}From`] ?? 0);
+      for (let position = first; position < end; position++) yield [index, table.record(id, list, position)];
+    }
   }
   return pageOf(reads, rows());
 }

@@ -1,7 +1,17 @@
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
+import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../ports/job-index.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../ports/journal-store.ts';
 import type {
   AddedIds,
   EndedJobState,
+  FinishedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -17,6 +27,7 @@ import type {
   UnclaimedCancellation,
 } from '../../ports/queue-store.ts';
 import { Notifier } from '../../runtime/async/notifier.ts';
+import * as index from './job-index.ts';
 import * as journals from './journals.ts';
 import type { QueueModel } from './queue-model.ts';
 
@@ -26,6 +37,7 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   /** These reach only the listeners of this store. */
   readonly #queued = new Notifier();
   readonly #finished = new Notifier();
+  readonly #emitted = new Notifier();
 
   /** Calls `work` with a new model of the queue, in `tx` or else in a transaction of its own. */
   protected abstract transact<T>(
@@ -83,8 +95,8 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.write(queue, (model) => model.update(ids, change));
   }
 
-  delete(queue: string, ids: readonly string[]): Promise<number> {
-    return this.write(queue, (model) => model.delete(ids));
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
+    return this.write(queue, (model) => model.delete(ids, state));
   }
 
   setPaused(queue: string, isPaused: boolean): Promise<void> {
@@ -126,6 +138,28 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.write(queue, (model) => writes.map((write) => journals.post(model, write)));
   }
 
+  async appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
+    const accepted = await this.write(queue, (model) => writes.map((write) => journals.appendOutput(model, write)));
+    this.#emitted.notify(queue);
+    return accepted;
+  }
+
+  reopen(queue: string, reopening: JobReopening): Promise<boolean> {
+    return this.write(queue, (model) => journals.reopen(model, reopening));
+  }
+
+  async search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
+    return this.transact(queue, 'read', (model) => index.search(model, search, limit));
+  }
+
+  async countPhase(queue: string, phase: JobPhase, limit: number): Promise<number> {
+    return this.transact(queue, 'read', (model) => index.countPhase(model, phase, limit));
+  }
+
+  addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {
+    return this.write(queue, (model) => index.addToIndex(model, jobs));
+  }
+
   async load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
     return this.transact(queue, 'read', (model) => journals.load(model, reads));
   }
@@ -146,5 +180,11 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   async *endings(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
     yield;
     yield* this.#finished.listen(queue, signal);
+  }
+
+  /** The same holds as for `endings`. */
+  async *outputs(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    yield;
+    yield* this.#emitted.listen(queue, signal);
   }
 }

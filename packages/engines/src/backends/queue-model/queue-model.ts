@@ -7,6 +7,7 @@
 import type {
   AddedIds,
   EndedJobState,
+  FinishedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -110,8 +111,8 @@ export class QueueModel extends QueueReader {
     return this.#delete(this.table.scan(inStage(state), limit));
   }
 
-  delete(ids: readonly string[]): number {
-    return this.#delete(this.load(ids).filter(({ stage }) => hasEnded(stage)));
+  delete(ids: readonly string[], state?: FinishedJobState): number {
+    return this.#delete(this.load(ids).filter(({ stage }) => hasEnded(stage) && stage === (state ?? stage)));
   }
 
   setPaused(isPaused: boolean): void {
@@ -165,6 +166,12 @@ export class QueueModel extends QueueReader {
     const values = settlement.kind === 'complete' ? { result: settlement.result } : undefined;
     const job = before && this.save(before, transitions.settled(before, settlement, this.moment()), values);
     if (job === undefined) return false;
+    const restart = transitions.restartOf(settlement);
+    if (restart !== undefined) {
+      this.table.put(job, { data: restart.data });
+      this.table.dropRecords(job.id, 'journal', restart.journalFrom);
+      this.table.dropRecords(job.id, 'inbox', restart.inboxFrom);
+    }
     const dedupeKey = settlement.kind === 'release' ? settlement.dedupeKey : undefined;
     if (dedupeKey !== undefined && this.#twin(dedupeKey) === undefined)
       this.save(job, transitions.withDedupeKey(job, dedupeKey));

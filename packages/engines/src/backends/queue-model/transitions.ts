@@ -1,4 +1,5 @@
 /** The life cycle of a job, as pure functions from one record to the next. */
+import type { JobReopening, JobRestart } from '../../ports/journal-store.ts';
 import {
   type FinishedJobState,
   type NewQueueJob,
@@ -9,7 +10,8 @@ import {
   type QueueSettlement,
   SUSPECT_CRASHES,
 } from '../../ports/queue-store.ts';
-import { hasEnded } from '../support/queue-stages.ts';
+import { endingOf, termsText } from '../support/job-index.ts';
+import { hasEnded, isFinished } from '../support/queue-stages.ts';
 import type { Job } from './job.ts';
 
 /** When a change happens: the time, and the position that puts a job behind all others. */
@@ -76,6 +78,8 @@ export function created(spec: NewQueueJob, at: Moment): Job {
     resultSize: undefined,
     version: spec.version,
     named: spec.isNamed || undefined,
+    terms: termsText(spec.terms),
+    ending: undefined,
   };
   return scheduled(job, dueAt(spec, at), at);
 }
@@ -105,13 +109,27 @@ export function renewed(job: Job, claim: QueueClaim, ttlMs: number, { now }: Mom
   return { ...job, due: now + Math.ceil(ttlMs), progress, options };
 }
 
+const restarted = (job: Job, { data, journalFrom, inboxFrom, signals }: JobRestart): Job => ({
+  ...job,
+  size: data.length,
+  journalFrom,
+  inboxFrom,
+  closed: undefined,
+  signals: Math.max(0, (job.signals ?? 0) - signals.count),
+  signalBytes: Math.max(0, (job.signalBytes ?? 0) - signals.sizeBytes),
+});
+
+export const restartOf = (settlement: QueueSettlement): JobRestart | undefined =>
+  settlement.kind === 'release' ? settlement.restart : undefined;
+
 export function settled(before: Job, settlement: QueueSettlement, at: Moment): Job | undefined {
   if (before.claim !== settlement.claimId) return undefined;
   const { follows } = settlement;
   if (follows && ((before.journal ?? 0) < follows.journal || (before.inbox ?? 0) > (follows.inbox ?? Infinity)))
     return undefined;
+  const restart = restartOf(settlement);
   const job: Job = {
-    ...before,
+    ...(restart === undefined ? before : restarted(before, restart)),
     progress: settlement.progress ?? before.progress,
     options: settlement.options ?? before.options,
     attempt: before.attempt - (settlement.kind === 'release' ? 1 : 0),
@@ -120,7 +138,7 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
   };
   if (settlement.kind === 'complete')
     return finished(
-      { ...job, resultSize: settlement.result?.length ?? 0 },
+      { ...job, resultSize: settlement.result?.length ?? 0, ending: endingOf(settlement) },
       settlement.isAbandoned ? 'cancelled' : 'completed',
       at,
     );
@@ -174,7 +192,7 @@ export function cancelled(job: Job, at: Moment): Job | undefined {
 
 export const cancelledUnclaimed = (job: Job, result: string, at: Moment): Job | undefined =>
   isQueued(job) && job.started === undefined
-    ? finished({ ...job, resultSize: result.length }, 'cancelled', at)
+    ? finished({ ...job, resultSize: result.length, ending: 'cancelled' }, 'cancelled', at)
     : undefined;
 
 /** Whether the job has been asked to stop, and its claim has not ended yet. */
@@ -189,6 +207,24 @@ export function expired(job: Job, { keepIdsMs }: QueueRetention): Job | undefine
 
 export const redriven = (job: Job, at: Moment): Job | undefined =>
   job.stage === 'dead' ? scheduled({ ...job, attempt: 0, crashes: 0 }, at.now, at) : undefined;
+
+/** The caller checks the payload, and replaces the values. */
+export function reopened(job: Job, { data, version = job.version }: JobReopening, at: Moment): Job | undefined {
+  if (!isFinished(job.stage)) return undefined;
+  const open: Job = {
+    ...job,
+    version,
+    size: data.length,
+    attempt: 0,
+    crashes: 0,
+    resultSize: undefined,
+    error: undefined,
+    ending: undefined,
+    cancelling: undefined,
+    closed: undefined,
+  };
+  return scheduled(open, at.now, at);
+}
 
 /** Gives a job that has not started the delay and size of its duplicate. */
 export const debounced = (twin: Job, duplicate: Job, at: Moment): Job | undefined =>

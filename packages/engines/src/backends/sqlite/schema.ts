@@ -86,6 +86,7 @@ const MIGRATIONS: readonly Migration[] = [
       keyedTable('kv_pin', 'version integer primary key, until integer not null'),
     ],
   },
+  { version: 2, steps: [keyedTable('job_term', 'queue text not null, key text not null, primary key (queue, key)')] },
 ];
 
 /** `pragma user_version` belongs to the application, so the version has a table. Files of version 1 may lack it. */

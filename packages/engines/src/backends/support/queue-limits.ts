@@ -8,6 +8,9 @@ export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
 /** The most jobs that `maintain` handles for each of its tasks. */
 export const MAINTAIN_MAX = 1000;
 
+/** `maintain` and `purge` delete no further job once they have deleted this many records of lists. */
+export const DELETED_RECORDS_MAX = 5000;
+
 export const jobStopping = (): EngineError =>
   new EngineError(
     'refused',

@@ -143,7 +143,8 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     ),
   },
   {
-    // Versions, expired jobs and the counters of inboxes. The length of an inbox used to be its job's `progress`.
+    // Versions, expired jobs, the counters of inboxes and the index of runs. The length of an inbox used to be its
+    // job's `progress`.
     version: 9,
     steps: [
       alteration(tables.queueJob, 'version bigint not null default 0', [
@@ -152,8 +153,14 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
         'add inbox_closed tinyint not null default 0',
         'add signal_count int not null default 0',
         'add signal_bytes bigint not null default 0',
+        'add dropped_count int not null default 0',
+        'add dropped_bytes bigint not null default 0',
+        'add terms blob',
+        'add phase varbinary(10)',
+        'add index by_phase (phase, queue, added_at)',
         'modify place bigint not null',
       ]),
+      alteration(tables.queueList, 'term varbinary(400)', ['add index by_term (term)']),
       {
         sql: withoutSafeUpdates(`update ${tables.queueJob} set inbox = cast(progress as signed), progress = null
   where not exists (select 1 from ${tables.migration} done where done.version = 9)

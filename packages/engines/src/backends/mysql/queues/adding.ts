@@ -1,6 +1,7 @@
 /** Adds jobs with `insert`, which locks no key. A debounce locks its twin, so that it cannot start before a commit. */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { inLockOrder, mayCollide } from '../../sql/colliding-jobs.ts';
+import { termsText } from '../../support/job-index.ts';
 import { VERSION_STEP } from '../../support/queue-stages.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, NOW } from '../expressions.ts';
@@ -9,7 +10,7 @@ import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts
 import { dueAfter, IN_LINE, scheduled } from './transitions.ts';
 
 const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
-attempt, added_at, due_at, stage, place, turn, hint`;
+terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
 
 const ON_DUPLICATE = Object.entries({
   data: 'values(data)',
@@ -39,10 +40,10 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
 /** An upper bound for the SQL of a job apart from its strings, counted like bytes that are sent as hexadecimal. */
-const ROW_BYTES = 270;
+const ROW_BYTES = 280;
 
-export const sizeOfJob = (table: JobTable, { data, options, key, dedupeKey }: NewQueueJob): number =>
-  ROW_BYTES + table.queue.length + bytesIn([data, options, key, dedupeKey]);
+export const sizeOfJob = (table: JobTable, { data, options, key, dedupeKey, terms }: NewQueueJob): number =>
+  ROW_BYTES + table.queue.length + bytesIn([data, options, key, dedupeKey, termsText(terms)]);
 
 /**
  * Returns statements of at most `maxBytes` of values each, with their parameters. If `isWithin`, the server rejects
@@ -82,6 +83,8 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
       ...payload,
       job.version ?? 0,
       Number(job.isNamed === true),
+      optionalBytes(termsText(job.terms)),
+      optionalBytes(job.terms && 'open'),
     ];
   });
   const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? ON_DUPLICATE : 'id = id';

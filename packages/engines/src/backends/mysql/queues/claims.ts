@@ -8,6 +8,7 @@ import {
   type QueueExtension,
   type QueueSettlement,
 } from '../../../ports/queue-store.ts';
+import { endingOf } from '../../support/job-index.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { rankOf } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
@@ -16,15 +17,16 @@ import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts
 import { bytesIn, inStatements } from '../statement-size.ts';
 import { lockTwins } from './duplicates.ts';
 import { byId, bySeq, GIVEN_MAX_BYTES, type Given, type JobTable, type Selection } from './job-table.ts';
-import { follows } from './journals.ts';
+import { dropRecords, follows } from './journals.ts';
 import { CLAIMED, claimedOf } from './reading.ts';
-import { claimed, IS_QUEUED, renewed, SETTLED } from './transitions.ts';
+import { claimed, IS_QUEUED, renewed, restarted, SETTLED } from './transitions.ts';
 
 const FENCED = `stage = 'running' and claim_id = claim`;
 const CLAIM_COLUMNS = ['claim', 'new_progress', 'new_options'];
 const SETTLEMENT_COLUMNS = [
   ...CLAIM_COLUMNS,
   'kind',
+  'ending',
   'delay',
   'keeps_slot',
   'new_version',
@@ -80,6 +82,7 @@ export async function settle(
   const fullRowOf = (each: QueueSettlement, result?: string): Given['rows'][number] => [
     ...rowOf(each),
     each.kind === 'complete' && each.isAbandoned ? 'abandon' : each.kind,
+    endingOf(each) ?? '',
     'delayMs' in each ? microseconds(each.delayMs) : 0,
     Number(keepsSlot(each)),
     each.kind === 'release' ? (each.version ?? 0) : 0,
@@ -99,7 +102,18 @@ export async function settle(
   let count = 0;
   for (const each of settlements) {
     const result = resultOf(each);
-    if (result === undefined || Buffer.byteLength(result) <= GIVEN_MAX_BYTES) small.push(fullRowOf(each, result));
+    const restart = each.kind === 'release' ? each.restart : undefined;
+    if (restart !== undefined) {
+      if ((await table.update(selection([fullRowOf(each)]), restarted(restart), { data: restart.data })) === 0)
+        continue;
+      count++;
+      // What this leaves behind is never read, and goes with the next restart or with the job.
+      await dropRecords(table, [
+        { id: each.id, list: 'journal', before: restart.journalFrom },
+        { id: each.id, list: 'inbox', before: restart.inboxFrom },
+      ]).catch(() => {});
+    } else if (result === undefined || Buffer.byteLength(result) <= GIVEN_MAX_BYTES)
+      small.push(fullRowOf(each, result));
     else count += await table.update(selection([fullRowOf(each)]), SETTLED, { result });
   }
   for (const rows of inStatements(small, bytesIn))

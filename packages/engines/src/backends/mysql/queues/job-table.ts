@@ -54,6 +54,8 @@ export function parametersOf({ rows }: Given): unknown[] {
 export interface Selection {
   readonly given: Given;
   readonly where: string;
+  /** The parameters of `where`. */
+  readonly values?: readonly unknown[];
   /** Whether to leave out jobs that another transaction has locked, instead of waiting for it. */
   readonly skipsLocked?: boolean;
   /** Takes only the first jobs that qualify. */
@@ -125,8 +127,8 @@ straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`
     return (await this.query(withoutSafeUpdates(sql), this.#parametersWith(selection, constants))).count;
   }
 
-  #parametersWith({ given }: Selection, constants: Constants): unknown[] {
-    return [...this.parameters(given), ...Object.values(constants).map(bytes)];
+  #parametersWith({ given, values = [] }: Selection, constants: Constants): unknown[] {
+    return [...this.parameters(given), ...values, ...Object.values(constants).map(bytes)];
   }
 
   /** Like `update`, but only if the queue's epoch is unchanged. It advances the epoch, so one such call succeeds. */
@@ -158,7 +160,7 @@ straight_join ${queue} force index (primary) on name = seen set epoch = ${epoch 
   async delete(selection: Selection): Promise<number> {
     if (selection.given.rows.length === 0) return 0;
     const sql = `delete ${this.tables.queueJob} from ${this.picked(selection)}`;
-    return (await this.query(withoutSafeUpdates(sql), this.parameters(selection.given))).count;
+    return (await this.query(withoutSafeUpdates(sql), this.#parametersWith(selection, {}))).count;
   }
 }
 

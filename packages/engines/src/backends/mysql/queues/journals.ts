@@ -4,15 +4,22 @@
  * No statement can both insert a message and change its job. So the message goes first, under the job's lock. The job's
  * `inbox` is then raised to the new length, which also wakes the job. Only then is the message acknowledged.
  */
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+} from '../../../ports/journal-store.ts';
 import { inboxResultOf, isStored } from '../../support/inbox-results.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
-import { ALL, BY_KEY, bytes, INSERT, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
+import { ALL, BY_KEY, bytes, INSERT, microseconds, NOW, SELECT_BY_KEYS, withoutSafeUpdates } from '../expressions.ts';
 import { byId, GIVEN_MAX_BYTES, type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
-import { HAS_SLOT, IN_LINE, POSTED } from './transitions.ts';
+import { HAS_SLOT, IN_LINE, POSTED, reopened } from './transitions.ts';
 
 const HELD = `stage = 'running' and claim_id = claim and not cancelling`;
 const ACCEPTS = `(is_late or (stage not in ('completed', 'cancelled') and not (inbox_closed and has_signals)))`;
@@ -27,9 +34,12 @@ where stored_record.job = id and stored_record.list = '${list}' and stored_recor
 const hasRecords = (table: JobTable, count: string): string =>
   `(${count} = 0 or ${recordAt(table, '1', 'journal', `${count} - 1`)} is not null)`;
 
-/** The length of the inbox of the current job, including messages that are not acknowledged yet. */
-const inboxEnd = ({ tables }: JobTable): string =>
-  `ifnull((select position + 1 from ${tables.queueList} ${BY_KEY} where job = id and list = 'inbox' order by position desc limit 1), 0)`;
+/** The position after the last stored record in a list of the current job. */
+export const endOf = ({ tables }: JobTable, list: List): string =>
+  `ifnull((select position + 1 from ${tables.queueList} ${BY_KEY} where job = id and list = '${list}' order by position desc limit 1), 0)`;
+
+/** The length of the inbox of the current job, including messages that were dropped or are not acknowledged yet. */
+const inboxEnd = (table: JobTable): string => `greatest(inbox, ${endOf(table, 'inbox')})`;
 
 /**
  * Whether a settlement follows what is stored, by the columns `journal_length` and `inbox_length` of `given`. The
@@ -39,15 +49,15 @@ export const follows = (table: JobTable): string =>
   `${hasRecords(table, 'journal_length')}
 and (inbox_length is null or ${recordAt(table, '1', 'inbox', 'inbox_length', 'lock in share mode')} is null)`;
 
-const isLarge = (text: string = ''): boolean => Buffer.byteLength(text) > GIVEN_MAX_BYTES;
+export const isLarge = (text: string = ''): boolean => Buffer.byteLength(text) > GIVEN_MAX_BYTES;
 
 /** A large item is alone in its part. Its text is then a constant, which unlike a value of `given` may have any size. */
-function inParts<T>(items: readonly T[], isAlone: (item: T) => boolean): T[][] {
+export function inParts<T>(items: readonly T[], isAlone: (item: T) => boolean): T[][] {
   const parts = [items.filter((item) => !isAlone(item)), ...items.filter(isAlone).map((item) => [item])];
   return parts.filter((part) => part.length > 0);
 }
 
-const claimsOf = (writes: readonly JournalWrite[]): Given => ({
+export const claimsOf = (writes: readonly Pick<JournalWrite, 'id' | 'claimId' | 'position'>[]): Given => ({
   by: 'id',
   columns: ['claim', 'new_position'],
   rows: writes.map(({ id, claimId, position }) => [id, claimId, position]),
@@ -138,14 +148,14 @@ export async function post(table: JobTable, writes: readonly InboxWrite[]): Prom
     const state = row && {
       stage: String(row['stage']) as JobStage,
       isClosed: Number(row['is_closed']) === 1,
-      signals: Number(row['signals']),
-      signalBytes: Number(row['size']),
+      signals: Number(row['signals']) - Number(row['dropped_count']),
+      signalBytes: Number(row['size']) - Number(row['dropped_bytes']),
     };
     const result = inboxResultOf(state, write);
     results.set(write.id, result);
     if (state === undefined || !isStored(result)) continue;
-    const signalCount = state.signals + (write.signals?.count ?? 0);
-    const signalBytes = state.signalBytes + (write.signals?.sizeBytes ?? 0);
+    const signalCount = Number(row!['signals']) + (write.signals?.count ?? 0);
+    const signalBytes = Number(row!['size']) + (write.signals?.sizeBytes ?? 0);
     planned.push({ ...write, position: Number(row!['free']), signalCount, signalBytes });
   }
   const inserted: Planned[] = [];
@@ -163,7 +173,7 @@ async function readInboxes(table: JobTable, writes: readonly InboxWrite[]): Prom
     `(select ${total} from ${table.tables.queueList} ${BY_KEY} where job = id and list = 'inbox' and position >= inbox)`;
   const end = inboxEnd(table);
   const sql = `${SELECT_BY_KEYS} id, stage, inbox_closed + 0 as is_closed, ${end} as free,
-signal_count + ${end} - inbox as signals,
+signal_count + ${end} - inbox as signals, dropped_count, dropped_bytes,
 signal_bytes + if(${end} > inbox, ${pending('sum(length(record))')}, 0) as size from ${table.joined(given)} ${ALL}`;
   return new Map((await table.query(sql, table.parameters(given))).rows.map((row) => [String(row['id']), row]));
 }
@@ -225,6 +235,25 @@ async function matching(table: JobTable, writes: readonly Planned[], given: Give
   return writes.filter(({ id }) => ids.has(id));
 }
 
+/** Deletes the first records of lists. */
+export async function dropRecords(
+  table: JobTable,
+  lists: readonly { readonly id: string; readonly list: List; readonly before: number }[],
+): Promise<void> {
+  const { queueList } = table.tables;
+  // One range at a time, which no server turns into a scan of the table.
+  for (const { id, list, before } of lists.filter((each) => each.before > 0)) {
+    const sql = `delete ${queueList} from ${queueList} ${BY_KEY} where job = ? and list = '${list}' and position < ${before}`;
+    await table.query(withoutSafeUpdates(sql), [bytes(id)]);
+  }
+}
+
+export async function reopen(table: JobTable, { id, before, data, version }: JobReopening): Promise<boolean> {
+  const where = `stage in ('completed', 'cancelled', 'dead') and data = ?`;
+  const selection = { given: byId([id]), where, values: [bytes(before)] };
+  return (await table.update(selection, reopened(data, `${version ?? 'version'}`), { data })) > 0;
+}
+
 export async function jobsOfKey(table: JobTable, key: string, limit: number): Promise<string[]> {
   const withTurn = (turn: number): string =>
     `(select id, seq from ${table.tables.queueJob} force index (by_key) where queue = ? and job_key = ? and turn = ${turn} order by seq limit ${limit})`;
@@ -243,8 +272,24 @@ export async function payloadWithin(table: JobTable, id: string): Promise<string
   return undefined;
 }
 
+/** Makes each read of an output start at a record that exists. */
+async function withStoredStarts(table: JobTable, reads: readonly JournalRead[]): Promise<readonly JournalRead[]> {
+  const ids = reads.filter(({ list }) => list === 'output').map(({ id }) => id);
+  if (ids.length === 0) return reads;
+  const given = byId(ids);
+  const edge = (direction: string): string => `(select position from ${table.tables.queueList} ${BY_KEY}
+where job = wanted and list = 'output' order by position ${direction} limit 1)`;
+  const sql = `${SELECT_BY_KEYS} wanted, ${edge('asc')} as oldest, ${edge('desc')} as latest from ${tableOf(given)} ${ALL}`;
+  const edges = new Map((await table.query(sql, parametersOf(given))).rows.map((row) => [String(row['wanted']), row]));
+  return reads.map((read) => {
+    if (read.list !== 'output') return read;
+    return { ...read, from: Math.max(read.from, Number(edges.get(read.id)![read.from < 0 ? 'latest' : 'oldest'])) };
+  });
+}
+
 /** It reads the sizes first, so that the records of a page are bounded. */
-export async function load(table: JobTable, reads: readonly JournalRead[]): Promise<JournalPage> {
+export async function load(table: JobTable, asked: readonly JournalRead[]): Promise<JournalPage> {
+  const reads = await withStoredStarts(table, asked);
   const from = (wanted: readonly (readonly [number, number])[]): [string, unknown[]] => {
     const rows = wanted.map(([n, end]) => [reads[n]!.id, n, reads[n]!.list, reads[n]!.from, end]);
     const given: Given = { by: 'id', columns: ['n', 'wanted_list', 'from_position', 'to_position'], rows };

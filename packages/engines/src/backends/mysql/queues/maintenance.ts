@@ -1,5 +1,5 @@
 /** The work that becomes due by itself. Only this file gives a job a slot of its key. */
-import type { EndedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { ENDED_STATES, hasEnded, type JobStage, retentionOf } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
@@ -43,25 +43,35 @@ export async function maintain(table: JobTable, retention: QueueRetention): Prom
     const { max } = retentionOf(state, retention);
     if (max === undefined) continue;
     const excess = `select ${HINT} from ${table.inStage(state)} order by due_at desc, seq desc limit ${max}, ${MAINTAIN_MAX}`;
-    deleted += await deleteRows(table, (await table.query(excess, [table.queue])).rows, keepsIds);
+    deleted += await deleteRows(table, (await table.query(excess, [table.queue])).rows, `stage = '${state}'`, keepsIds);
   }
   return deleted >= MAINTAIN_MAX;
 }
 
 export async function purge(table: JobTable, state: EndedJobState, limit: number): Promise<number> {
   const sql = `select ${HINT} from ${table.inStage(state)} order by due_at, seq limit ?`;
-  return deleteRows(table, (await table.query(sql, [table.queue, limit])).rows);
+  return deleteRows(table, (await table.query(sql, [table.queue, limit])).rows, `stage = '${state}'`);
 }
 
-export async function deleteFinished(table: JobTable, ids: readonly string[]): Promise<number> {
+export async function deleteFinished(
+  table: JobTable,
+  ids: readonly string[],
+  state?: FinishedJobState,
+): Promise<number> {
   if (ids.length === 0) return 0;
+  const where = state === undefined ? HAS_ENDED : `stage = '${state}'`;
   const given = byId(ids);
-  const sql = `${SELECT_BY_KEYS} ${HINT} from ${table.joined(given)} and ${HAS_ENDED} ${ALL}`;
-  return deleteRows(table, (await table.query(sql, table.parameters(given))).rows);
+  const sql = `${SELECT_BY_KEYS} ${HINT} from ${table.joined(given)} and ${where} ${ALL}`;
+  return deleteRows(table, (await table.query(sql, table.parameters(given))).rows, where);
 }
 
 /** A row that has a slot or carries a hint is deleted only after the slots of its key have been reassigned. */
-async function deleteRows(table: JobTable, rows: readonly Row[], keepsIds: boolean = false): Promise<number> {
+async function deleteRows(
+  table: JobTable,
+  rows: readonly Row[],
+  where: string,
+  keepsIds: boolean = false,
+): Promise<number> {
   const seqsOf = (some: readonly Row[]): Given => bySeq(some.map(({ seq }) => Number(seq)));
   const hints = rows.filter(({ seen, turn }) => seen !== null && turn === null);
   const holders = seqsOf(rows.filter(({ turn }) => turn !== null));
@@ -70,7 +80,7 @@ async function deleteRows(table: JobTable, rows: readonly Row[], keepsIds: boole
     hints.push(...(await table.query(sql, table.parameters(holders))).rows);
   }
   await assignSlots(table, hints);
-  return remove(table, { given: seqsOf(rows), where: HAS_ENDED, skipsLocked: true }, keepsIds);
+  return remove(table, { given: seqsOf(rows), where, skipsLocked: true }, keepsIds);
 }
 
 /** Deletes the selected jobs. With `keepsIds`, the named ones expire instead. */

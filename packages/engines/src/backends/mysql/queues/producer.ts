@@ -10,6 +10,7 @@ import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import { VALUES_MAX_BYTES } from '../statement-size.ts';
 import { idsAfterInsertion, insertions, sizeOfJob } from './adding.ts';
 import { debounceTwins, findExisting, wouldWait } from './duplicates.ts';
+import { insertTerms } from './job-index.ts';
 import { JobTable } from './job-table.ts';
 
 /** The part of a packet that is left for the statement itself. */
@@ -39,10 +40,13 @@ export class Producer {
     const kept = jobs.some(mayCollide) ? await this.#awaitLocks(table, jobs) : new Map<string, string>();
     const fresh = jobs.filter(({ id }) => !kept.has(id));
     const statements = insertions(table, fresh, false, await this.#maxBytes(table, fresh));
-    if (statements.length === 1) await query(...statements[0]!);
-    else if (statements.length > 1)
+    const indexed = withTerms(fresh);
+    if (statements.length === 1 && indexed.length === 0) await query(...statements[0]!);
+    else if (statements.length > 0)
       await transactions.run(async (tx) => {
-        for (const statement of statements) await queryWithin(tx)(...statement);
+        const within = new JobTable(queryWithin(tx), tables, queue);
+        for (const statement of statements) await within.query(...statement);
+        await insertTerms(within, indexed);
       });
     return idsOf(table, jobs, kept);
   }
@@ -57,6 +61,7 @@ export class Producer {
     const fresh = jobs.filter(({ id }) => !kept.has(id));
     for (const [sql, values] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)))
       await writeWithin(tx, collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql, values);
+    await insertTerms(table, withTerms(fresh));
     return idsOf(table, jobs, kept);
   }
 
@@ -75,6 +80,9 @@ export class Producer {
     return ((await this.#settings.read(table.query)).packetMaxBytes - STATEMENT_BYTES) / 2;
   }
 }
+
+const withTerms = (jobs: readonly NewQueueJob[]): Parameters<typeof insertTerms>[1] =>
+  jobs.flatMap(({ id, terms }) => (terms === undefined ? [] : { id, terms }));
 
 async function idsOf(
   table: JobTable,

@@ -2,10 +2,20 @@
  * Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking.
  */
 
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
   EndedJobState,
+  FinishedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -29,9 +39,11 @@ import { queryWithin } from '../driver/in-transaction.ts';
 import { ALL, INSERT } from '../expressions.ts';
 import { LocalWakeups } from '../wakeups.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
+import * as index from './job-index.ts';
 import { byId, bySeq, JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
 import { deleteFinished, maintain, purge } from './maintenance.ts';
+import { appendOutput } from './outputs.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
 import { CANCELLED, CANCELLED_UNCLAIMED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
@@ -116,6 +128,28 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return posted;
   }
 
+  appendOutput(queue: string, writes: readonly OutputWrite[], ttlMs: number): Promise<readonly boolean[]> {
+    return appendOutput(this.#table(queue, this.#workerQuery), writes, ttlMs);
+  }
+
+  async reopen(queue: string, reopening: JobReopening): Promise<boolean> {
+    const isReopened = await journals.reopen(this.#table(queue), reopening);
+    this.#local.notify(queue);
+    return isReopened;
+  }
+
+  search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
+    return index.search(this.#table(queue), search, limit);
+  }
+
+  countPhase(queue: string, phase: JobPhase, limit: number): Promise<number> {
+    return index.countPhase(this.#table(queue), phase, limit);
+  }
+
+  addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {
+    return index.addToIndex(this.#table(queue), jobs);
+  }
+
   load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
     return journals.load(this.#table(queue, this.#workerQuery), reads);
   }
@@ -166,8 +200,8 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return count;
   }
 
-  delete(queue: string, ids: readonly string[]): Promise<number> {
-    return deleteFinished(this.#table(queue), ids);
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
+    return deleteFinished(this.#table(queue), ids, state);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {

@@ -1,4 +1,6 @@
 /** Reads, lists and counts jobs. Each state is a few ranges of one index, so no query visits jobs of another state. */
+
+import type { JobPhase } from '../../../ports/job-index.ts';
 import type {
   ClaimedQueueJob,
   QueueCounts,
@@ -6,10 +8,12 @@ import type {
   QueueStore,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
+import { entryOf } from '../../support/job-index.ts';
 import { CLAIM_MAX_BYTES, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { ALL, NOW, SELECT_BY_KEYS } from '../expressions.ts';
+import { INDEX_POSITION } from './job-index.ts';
 import { byId, type JobTable } from './job-table.ts';
 
 export const CLAIMED = 'id, data, options, job_key, attempt, crashes';
@@ -21,7 +25,8 @@ const stored = (
   isAbridged: string,
 ): string => `id, options, job_key, attempt, crashes, stage, priority, progress, error,
 if(${isAbridged}, 'null', data) as data, if(${isAbridged}, null, result) as result, ${isAbridged} as is_abridged,
-due_at <= ${NOW} as is_due, added_at div 1000 as added_ms, started_at div 1000 as started_ms, due_at div 1000 as due_ms`;
+due_at <= ${NOW} as is_due, added_at div 1000 as added_ms, started_at div 1000 as started_ms, due_at div 1000 as due_ms,
+terms, phase, if(terms is null, null, ${INDEX_POSITION}) as index_position`;
 
 const lengthOf = (column: string): string => `ifnull(length(${column}), 0)`;
 const weight = (isAbridged: string): string =>
@@ -55,6 +60,9 @@ function storedOf(row: Row): StoredQueueJob {
     result: textIn(row['result']),
     error: row['error'] === null ? undefined : JSON.parse(String(row['error'])),
     ...(Number(row['is_abridged']) === 1 && { isAbridged: true }),
+    ...(row['terms'] !== null && {
+      index: entryOf(String(row['terms']), String(row['phase']) as JobPhase, String(row['index_position'])),
+    }),
   };
 }
 

@@ -8,8 +8,11 @@
  * - `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
  * - `turn` says whether the job is in the line of its key, or has one of its slots.
  * - `hint` is set if the slots of the job's key must be reassigned. Such a row is not deleted.
+ * - `phase` is the `JobPhase` of a job that has `terms`, and null for all others.
+ * - `signal_count` and `signal_bytes` only grow. Restarts have dropped `dropped_count` and `dropped_bytes` of them.
  * - `dedupe_open` is 1 until the job starts, and then null, which takes it out of the unique index.
  */
+import type { JobRestart } from '../../../ports/journal-store.ts';
 import { type NewQueueJob, type QueueJobChange, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { VERSION_STEP } from '../../support/queue-stages.ts';
 import { microseconds, NOW } from '../expressions.ts';
@@ -52,13 +55,18 @@ export function scheduled(
 
 export const SLOT_FREED: Assignments = { turn: 'null', hint: `if(turn is null, hint, ${NEW_HINT})` };
 
-const finished = (stage: string, slot: Assignments = SLOT_FREED): Assignments => ({
+const ifIndexed = (phase: string): string => `if(phase is null, null, ${phase})`;
+
+const finished = (stage: string, phase: string, slot: Assignments = SLOT_FREED): Assignments => ({
   stage,
+  phase: ifIndexed(phase),
   place: '0',
   due_at: NOW,
   ...slot,
   dedupe_open: 'null',
 });
+
+const TERMINATED: Assignments = finished(`'cancelled'`, `'terminated'`);
 
 const REPORTED: Assignments = { progress: 'ifnull(new_progress, progress)', options: 'ifnull(new_options, options)' };
 
@@ -71,6 +79,7 @@ export const SETTLED: Assignments = {
     `kind in ('complete', 'fail', 'abandon') or cancelling`,
     finished(
       `case when kind = 'complete' then 'completed' when cancelling or kind = 'abandon' then 'cancelled' else 'dead' end`,
+      `case when kind = 'complete' then 'completed' when kind = 'abandon' then ending when cancelling then 'terminated' else 'dead' end`,
       choose(`kind = 'fail' and keeps_slot and key_limit = 1 and not cancelling`, {}, SLOT_FREED),
     ),
     scheduled(
@@ -87,6 +96,15 @@ export const SETTLED: Assignments = {
   error: 'ifnull(new_error, error)',
   ...REPORTED,
 };
+
+/** The caller adds the payload. */
+export const restarted = ({ data, signals }: JobRestart): Assignments => ({
+  ...SETTLED,
+  size: `${Buffer.byteLength(data)}`,
+  inbox_closed: '0',
+  dropped_count: `least(signal_count, dropped_count + ${signals.count})`,
+  dropped_bytes: `least(signal_bytes, dropped_bytes + ${signals.sizeBytes})`,
+});
 
 export const renewed = (ttlUs: number): Assignments => ({
   due_at: `${NOW} + ${ttlUs}`,
@@ -112,7 +130,7 @@ export const POSTED: Assignments = {
 export const PROMOTED: Assignments = scheduled('due_at');
 
 export const EXPIRED: Assignments = {
-  ...choose('cancelling', finished(`'cancelled'`), scheduled('added_at', 'true', 'crashes + 1')),
+  ...choose('cancelling', TERMINATED, scheduled('added_at', 'true', 'crashes + 1')),
   crashes: 'crashes + 1',
 };
 
@@ -132,10 +150,10 @@ export function updated({ priority, due }: QueueJobChange): Assignments {
   return { ...scheduled(dueAt, `(turn <=> ${HAS_SLOT} and ${keepsSlot})`, 'crashes', rank), priority: rank };
 }
 
-export const CANCELLED: Assignments = choose(`stage = 'running'`, { cancelling: '1' }, finished(`'cancelled'`));
+export const CANCELLED: Assignments = choose(`stage = 'running'`, { cancelling: '1' }, TERMINATED);
 
 /** The caller adds the result. */
-export const CANCELLED_UNCLAIMED: Assignments = finished(`'cancelled'`);
+export const CANCELLED_UNCLAIMED: Assignments = finished(`'cancelled'`, `'cancelled'`);
 
 export const ONLY_ID: Assignments = {
   stage: `'expired'`,
@@ -151,4 +169,21 @@ export const ONLY_ID: Assignments = {
 /** Frees the id of a cancelled job. The row may carry a hint, so it is hidden, and left for `maintain` to delete. */
 export const REPLACED: Assignments = { id: `concat('replaced ', hex(seq))`, stage: `'expired'`, due_at: '0' };
 
-export const REDRIVEN: Assignments = { ...scheduled(NOW, `turn <=> ${HAS_SLOT}`, '0'), attempt: '0', crashes: '0' };
+export const REDRIVEN: Assignments = {
+  ...scheduled(NOW, `turn <=> ${HAS_SLOT}`, '0'),
+  attempt: '0',
+  crashes: '0',
+  phase: ifIndexed(`'open'`),
+};
+
+/** The caller adds the payload. */
+export const reopened = (data: string, version: string): Assignments => ({
+  ...REDRIVEN,
+  ...scheduled(NOW, `turn <=> ${HAS_SLOT}`, '0', 'priority', version),
+  version,
+  size: `${Buffer.byteLength(data)}`,
+  result: 'null',
+  error: 'null',
+  cancelling: '0',
+  inbox_closed: '0',
+});

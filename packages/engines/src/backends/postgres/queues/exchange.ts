@@ -43,6 +43,8 @@ export interface ExchangeShape {
   readonly settling: Settling;
   /** Whether a settlement has `follows`. */
   readonly checksLists: boolean;
+  /** Whether a settlement has `restart`. It implies `checksLists`. */
+  readonly restarts: boolean;
   readonly hasClaim: boolean;
   readonly runningMax: number | undefined;
   /** The versions to claim. That of a job without one is 0. */
@@ -95,6 +97,19 @@ function ranksOf(version: number, first: number, last: number): string {
   return first === last ? `= ${rank(first)}` : `between ${rank(first)} and ${rank(last)}`;
 }
 
+const restartField = (name: string): string => `(${GIVEN} -> job.id -> 'restart' ->> '${name}')`;
+
+/** The columns that a restart changes. A settlement without one leaves them as they are. */
+const RESTARTED = Object.entries({
+  data: `coalesce(${restartField('data')}::json, job.data)`,
+  size: `coalesce(octet_length(${restartField('data')}), job.size)`,
+  inbox_closed: `job.inbox_closed and ${restartField('count')} is null`,
+  signal_count: `greatest(0, job.signal_count - coalesce(${restartField('count')}::int, 0))`,
+  signal_bytes: `greatest(0, job.signal_bytes - coalesce(${restartField('sizeBytes')}::bigint, 0))`,
+})
+  .map(([column, value]) => `${column} = ${value},`)
+  .join('\n    ');
+
 export class ExchangeStatements {
   readonly #tables: Tables;
   /** By their shape. Those that contain floors or a limit are not kept. */
@@ -107,7 +122,7 @@ export class ExchangeStatements {
   /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
-    const key = `${shape.settling} ${shape.checksLists} ${shape.hasClaim} ${shape.passesSlots} ${shape.versions}`;
+    const key = `${shape.settling} ${shape.checksLists} ${shape.restarts} ${shape.hasClaim} ${shape.passesSlots} ${shape.versions}`;
     if (!this.#exchanges.has(key)) this.#exchanges.set(key, this.#exchange(shape));
     return this.#exchanges.get(key)!;
   }
@@ -133,7 +148,8 @@ export class ExchangeStatements {
       passesSlots && `(select min(due_at) from inherited where due_at > ${NOW} or not exists (select from claimed))`,
     ];
     const parts = [
-      shape.checksLists ? this.#settleMixed(this.#follows()) : this.#settle(settling),
+      shape.checksLists ? this.#settleMixed(this.#follows(), shape.restarts) : this.#settle(settling),
+      shape.restarts && this.#dropRecords(),
       passesSlots && this.#heirs(shape),
       hasClaim && this.#claim(shape),
       passesSlots && this.#inherit(),
@@ -172,16 +188,24 @@ select ${joined('id', 'settled')} as settled,
     return `and ${hasRecords(this.#tables, `coalesce(${length('journal')}, 0)`)} and (inbox > ${length('inbox')}) is not true`;
   }
 
-  #settleMixed(condition: string = ''): string {
+  #dropRecords(): string {
+    return `dropped as (
+  delete from ${this.#tables.queueList} where id = any (array(select id from settled where ${GIVEN} -> id -> 'restart' is not null))
+    and list in ('journal', 'inbox') and position < (${GIVEN} -> id -> 'restart' ->> list)::int
+)`;
+  }
+
+  #settleMixed(condition: string = '', restarts: boolean = false): string {
     return `settled as (
-  update ${this.#tables.queueJob} job set (state, due_at, attempt, result, error, progress, options, version, keeps_slot) = (
+  update ${this.#tables.queueJob} job set ${restarts ? RESTARTED : ''}
+    (state, due_at, attempt, result, error, progress, options, version, keeps_slot, ending) = (
     select next.state,
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
       job.attempt - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
       coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options),
-      coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_limit = 1
+      coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_limit = 1, given.ending
     from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, keeps boolean, version bigint,
-        result text, error text, progress text, options text),
+        result text, error text, progress text, options text, ending text),
       lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)

@@ -1,10 +1,18 @@
 /**
- * Journals and inboxes in PostgreSQL. Their records share one table, and a foreign key deletes them with their job.
+ * Journals, inboxes and outputs in PostgreSQL. Their records share one table, and a foreign key deletes them with their
+ * job. The last record of a journal or an output is never dropped.
  *
  * The length of an inbox and the totals of its signals are in its job's row, so that the row's lock orders a message
  * against the settlement that would otherwise miss it.
  */
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../../ports/journal-store.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
 import type { Query } from '../client.ts';
 import type { Tables } from '../schema.ts';
@@ -13,6 +21,9 @@ import { HAS_SLOT, TURN } from './tables.ts';
 
 const NEEDS_RENEWAL = `crashes > 0 or due_at < ${after('$2')} as renews`;
 const HELD = 'select (select json_object_agg(id, json_build_array(inbox, renews)) from held)::text as held';
+
+/** With the name of a queue, the topic on which new records of its outputs are announced. */
+export const OUTPUTS = '\u0001emitted ';
 
 export interface JournalQueries {
   /** For the application's calls, and for workers. */
@@ -125,6 +136,39 @@ export class PostgresJournals {
     return `update ${this.#tables.queueJob} set crashes = 0, due_at = greatest(due_at, ${after('$3')}) where ${FENCED}`;
   }
 
+  /**
+   * The lock keeps `maintain` from ending the claim before this commits. It neither waits for a transaction of the run,
+   * nor keeps the claim from being renewed.
+   */
+  async appendOutput(queue: string, writes: readonly OutputWrite[], onAwaited: () => void): Promise<boolean[]> {
+    const { queueJob, queueList, queueListener } = this.#tables;
+    const statement = `with held as materialized (
+  select id, (${GIVEN} -> id ->> 'position')::int as next, (${GIVEN} -> id ->> 'dropBefore')::int as first,
+    coalesce((${this.#lastPosition('job.id', `'output'`)}) + 1, 0) as length
+  from ${queueJob} job where ${FENCED} for key share
+), stored as (
+  insert into ${queueList} (id, list, position, record)
+  select id, 'output', next, record from json_to_recordset($3::text::json) as given (id text, record text) join held using (id)
+  where next = length on conflict do nothing
+), dropped as (
+  delete from ${queueList} where ctid = any (array(select old.ctid from held,
+    lateral (select ctid from ${queueList} where id = held.id and list = 'output' and position < first offset 0) old where next = length))
+) select id, exists (select from ${queueListener} where queue = '${OUTPUTS}' || $1) as awaited from held where next <= length`;
+    const checks = writes.map(({ id, claimId, position, dropBefore }) => [id, { claimId, position, dropBefore }]);
+    const rows = await this.#queries.worker(statement, [
+      queue,
+      JSON.stringify(Object.fromEntries(checks)),
+      recordsOf(writes),
+    ]);
+    if (rows[0]?.['awaited'] === true) onAwaited();
+    const accepted = new Set(rows.map(({ id }) => id));
+    return writes.map(({ id }) => accepted.has(id));
+  }
+
+  #lastPosition(id: string, list: string): string {
+    return `select position from ${this.#tables.queueList} where id = ${id} and list = ${list} order by position desc limit 1`;
+  }
+
   async post(queue: string, writes: readonly InboxWrite[], onWake: () => void): Promise<InboxResult[]> {
     const terms = Object.fromEntries(writes.map(({ id, isUrgent, signals }) => [id, { isUrgent, ...signals }]));
     const records = writes.map(({ id, record }) => ({ id, record: ascii(record) }));
@@ -182,11 +226,14 @@ select id, 'locked', false from ${queueJob} where ${ids} and id not in (select i
   }
 
   async load(reads: readonly JournalRead[]): Promise<JournalPage> {
+    const first = reads.some(({ from }) => from < 0)
+      ? `case when first < 0 then (${this.#lastPosition('wanted.id', 'wanted.list')}) else first end`
+      : 'first';
     const statement = `select n::text, case when before < ${PAGE_MAX_BYTES} then record end as record from (
   select n, position, record, sum(octet_length(record)) over (order by n, position) - octet_length(record) as before
   from rows from (json_to_recordset($1::text::json) as (id text, list text, "from" int)) with ordinality as wanted (id, list, first, n),
     lateral (select position, record from ${this.#tables.queueList}
-      where id = wanted.id and list = wanted.list and position >= first order by position limit (select ${PAGE_RECORDS_MAX + 1})) found
+      where id = wanted.id and list = wanted.list and position >= ${first} order by position limit (select ${PAGE_RECORDS_MAX + 1})) found
   order by n, position limit ${PAGE_RECORDS_MAX + 1}
 ) page order by page.n, position`;
     const isOneJob = reads.every(({ id }) => id === reads[0]!.id);
@@ -217,5 +264,5 @@ function checksOf(writes: readonly JournalWrite[]): string {
 const claimsOf = (writes: readonly JournalWrite[]): string =>
   `{${writes.map(({ id, claimId }) => `"${id}":{"claimId":"${claimId}"}`)}}`;
 
-const recordsOf = (writes: readonly JournalWrite[]): string =>
+const recordsOf = (writes: readonly (JournalWrite | OutputWrite)[]): string =>
   JSON.stringify(writes.map(({ id, position, record }) => ({ id, position, record: ascii(record) })));

@@ -1,10 +1,19 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
 import { LruMap } from '@quorate/patterns/resilience';
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
-  ClaimedQueueJob,
   EndedJobState,
+  FinishedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -25,9 +34,9 @@ import type { Warnings } from '../../../runtime/warnings.ts';
 import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
+import { termsText } from '../../support/job-index.ts';
 import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
-import { isBareCompletion, isOnePlainJob } from '../../support/queue-short-paths.ts';
-import { isFinished } from '../../support/queue-stages.ts';
+import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { preparedQuery } from '../driver/automatic-prepares.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
@@ -35,12 +44,14 @@ import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
-import { claimedIn, ENDINGS, ExchangeStatements, fieldsIn, type Settling } from './exchange.ts';
+import { claimedIn, ENDINGS, ExchangeStatements, fieldsIn } from './exchange.ts';
 import { ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
-import { PostgresJournals } from './journals.ts';
+import { PostgresJobIndex } from './job-index.ts';
+import { OUTPUTS, PostgresJournals } from './journals.ts';
 import { pinExpiry, pinStatement } from './pins.ts';
 import { ReadingStatements, STORED_STATES } from './reading.ts';
+import { byId, claimIdsById, inOrderOf, listIn, type StoredRow, settlingOf, storedOf } from './rows.ts';
 import { QueueStatements } from './statements.ts';
 
 export interface PostgresQueueOptions {
@@ -65,78 +76,6 @@ const KEYED_QUEUES_MAX = 1000;
 
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
-interface StoredRow
-  extends Pick<ClaimedQueueJob, 'id' | 'data' | 'attempt' | 'crashes'>,
-    Record<'key' | 'options' | 'progress' | 'result' | 'error', string | null> {
-  readonly state: QueueJobState;
-  readonly priority: number;
-  readonly added: number;
-  readonly started: number | null;
-  readonly due: number;
-  readonly abridged: boolean;
-  readonly cursor?: string;
-}
-
-const listIn = <T>(column: unknown): T[] => (isNull(column) ? [] : JSON.parse(column as string));
-
-const storedOf = (row: StoredRow): StoredQueueJob => ({
-  id: row.id,
-  data: row.data,
-  attempt: row.attempt,
-  crashes: row.crashes,
-  key: row.key ?? undefined,
-  options: row.options ?? undefined,
-  state: row.state,
-  priority: row.priority,
-  addedAtMs: row.added,
-  runAtMs: row.state === 'delayed' ? row.due : undefined,
-  startedAtMs: row.started ?? undefined,
-  finishedAtMs: isFinished(row.state) ? row.due : undefined,
-  progress: row.progress ?? undefined,
-  result: row.result ?? undefined,
-  error: row.error === null ? undefined : JSON.parse(row.error),
-  ...(row.abridged && { isAbridged: true }),
-});
-
-/** The parameter that the statements call `GIVEN`. */
-function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
-  const entries = claims.map((each) => {
-    const entry = {
-      claimId: each.claimId,
-      progress: ascii(each.progress),
-      options: ascii(each.options),
-      isPinned: each.isPinned || undefined,
-      yields: 'yieldsSlot' in each ? each.yieldsSlot : undefined,
-      keeps: 'keepsSlot' in each ? each.keepsSlot : undefined,
-      version: 'version' in each ? each.version : undefined,
-      kind: 'isAbandoned' in each && each.isAbandoned ? 'abandon' : 'kind' in each ? each.kind : undefined,
-      follows: 'follows' in each ? each.follows : undefined,
-      seen: 'inboxSeen' in each ? each.inboxSeen : undefined,
-      wanted: 'delayMs' in each ? each.delayMs : undefined,
-      result: 'result' in each ? ascii(each.result) : undefined,
-      error: 'error' in each ? ascii(JSON.stringify(each.error)) : undefined,
-    };
-    return `${JSON.stringify(each.id)}:${JSON.stringify(entry)}`;
-  });
-  return `{${entries}}`;
-}
-
-function settlingOf(settlements: readonly QueueSettlement[]): Settling {
-  if (settlements.length === 0) return 'none';
-  if (settlements.some(({ follows }) => follows !== undefined)) return 'mixed';
-  if (settlements.every((each) => each.kind === 'complete' && each.isDiscarded)) return 'deletions';
-  return settlements.every(isBareCompletion) ? 'completions' : 'mixed';
-}
-
-const claimIdsById = (claims: readonly QueueClaim[]): string =>
-  `{${claims.map(({ id, claimId }) => `${JSON.stringify(id)}:${JSON.stringify(claimId)}`)}}`;
-
-function inOrderOf(ids: readonly string[], jobs: readonly ClaimedQueueJob[]): readonly ClaimedQueueJob[] {
-  if (jobs.every(({ id }, at) => id === ids[at])) return jobs;
-  const found = new Map(jobs.map((job) => [job.id, job]));
-  return ids.map((id) => found.get(id)).filter((job) => job !== undefined);
-}
-
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly limitsRunning: boolean = true;
   readonly #env: EngineEnv;
@@ -145,6 +84,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #exchanges: ExchangeStatements;
   readonly #reading: ReadingStatements;
   readonly #journals: PostgresJournals;
+  readonly #index: PostgresJobIndex;
   readonly #floors: ScanFloors;
   readonly #warnings: Warnings;
   /** For the application's calls. */
@@ -173,6 +113,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
     const prepared = preparedQuery({ env, warnings, client, prepares }, connection.route('other'));
     this.#journals = new PostgresJournals(tables, { application: this.#query, worker: this.#workerQuery, prepared });
+    this.#index = new PostgresJobIndex(tables, this.#query);
     this.#preparedWorkerQuery = prepared;
     this.#preparedQuery = preparedQuery({ env, warnings, client, prepares });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
@@ -228,12 +169,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       version: job.version,
       named: job.isNamed,
       replaces_cancelled: job.replacesCancelled,
+      terms: termsText(job.terms),
     }));
     const timeoutMs = jobs.length === 1 ? LOCK_TIMEOUT_MS : BATCH_LOCK_TIMEOUT_MS;
     const statement = this.#sql.add({
       mayCollide: jobs.some(mayCollide),
       replacesCancelled: jobs.some((job) => job.replacesCancelled),
       lockTimeoutMs: isWithin ? undefined : timeoutMs,
+      indexedQueue: jobs.some(({ terms }) => terms !== undefined) ? queue : undefined,
     });
     return [statement, [queue, JSON.stringify(rows), `[${sorted.map(({ job }) => job.data)}]`]];
   }
@@ -258,6 +201,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const statement = this.#exchanges.exchange({
       settling,
       checksLists: settlements.some(({ follows }) => follows !== undefined),
+      restarts: settlements.some((each) => each.kind === 'release' && each.restart !== undefined),
       hasClaim: claim !== undefined,
       runningMax: claim?.runningMax,
       versions: [0, ...(claim?.versions ?? [])],
@@ -345,6 +289,26 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return this.#journals.post(queue, writes, () => this.#wakeups.notify(queue));
   }
 
+  appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
+    return this.#journals.appendOutput(queue, writes, () => this.#wakeups.notify(OUTPUTS + queue));
+  }
+
+  async reopen(queue: string, { id, before, data, version }: JobReopening): Promise<boolean> {
+    return (await this.#change(this.#sql.reopen(), queue, JSON.stringify([id]), before, data, version ?? null)) > 0;
+  }
+
+  search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
+    return this.#index.search(queue, search, limit);
+  }
+
+  countPhase(queue: string, phase: JobPhase, limit: number): Promise<number> {
+    return this.#index.countPhase(queue, phase, limit);
+  }
+
+  addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {
+    return this.#index.addToIndex(queue, jobs);
+  }
+
   load(_queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
     return this.#journals.load(reads);
   }
@@ -389,11 +353,11 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
-    return this.#delete(this.#sql.delete(state), queue, limit);
+    return this.#delete(this.#sql.purge(state), queue, limit);
   }
 
-  delete(queue: string, ids: readonly string[]): Promise<number> {
-    return this.#delete(this.#sql.delete(), queue, JSON.stringify(ids));
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
+    return this.#delete(this.#sql.delete(state), queue, JSON.stringify(ids));
   }
 
   async #delete(statement: string, queue: string, which: number | string): Promise<number> {
@@ -455,5 +419,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
     return this.#wakeups.listen(ENDINGS + queue, signal);
+  }
+
+  outputs(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#wakeups.listen(OUTPUTS + queue, signal);
   }
 }

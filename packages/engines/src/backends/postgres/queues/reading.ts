@@ -4,7 +4,8 @@ import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import type { Tables } from '../schema.ts';
 import { asJson, epochMs, IDS, inState, lengthOf, limit, NOW } from './fragments.ts';
-import { RANK } from './tables.ts';
+import { INDEX_POSITION } from './job-index.ts';
+import { PHASE, RANK } from './tables.ts';
 
 const exceeds = (valueMaxBytes: number | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
@@ -13,7 +14,8 @@ const exceeds = (valueMaxBytes: number | undefined): string =>
 const STORED = `id, key, attempt, crashes, priority, options::text as options, progress::text as progress, error::text as error,
   abridged, case when abridged then 'null' else data::text end as data, case when not abridged then result::text end as result,
   case when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end as state,
-  ${epochMs('added_at')} as added, ${epochMs('started_at')} as started, ${epochMs('due_at')} as due`;
+  ${epochMs('added_at')} as added, ${epochMs('started_at')} as started, ${epochMs('due_at')} as due,
+  case when terms is not null then array[terms, ${PHASE}, ${INDEX_POSITION}] end as entry`;
 const WEIGHT = `case when abridged then 0 else size + ${lengthOf('result')} end + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
 const POSITION = ['state', RANK, 'due_at', 'seq'];
 

@@ -7,7 +7,7 @@
  * locks nothing.
  * The statements that make and end claims are in `exchange.ts`.
  */
-import type { EndedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
@@ -31,6 +31,7 @@ import {
   stateAt,
   turn,
 } from './fragments.ts';
+import { termInsertion } from './job-index.ts';
 import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
 import { RANK, TURN, USES_SLOT } from './tables.ts';
 
@@ -41,6 +42,9 @@ const PROBED_MAX = 1000;
 
 const IS_STOPPING = `exists (select from former where state = 'running')`;
 
+const REDRIVEN = `state = case when key is null or keeps_slot then 'waiting' else 'waiting-key' end, keeps_slot = false,
+    due_at = ${NOW}, attempt = 0, crashes = 0`;
+
 export interface AddShape {
   /** Whether other senders may add the same jobs. */
   readonly mayCollide: boolean;
@@ -48,6 +52,8 @@ export interface AddShape {
   readonly replacesCancelled: boolean;
   /** How long to wait for a row lock. Undefined in a transaction of the application. */
   readonly lockTimeoutMs: number | undefined;
+  /** The name of the queue, if a job has terms. */
+  readonly indexedQueue: string | undefined;
 }
 
 export class QueueStatements {
@@ -71,7 +77,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. The lock of a plain
    * duplicate is shared, and blocks no other `add`.
    */
-  add({ mayCollide, replacesCancelled, lockTimeoutMs }: AddShape): string {
+  add({ mayCollide, replacesCancelled, lockTimeoutMs, indexedQueue }: AddShape): string {
     const job = this.#tables.queueJob;
     const ifReplaced = (column: string, value: string): string =>
       `${column} = case when excluded.id in (select id from given where replaces) then ${value} else twin.${column} end`;
@@ -93,18 +99,18 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
   select *, ${dueAt('delay', 'run_at')} as due_at from rows from (
     json_to_recordset($2::text::json) as (
       id text, key text, key_limit int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int,
-      version bigint, named boolean),
+      version bigint, named boolean, terms text),
     json_array_elements($3::text::json)
-  ) with ordinality as jobs (id, key, key_limit, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, data, n)
+  ) with ordinality as jobs (id, key, key_limit, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, terms, data, n)
   ${mayCollide ? `where ${isWanted}` : ''}
 ), ${mayCollide ? `twins as materialized (${twins}),` : ''} added as (
-  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_limit, dedupe_key, size, data, options, version, named)
+  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_limit, dedupe_key, size, data, options, version, named, terms)
   select id, $1::text, case when key is null then ${stateAt('due_at')} else 'waiting-key' end,
     due_at + case when key is null and due_at <= ${NOW} then offset_us else 0 end * interval '1 microsecond',
-    priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true
+    priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true, terms
   from given ${onConflict}
-  ${CHANGED}, dedupe_key, named
-), ${hintsFor(this.#tables, 'added')}
+  ${CHANGED}, dedupe_key, named, seq, added_at, terms
+), ${indexedQueue === undefined ? '' : `indexed as (${termInsertion(this.#tables, indexedQueue, 'added')}),`} ${hintsFor(this.#tables, 'added')}
 select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept,
   ${mayCollide ? '(select json_agg(id) from added where named)::text' : 'null'} as named,
   ${replacesCancelled ? IS_STOPPING : 'false'} as stopping`;
@@ -168,12 +174,15 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
   (extract(epoch from clock_timestamp() - at) * 1000)::text as ms from floors`;
   }
 
-  /** Skips locked rows, so that one handler's open transaction cannot block the renewal of the other jobs. */
+  /**
+   * Skips locked rows, so that one handler's open transaction cannot block the renewal of the other jobs. The lock of a
+   * write to the output is no obstacle.
+   */
   extend(hasPins: boolean): string {
     const job = this.#tables.queueJob;
     const reported = (column: string): string =>
       `${column} = coalesce((${GIVEN} -> id ->> '${column}')::json, ${column})`;
-    return `with unlocked as materialized (select id from ${job} where ${FENCED} and not ${IS_PINNED} for update skip locked), renewed as (
+    return `with unlocked as materialized (select id from ${job} where ${FENCED} and not ${IS_PINNED} for no key update skip locked), renewed as (
   update ${job} set due_at = ${after('$3')}, ${reported('progress')}, ${reported('options')} where ${idIn('unlocked')}
 )${hasPins ? `, ${pinRenewal(this.#tables)}` : ''} select ${asJson(`(select id, cancelling from ${job} where ${FENCED})`)} as held`;
   }
@@ -253,16 +262,22 @@ select (select cardinality(ids) from outdated) >= ${MAINTAIN_MAX} as more, exist
   /** `$3` is the result. */
   cancelUnclaimed(): string {
     return this.#counting(`update ${this.#tables.queueJob}
-  set dedupe_key = null, state = 'cancelled', due_at = ${NOW}, result = $3::text::json
+  set dedupe_key = null, state = 'cancelled', due_at = ${NOW}, result = $3::text::json, ending = 'cancelled'
   where ${IDS} and state >= 'waiting' and started_at is null`);
   }
 
   /** `$2` is a list of ids, or a limit. */
   redrive(byId: boolean): string {
     return this.#counting(`update ${this.#tables.queueJob}
-  set state = case when key is null or keeps_slot then 'waiting' else 'waiting-key' end, keeps_slot = false,
-    due_at = ${NOW}, attempt = 0, crashes = 0
-  where ${byId ? `${IDS} and state = 'dead'` : this.#oldest('dead')}`);
+  set ${REDRIVEN} where ${byId ? `${IDS} and state = 'dead'` : this.#oldest('dead')}`);
+  }
+
+  /** `$3` is the payload that the job must have, `$4` its new payload, and `$5` its new version or null. */
+  reopen(): string {
+    return this.#counting(`update ${this.#tables.queueJob}
+  set ${REDRIVEN}, data = $4::text::json, size = octet_length($4::text), version = coalesce($5::bigint, version),
+    result = null, error = null, ending = null, cancelling = false, inbox_closed = false
+  where ${IDS} and state in ('completed', 'cancelled', 'dead') and data::text = $3::text`);
   }
 
   /** `$3` is the priority, and `$4` and `$5` are the delay and the earliest time. Null leaves a value unchanged. */
@@ -280,9 +295,17 @@ select (select cardinality(ids) from outdated) >= ${MAINTAIN_MAX} as more, exist
     return `with changed as (${update} ${CHANGED}), ${hintsFor(this.#tables, 'changed')} select count(*)::text as count from changed`;
   }
 
-  /** `$2` is a limit. Without a state, it is a list of ids. */
-  delete(state?: EndedJobState): string {
-    const which = state === undefined ? `${IDS} and state < 'running'` : this.#oldest(state);
+  /** `$2` is a limit. */
+  purge(state: EndedJobState): string {
+    return this.#deleting(this.#oldest(state));
+  }
+
+  /** `$2` is a list of ids. */
+  delete(state: FinishedJobState | undefined): string {
+    return this.#deleting(`${IDS} and state ${state === undefined ? `< 'running'` : `= '${state}'`}`);
+  }
+
+  #deleting(which: string): string {
     return `with deleted as (delete from ${this.#tables.queueJob} where ${which} ${CHANGED}),
   ${hintsFor(this.#tables, '(select * from deleted where keeps_slot) freed')}
 select count(*)::text as count, bool_or(keeps_slot) as freed from deleted`;

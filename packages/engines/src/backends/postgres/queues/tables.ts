@@ -40,6 +40,12 @@ export const USES_SLOT: string = `(${HAS_SLOT} or keeps_slot)`;
  */
 export const QUEUE_NAME = `(queue || '')`;
 
+/** The `JobPhase` of a job that has `terms`. `ending` is set if it was cancelled with a result. */
+export const PHASE = `(case when state >= 'running' then 'open' when state = 'cancelled' then coalesce(ending, 'terminated') else state end)`;
+
+/** A record of the list `term`, in the order of its index. */
+export const TERM_KEY = '(record collate "C")';
+
 /** Makes the migration treat the sequence of an identity column like the others that it creates. */
 const identitySequence = (owner: string): MigrationStep => ({
   sql: '-- The table has created the sequence of its identity column.',
@@ -110,8 +116,8 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
   );
 
 /**
- * Versions, expired jobs, dead letters that keep their slot, and the counters of inboxes. The two indexes replace those
- * that version 4 of the schema used to create.
+ * Versions, expired jobs, dead letters that keep their slot, the counters of inboxes, and the index of runs. The first
+ * two indexes replace those that version 4 of the schema used to create.
  */
 export const queueVersionSchema = ({ queueJob, queueList }: Tables): MigrationStep[] => [
   columns(
@@ -124,6 +130,8 @@ export const queueVersionSchema = ({ queueJob, queueList }: Tables): MigrationSt
       'inbox_closed boolean not null default false',
       'signal_count int not null default 0',
       'signal_bytes bigint not null default 0',
+      'terms text',
+      'ending text collate "C"',
     ],
     `update ${queueJob} set inbox = progress::text::int, progress = null
       where progress is not null and id in (select id from ${queueList} where list = 'inbox');`,
@@ -132,9 +140,11 @@ export const queueVersionSchema = ({ queueJob, queueList }: Tables): MigrationSt
   droppedIndex('quorate_queue_job_slot', queueJob),
   index('quorate_queue_job_order', queueJob, `(queue, state, ${RANK}, due_at, seq)`),
   index('quorate_queue_job_holder', queueJob, `(key, ${QUEUE_NAME}) where key is not null and ${USES_SLOT}`),
+  index('quorate_queue_job_phase', queueJob, `(${QUEUE_NAME}, ${PHASE}, added_at, seq) where terms is not null`),
+  index('quorate_queue_list_term', queueList, `(${TERM_KEY}) where list = 'term'`),
 ];
 
-/** The journals and inboxes of jobs. See `journals.ts`. */
+/** The journals, inboxes, outputs and terms of jobs. See `journals.ts`. */
 export const queueListTable = (tables: Tables): MigrationStep =>
   table(
     tables.queueList,

@@ -2,11 +2,12 @@
 import type { ClaimedQueueJob, QueueClaimRequest, QueueSettlement } from '../../../ports/queue-store.ts';
 import { type Job, versionSpans } from '../../queue-model/job.ts';
 import { fitting } from '../../queue-model/reading.ts';
-import { claimed, renewed, settled, withDedupeKey } from '../../queue-model/transitions.ts';
+import { claimed, renewed, restartOf, settled, withDedupeKey } from '../../queue-model/transitions.ts';
 import { CLAIM_MAX } from '../../support/queue-limits.ts';
 import type { Operation } from '../client.ts';
 import { type CopiedJob, copiedIn } from './copies.ts';
 import { CONFLICTS_MAX, contended, type JobTable, type UpdateOptions } from './job-table.ts';
+import { restarting } from './journals.ts';
 import { dedupeKey, idIn, stagePrefix } from './layout.ts';
 import { type Choice, chooseReady, scanClaimable } from './reservations.ts';
 
@@ -26,8 +27,10 @@ export async function settle(
   isLast: boolean,
 ): Promise<Job[]> {
   const byId = new Map(settlements.map((settlement) => [settlement.id, settlement]));
-  const result = ({ id }: Job): Operation[] => {
+  const values = ({ id }: Job): Operation[] => {
     const settlement = byId.get(id)!;
+    const restart = restartOf(settlement);
+    if (restart !== undefined) return restarting(table, id, restart);
     const value = settlement.kind === 'complete' ? settlement.result : undefined;
     return value === undefined ? [] : [table.directory.put(`result/${id}`, value)];
   };
@@ -35,7 +38,7 @@ export async function settle(
     [...byId.keys()],
     (job, at) => settled(job, byId.get(job.id)!, at),
     // A worker that claims nothing will not take the jobs that it has returned or unblocked.
-    { wakes: isLast, also: result },
+    { wakes: isLast, also: values },
     (id) => table.running.take(byId.get(id)!),
   );
   await Promise.all(

@@ -20,7 +20,8 @@ type Copy = readonly [
   data: string,
   options?: string | null,
   named?: true | null,
-  version?: number,
+  version?: number | null,
+  terms?: string,
 ];
 
 export interface CopiedJob extends StoredJob {
@@ -29,10 +30,10 @@ export interface CopiedJob extends StoredJob {
 
 /** Returns the value for the index entry of a job that has just been created, or undefined if it gets no copy. */
 export function copyOf(job: Job, data: string): string | undefined {
-  const { added, priority, options, named, version } = job;
+  const { added, priority, options, named, version, terms } = job;
   const isPlain = job.stage === 'ready' && job.due === added && job.limit === 1 && job.dedupe === undefined;
   if (!isPlain || data.length + (options?.length ?? 0) > COPIED_LENGTH_MAX) return undefined;
-  const copy = [added, priority, data, options, named, version];
+  const copy = [added, priority, data, options, named, version, terms];
   while (copy.at(-1) === undefined) copy.pop();
   return JSON.stringify(copy);
 }
@@ -40,14 +41,15 @@ export function copyOf(job: Job, data: string): string | undefined {
 /** Returns the job as it was when its entry was written, or undefined if the entry has no copy. */
 export function copiedIn({ key, value, revision }: Entry): CopiedJob | undefined {
   if (value === '') return undefined;
-  const [added, priority, data, options, named, version] = JSON.parse(value) as Copy;
+  const [added, priority, data, options, named, version, terms] = JSON.parse(value) as Copy;
   const job = created(
     {
       id: idIn(key),
       data,
       options: options ?? undefined,
       isNamed: named === true,
-      version,
+      version: version ?? undefined,
+      terms: terms?.split(' '),
       priority,
       delayMs: 0,
       runAtMs: undefined,

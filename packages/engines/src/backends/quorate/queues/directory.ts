@@ -168,6 +168,11 @@ export class Directory {
     return { kind: 'delete-range', key: this.#bytes(prefix), rangeEnd: endOf(this.#prefix + prefix) };
   }
 
+  /** Deletes the keys with a prefix whose remainder is less than `to`. */
+  deleteBefore(prefix: string, to: string): Operation {
+    return { kind: 'delete-range', key: this.#bytes(prefix), rangeEnd: this.#bytes(prefix + to) };
+  }
+
   #bytes(key: string): Uint8Array {
     return bytes(this.#prefix + key);
   }

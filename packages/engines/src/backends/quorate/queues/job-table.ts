@@ -1,7 +1,7 @@
 /** The jobs of one queue. A job is changed by compare-and-set, together with its index keys. */
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { type Job, timeKey } from '../../queue-model/job.ts';
+import { haveSameTerms, type Job, timeKey } from '../../queue-model/job.ts';
 import type { Moment } from '../../queue-model/transitions.ts';
 import { isFinished, type JobStage } from '../../support/queue-stages.ts';
 import type { Compare, Operation } from '../client.ts';
@@ -163,9 +163,9 @@ export class JobTable {
   }
 
   /** Deletes the payload, the result and the lists of a job. */
-  valueDeletions({ id, journal, inbox }: Job): Operation[] {
+  valueDeletions({ id, journal, inbox, output }: Job): Operation[] {
     const { directory } = this;
-    const lists = (journal ?? inbox) === undefined ? [] : [directory.deleteAll(listsPrefix(id))];
+    const lists = (journal ?? inbox ?? output) === undefined ? [] : [directory.deleteAll(listsPrefix(id))];
     return [directory.delete(`data/${id}`), directory.delete(`result/${id}`), ...lists];
   }
 
@@ -189,7 +189,8 @@ export class JobTable {
     const { directory } = this;
     const writes = [directory.put(`job/${after.id}`, JSON.stringify(after))];
     // Most changes only move a job from one stage to another, and need no comparison of its index keys.
-    if (before !== undefined && before.stage !== after.stage && hasOneIndexKey(before) && hasOneIndexKey(after))
+    const hasMoved = before !== undefined && before.stage !== after.stage;
+    if (hasMoved && hasOneIndexKey(before) && hasOneIndexKey(after) && haveSameTerms(before, after))
       return [...writes, directory.delete(stageKey(before)), directory.put(stageKey(after), after.claim ?? '')];
     const [old, index] = [before && indexOf(before), indexOf(after)];
     if (copy !== undefined) index.set(stageKey(after), copy);

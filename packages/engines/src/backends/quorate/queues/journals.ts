@@ -1,13 +1,23 @@
-/** Journals and inboxes. Each record is the key `list/<id>/<list>/<position>`, written together with its job. */
+/** Journals, inboxes and outputs. Each record is the key `list/<id>/<list>/<position>`, written together with its job. */
 
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JobRestart,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../../ports/journal-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { hex, type Job } from '../../queue-model/job.ts';
-import { appended, inboxStateOf, posted } from '../../queue-model/journals.ts';
+import { appended, emitted, inboxStateOf, posted } from '../../queue-model/journals.ts';
+import { reopened } from '../../queue-model/transitions.ts';
 import { inboxResultOf } from '../../support/inbox-results.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
 import type { Operation } from '../client.ts';
-import type { JobTable, Transition } from './job-table.ts';
+import { CONFLICTS_MAX, contended, type JobTable, type Transition } from './job-table.ts';
 import { listsPrefix } from './layout.ts';
 
 /**
@@ -36,6 +46,46 @@ export async function append(table: JobTable, writes: readonly JournalWrite[]): 
   return writes.map(({ id }) => lengths.get(id));
 }
 
+export async function appendOutput(table: JobTable, writes: readonly OutputWrite[]): Promise<boolean[]> {
+  const { directory } = table;
+  const byId = new Map(writes.map((write) => [write.id, write]));
+  const accepted = new Set<string>();
+  const transition = (job: Job): Job | undefined => {
+    const next = emitted(job, byId.get(job.id)!);
+    return next === job ? void accepted.add(job.id) : next;
+  };
+  const also = ({ id }: Job): Operation[] => {
+    const { position, record, dropBefore = 0 } = byId.get(id)!;
+    const prefix = prefixOf(id, 'output');
+    const put = directory.put(prefix + positionKey(position), record);
+    return dropBefore === 0 ? [put] : [put, directory.deleteBefore(prefix, positionKey(dropBefore))];
+  };
+  const options = { wakes: false, also, last: [directory.put('emitted', '')] };
+  for (const { id } of await table.update([...byId.keys()], transition, options)) accepted.add(id);
+  return writes.map(({ id }) => accepted.has(id));
+}
+
+/** The writes that go with the release of a job that restarts. */
+export const restarting = ({ directory }: JobTable, id: string, restart: JobRestart): Operation[] => [
+  directory.put(`data/${id}`, restart.data),
+  directory.deleteBefore(prefixOf(id, 'journal'), positionKey(restart.journalFrom)),
+  directory.deleteBefore(prefixOf(id, 'inbox'), positionKey(restart.inboxFrom)),
+];
+
+/** A payload changes only together with its job, so it is current if the job is unchanged since before it was read. */
+export async function reopen(table: JobTable, reopening: JobReopening): Promise<boolean> {
+  const { directory } = table;
+  const { id, before, data } = reopening;
+  const also = (): Operation[] => [directory.put(`data/${id}`, data), directory.delete(`result/${id}`)];
+  for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
+    const jobs = await table.load([id]);
+    if ((await directory.get(`data/${id}`))?.value !== before) return false;
+    const { won, lost } = await table.tryUpdate(jobs, (job, at) => reopened(job, reopening, at), { wakes: true, also });
+    if (lost.length === 0) return won.length > 0;
+  }
+  throw contended();
+}
+
 export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<InboxResult[]> {
   const byId = new Map(writes.map((write) => [write.id, write]));
   const results = new Map<string, InboxResult>();
@@ -60,9 +110,11 @@ export async function load({ directory }: JobTable, reads: readonly JournalRead[
   const isFull = (): boolean => count >= PAGE_RECORDS_MAX || sizeBytes >= PAGE_MAX_BYTES;
   const readOne = async ({ id, list, from }: JournalRead, index: number): Promise<void> => {
     const found = records[index]!;
+    const prefix = prefixOf(id, list);
+    let next = from < 0 ? '' : positionKey(from);
     for (let limit = FIRST_SCAN; !isFull(); ) {
-      const options = { limit, from: positionKey(from + found.length) };
-      const page = await directory.scan(prefixOf(id, list), options).catch((error: unknown) => {
+      const options = from < 0 ? { limit: 1, isReversed: true } : { limit, from: next };
+      const page = await directory.scan(prefix, options).catch((error: unknown) => {
         if (limit > FIRST_SCAN && error instanceof EngineError && error.reason === 'too-large') return undefined;
         throw error;
       });
@@ -78,7 +130,8 @@ export async function load({ directory }: JobTable, reads: readonly JournalRead[
         sizeBytes += value.length;
         largest = Math.max(largest, value.length);
       }
-      if (page.entries.length === page.count) return;
+      if (page.entries.length === page.count || from < 0) return;
+      next = `${page.entries.at(-1)!.key.slice(prefix.length)}\0`;
       limit = Math.max(FIRST_SCAN, Math.min(4 * limit, Math.floor(PAGE_MAX_BYTES / largest)));
     }
     complete = Math.min(complete, index);

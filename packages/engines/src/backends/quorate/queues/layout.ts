@@ -4,7 +4,7 @@
  *
  * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result. An expired job has only
  *   the first.
- * - `list/<id>/`: the records of its journal and its inbox.
+ * - `list/<id>/`: the records of its journal, its inbox and its output.
  * - The index keys of {@link indexOf}. They change in the same transaction as their job. That of a new ready job may
  *   hold a copy of it, which `copies.ts` describes.
  * - `hint/<position><id>`: asks for the slots of the key in its value to be reassigned.
@@ -13,11 +13,12 @@
  * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. `reserved/` is written with each of them.
  *   They are only advice. See `reservations.ts`.
  * - `ended`: written when jobs may have finished. Callers that wait for a result watch it.
+ * - `emitted`: written with each record of an output. Readers watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
-import { claimOrder, hex, type Job, rankKey, TIME_DIGITS, timeKey } from '../../queue-model/job.ts';
+import { claimOrder, hex, type Job, rankKey, TIME_DIGITS, termKeys, timeKey } from '../../queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
 export const FORMAT = 1;
@@ -51,6 +52,9 @@ export const stagePrefix = (stage: JobStage): string =>
 
 export const listsPrefix = (id: string): string => `list/${id}/`;
 
+/** The keys of the index of terms are under this prefix. */
+export const TERMS = 'term/';
+
 export const linePrefix = (key: string): string => `line/${encodeURIComponent(key)}/`;
 /**
  * The line of an unordered key again, by priority. In data from earlier releases a job may lack such a key,
@@ -69,7 +73,7 @@ function orderOf(job: Job): string {
 /** Returns the key of a job in the index of its stage. */
 export const stageKey = (job: Job): string => stagePrefix(job.stage) + orderOf(job) + job.id;
 
-/** Whether {@link stageKey} is the job's only index key. */
+/** Whether {@link stageKey} is the job's only index key, apart from those of its terms. */
 export const hasOneIndexKey = ({ turn, dedupe }: Job): boolean => turn === undefined && dedupe === undefined;
 
 /** Returns the index keys of a job, with their values. */
@@ -80,5 +84,6 @@ export function indexOf(job: Job): Map<string, string> {
   if (turn === 'line' && job.limit > 1) index.set(rankPrefix(key!) + rankKey(job.priority) + job.seq + id, '');
   if (turn === 'slot') index.set(slotPrefix(key!) + id, '');
   if (dedupe !== undefined) index.set(dedupeKey(dedupe), id);
+  for (const term of termKeys(job)) index.set(TERMS + term, '');
   return index;
 }

@@ -5,10 +5,20 @@
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong
  * clock can end a claim early. It cannot break the fence.
  */
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
   EndedJobState,
+  FinishedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -32,6 +42,7 @@ import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
 import { claimNext, reclaim, settle, withPayloads } from './claims.ts';
 import { Directory } from './directory.ts';
+import * as index from './job-index.ts';
 import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
 import { FORMAT } from './layout.ts';
@@ -122,8 +133,8 @@ export class QuorateQueues implements QueueStore {
     return (await this.#table(queue).update(ids, (job, at) => updated(job, change, at), { wakes: true })).length;
   }
 
-  delete(queue: string, ids: readonly string[]): Promise<number> {
-    return this.#table(queue).delete(ENDED_STATES, [...new Set(ids)]);
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
+    return this.#table(queue).delete(state === undefined ? ENDED_STATES : [state], [...new Set(ids)]);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {
@@ -165,6 +176,26 @@ export class QuorateQueues implements QueueStore {
     return journals.load(this.#table(queue), reads);
   }
 
+  appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
+    return journals.appendOutput(this.#table(queue), writes);
+  }
+
+  reopen(queue: string, reopening: JobReopening): Promise<boolean> {
+    return journals.reopen(this.#table(queue), reopening);
+  }
+
+  search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
+    return index.search(this.#table(queue), search, limit);
+  }
+
+  countPhase(queue: string, phase: JobPhase, limit: number): Promise<number> {
+    return index.countPhase(this.#table(queue), phase, limit);
+  }
+
+  addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {
+    return index.addToIndex(this.#table(queue), jobs);
+  }
+
   /** Jumps from one name to the next. */
   async names(): Promise<readonly string[]> {
     const root = new Directory(this.#client, this.#root);
@@ -186,6 +217,10 @@ export class QuorateQueues implements QueueStore {
 
   endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
     return this.#watch(queue, 'ended', signal);
+  }
+
+  outputs(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#watch(queue, 'emitted', signal);
   }
 
   async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<void, void> {

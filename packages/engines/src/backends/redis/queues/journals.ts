@@ -1,7 +1,7 @@
-/** The scripts of journals and inboxes. The hash `lists` has their records, and a job's record has their lengths. */
+/** The scripts of journals, inboxes and outputs. The hash `lists` has their records, and a job's record has their lengths. */
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
 import { type Script, scriptOf } from '../client.ts';
-import { LIBRARY } from './library.ts';
+import { LIBRARY, OUTPUTS } from './library.ts';
 
 const journalScript = (body: string): Script =>
   scriptOf(`${LIBRARY}
@@ -28,6 +28,36 @@ for i, job in ipairs(jobs) do
 end
 flush()
 return cjson.encode(lengths)`);
+
+/** Input: the writes. Returns whether each was accepted. */
+export const APPEND_OUTPUT: Script = journalScript(`
+allowWhenFull()
+local accepted = {}
+for i, job in ipairs(jobs) do
+  local new = input[i]
+  accepted[i] = job and job.stage == 'running' and job.claim == new.claimId and new.position <= (job.output or 0)
+  if accepted[i] and new.position == (job.output or 0) then
+    write(LISTS, recordField(new.id, 'output', new.position), new.record)
+    job.output, changed[job] = new.position + 1, true
+    dropRecords(job, 'output', new.dropBefore or 0)
+  end
+end
+flush()
+redis.pcall('publish', ARGV[1] .. '${OUTPUTS}', ARGV[2])
+return cjson.encode(accepted)`);
+
+/** Input: a list of one reopening. Returns 1 if the job was changed. */
+export const REOPEN: Script = journalScript(`
+local job, new = jobs[1], input[1]
+if not job or not hasEnded(job) or redis.call('hget', DATA, new.id) ~= new.before then return 0 end
+allowWhenFull()
+write(DATA, new.id, new.data)
+write(RESULTS, new.id, false)
+job.size, job.version = #new.data, new.version or job.version
+job.attempt, job.crashes, job.error, job.cancelling, job.closed = nil, nil, nil, nil, nil
+schedule(job, now)
+commit()
+return 1`);
 
 /** Input: the writes. Returns their results. A full server accepts them, because runs need them to finish. */
 export const POST: Script = journalScript(`
@@ -63,7 +93,8 @@ export const LOAD: Script = journalScript(`
 local rows, size = {}, 0
 for i, job in ipairs(jobs) do
   local read = input[i]
-  for position = read.from, (job and job[read.list] or 0) - 1 do
+  local last = (job and job[read.list] or 0) - 1
+  for position = math.max(read.from < 0 and last or read.from, job and job[read.list .. 'From'] or 0), last do
     if #rows == ${PAGE_RECORDS_MAX} or size >= ${PAGE_MAX_BYTES} then
       rows[#rows + 1] = {i - 1}
       return cjson.encode(rows)

@@ -4,6 +4,7 @@
  * A job's `ref` is its sequence number in 12 hexadecimal digits, followed by its id. Sorted sets contain refs, so jobs
  * with equal scores are in the order in which they were added. Times are milliseconds on the server's clock.
  */
+import type { JobPhase } from '../../../ports/job-index.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
 /** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */
@@ -14,7 +15,7 @@ export const FORMAT = 1;
  * - `jobs`, `data`, `results`: by job id, its {@link JobRecord}, its payload and its result.
  * - `dedupe`: by dedupe key, the id of the job that has not started yet.
  * - `slots`: by key, the number of slots in use.
- * - `lists`: by `<job id>/<journal or inbox>/<position>`, the records of workflows.
+ * - `lists`: by `<job id>/<journal, inbox or output>/<position>`, the records of workflows.
  */
 export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'lists'] as const;
 
@@ -26,8 +27,9 @@ export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'li
  *   maintain it, so a job may lack its member, and a member may outlive its job's place in the line.
  * - `claims`: the running jobs, as `<claim id><ref>`.
  * - `offers`: the jobs of the stage `versioned`, as `<r or s for a suspect><version><rank of priority><position><ref>`.
+ * - `terms`: the index of the jobs that have terms, as `<term or #phase>/<time added><ref>`.
  */
-export const INDEXES = ['lines', 'ranks', 'claims', 'offers'] as const;
+export const INDEXES = ['lines', 'ranks', 'claims', 'offers', 'terms'] as const;
 
 /**
  * Each job is in exactly one of these sorted sets.
@@ -90,6 +92,15 @@ export interface JobRecord {
   readonly signals?: number;
   readonly signalBytes?: number;
   readonly closed?: true;
+  /** The number of records that its output has had. */
+  readonly output?: number;
+  /** For each list, the position of the first record that has not been dropped. */
+  readonly journalFrom?: number;
+  readonly inboxFrom?: number;
+  readonly outputFrom?: number;
+  /** Its terms, separated by spaces, and its phase in the index. */
+  readonly terms?: string;
+  readonly phase?: JobPhase;
 }
 
 export const versionText = (version: number): string => version.toString(16).padStart(13, '0');

@@ -15,6 +15,8 @@ const ARGUMENTS_MAX = 4000;
 
 /** Appended to the wake-up channel, it names the channel on which finished jobs are announced. */
 export const ENDINGS = ':ended';
+/** Likewise, for new records of outputs. */
+export const OUTPUTS = ':emitted';
 
 const NAMED = [...HASHES, ...INDEXES].map((name) => name.toUpperCase());
 
@@ -142,6 +144,26 @@ local function nextPosition()
   return position
 end
 
+local function termKey(job, term) return string.format('%s/%014x%s', term, job.added, job.ref) end
+
+-- With nil, these two take a job out of the index.
+local function setTerms(job, terms)
+  for term in string.gmatch(terms or job.terms, '%S+') do write(TERMS, termKey(job, term), terms and '0' or false) end
+  job.terms = terms
+end
+
+local function setPhase(job, phase)
+  if job.phase then write(TERMS, termKey(job, '#' .. job.phase), false) end
+  if phase then write(TERMS, termKey(job, '#' .. phase), '0') end
+  job.phase = phase
+end
+
+local function dropRecords(job, list, before)
+  local id, first = idOf(job.ref), job[list .. 'From'] or 0
+  for position = first, before - 1 do write(LISTS, recordField(id, list, position), false) end
+  if before > first then job[list .. 'From'] = before end
+end
+
 local function move(job, stage, score)
   if job.stage == 'running' then write(CLAIMS, job.claim .. job.ref, false) end
   if job.offer then write(OFFERS, job.offer, false); job.offer = nil end
@@ -191,6 +213,7 @@ end
 -- Puts an unfinished job where it has to wait next. Without a place, a job that is ready goes last.
 local function schedule(job, due, place)
   job.due = due
+  if job.terms and job.phase ~= 'open' then setPhase(job, 'open') end
   local needsSlot = job.key and job.turn ~= 'slot'
   if needsSlot then setTurn(job, (due <= now or job.limit == 1) and 'line' or nil) end
   if due > now then
@@ -206,7 +229,8 @@ local function freeDedupeKey(job)
   job.dedupe = nil
 end
 
-local function finish(job, stage, keepsSlot)
+local function finish(job, stage, keepsSlot, ending)
+  if job.terms then setPhase(job, stage == 'cancelled' and (ending or 'terminated') or stage) end
   job.due, hasFinished = now, true
   move(job, stage, now)
   job.claim = nil

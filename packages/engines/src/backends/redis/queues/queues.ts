@@ -1,10 +1,20 @@
 /** Job queues in Redis. Each call is one script. `layout.ts` has the stored format. */
 
-import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalPage,
+  JournalRead,
+  JournalWrite,
+  OutputWrite,
+} from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
   ClaimedQueueJob,
   EndedJobState,
+  FinishedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -21,8 +31,10 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { timeKey } from '../../queue-model/job.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
+import { endingOf, entryOf, isCancelled, keyRangeOf, positionIn, termsText } from '../../support/job-index.ts';
 import { pageOf } from '../../support/journal-pages.ts';
 import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isBareCompletion, isOnePlainJob } from '../../support/queue-short-paths.ts';
@@ -31,9 +43,10 @@ import type { ReleaseSubscription } from '../../support/release-subscription.ts'
 import type { Run, Script } from '../client.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import { QueueDirectory } from './directory.ts';
+import * as index from './job-index.ts';
 import * as journals from './journals.ts';
 import { type JobRecord, queueKey, queueKeys, SEQ_DIGITS, versionText } from './layout.ts';
-import { ENDINGS } from './library.ts';
+import { ENDINGS, OUTPUTS } from './library.ts';
 import * as scripts from './scripts.ts';
 
 const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/;
@@ -69,6 +82,7 @@ const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
       result,
       error: job.error === undefined ? undefined : JSON.parse(job.error),
       ...(isAbridged && { isAbridged }),
+      ...(job.terms !== undefined && { index: entryOf(job.terms, job.phase!, timeKey(job.added) + job.ref) }),
     };
   });
 
@@ -86,13 +100,14 @@ const inputOfJob = (job: NewQueueJob): object => ({
   version: job.version && versionText(job.version),
   named: job.isNamed || undefined,
   replacesCancelled: job.replacesCancelled,
+  terms: termsText(job.terms),
 });
 
 /** Returns false if it would repeat the previous settlement, as most do in a batch. */
 function inputOfSettlement(settlement: QueueSettlement, previous: QueueSettlement | undefined): object | false {
   if (previous?.claimId === settlement.claimId && isBareCompletion(previous) && isBareCompletion(settlement))
     return false;
-  if (settlement.kind === 'complete') return { ...settlement, id: undefined };
+  if (settlement.kind === 'complete') return { ...settlement, id: undefined, ending: endingOf(settlement) };
   return {
     ...settlement,
     id: undefined,
@@ -122,7 +137,8 @@ export class RedisQueues implements QueueStore {
   readonly #subscriber: RedisSubscriber | undefined;
   readonly #proof: ChannelProof;
   #subscription: ReleaseSubscription | undefined;
-  #endings: ReleaseSubscription | undefined;
+  /** By the suffix of their channel. */
+  readonly #announcements = new Map<string, ReleaseSubscription>();
   /** Without a subscriber, this wakes at least the workers of this coordinator. */
   readonly #local = new Notifier();
 
@@ -222,6 +238,28 @@ export class RedisQueues implements QueueStore {
     return this.#change(journals.POST, queue, writes);
   }
 
+  appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
+    return this.#call(journals.APPEND_OUTPUT, queue, writes);
+  }
+
+  async reopen(queue: string, reopening: JobReopening): Promise<boolean> {
+    const input = { ...reopening, version: reopening.version && versionText(reopening.version) };
+    return (await this.#change(journals.REOPEN, queue, [input])) === 1;
+  }
+
+  async search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
+    return (await this.#call<string[]>(index.SEARCH, queue, { ...keyRangeOf(search), limit })).map(positionIn);
+  }
+
+  async countPhase(queue: string, phase: JobPhase, limit: number): Promise<number> {
+    return Math.min(limit, await this.#call<number>(index.COUNT, queue, keyRangeOf({ phase, isReversed: false })));
+  }
+
+  async addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {
+    const input = jobs.map((job) => ({ ...job, terms: termsText(job.terms), isCancelled: isCancelled(job.phase) }));
+    await this.#call(index.ADD_TO_INDEX, queue, input);
+  }
+
   async load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
     return pageOf(reads, await this.#call<[number, string | undefined][]>(journals.LOAD, queue, reads));
   }
@@ -251,8 +289,8 @@ export class RedisQueues implements QueueStore {
     return this.#change(scripts.UPDATE, queue, input);
   }
 
-  delete(queue: string, ids: readonly string[]): Promise<number> {
-    return this.#call(scripts.DELETE, queue, [...new Set(ids)]);
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
+    return this.#call(scripts.DELETE, queue, { ids: [...new Set(ids)], state });
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {
@@ -317,11 +355,20 @@ export class RedisQueues implements QueueStore {
     yield* this.#subscription.of(queue, signal);
   }
 
-  async *endings(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#listen(ENDINGS, queue, signal);
+  }
+
+  outputs(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#listen(OUTPUTS, queue, signal);
+  }
+
+  async *#listen(suffix: string, queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
     if (this.#subscriber === undefined) return;
-    this.#endings ??= turnsOn(this.#subscriber, this.#channel + ENDINGS);
-    await this.#endings.start();
+    const subscription = this.#announcements.get(suffix) ?? turnsOn(this.#subscriber, this.#channel + suffix);
+    this.#announcements.set(suffix, subscription);
+    await subscription.start();
     yield;
-    yield* this.#endings.of(queue, signal);
+    yield* subscription.of(queue, signal);
   }
 }

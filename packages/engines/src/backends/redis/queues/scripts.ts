@@ -1,7 +1,7 @@
 /**
  * One script for each operation on a queue. Each returns a number or JSON text, and handles a bounded number of jobs.
  */
-import { CLAIM_MAX_BYTES, MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
 import { FORMAT, SEQ_DIGITS } from './layout.ts';
 import { LIBRARY, PRIORITY_WEIGHT, READ_META } from './library.ts';
@@ -9,17 +9,23 @@ import { LIBRARY, PRIORITY_WEIGHT, READ_META } from './library.ts';
 const queueScript = (body: string): Script => scriptOf(LIBRARY + body);
 
 const DELETION = `
+local LIST_NAMES = {'journal', 'inbox', 'output'}
+
 -- With keepsIds, a named job expires instead. The script must commit afterwards.
 local function delete(stage, refs, keepsIds)
   local ids, gone, records = map(refs, idOf), {}, {}
   callInParts('zrem', STAGE[stage], refs)
-  local jobs = (keepsIds or stage == 'dead' or redis.call('exists', LISTS) == 1) and load(ids) or {}
+  local jobs = (keepsIds or stage == 'dead' or redis.call('exists', LISTS, TERMS) > 0) and load(ids) or {}
   for i, id in ipairs(ids) do
     local job = jobs[i]
     loaded[id] = nil
     if job then
-      for _, list in ipairs({'journal', 'inbox'}) do
-        for position = 0, (job[list] or 0) - 1 do records[#records + 1] = recordField(id, list, position) end
+      for _, list in ipairs(LIST_NAMES) do
+        for position = job[list .. 'From'] or 0, (job[list] or 0) - 1 do records[#records + 1] = recordField(id, list, position) end
+      end
+      if job.terms then
+        setPhase(job, nil)
+        setTerms(job, nil)
       end
       setTurn(job, nil)
     end
@@ -32,8 +38,23 @@ local function delete(stage, refs, keepsIds)
   return #ids
 end
 
+-- The script stops deleting jobs once they have had this many records.
+local recordsLeft = ${DELETED_RECORDS_MAX}
+
+local function withinBudget(refs)
+  if redis.call('exists', LISTS) == 0 then return refs end
+  local taken = {}
+  for _, ref in ipairs(refs) do
+    if recordsLeft <= 0 then break end
+    local job = load({idOf(ref)})[1] or {}
+    for _, list in ipairs(LIST_NAMES) do recordsLeft = recordsLeft - (job[list] or 0) + (job[list .. 'From'] or 0) end
+    taken[#taken + 1] = ref
+  end
+  return taken
+end
+
 local function deleteOldest(stage, limit, keepsIds)
-  return limit > 0 and delete(stage, redis.call('zrange', STAGE[stage], 0, limit - 1), keepsIds) or 0
+  return limit > 0 and delete(stage, withinBudget(redis.call('zrange', STAGE[stage], 0, limit - 1)), keepsIds) or 0
 end
 
 local function commitAndDeleteIfUnused()
@@ -77,6 +98,7 @@ for i, new in ipairs(input) do
       priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe,
       version = new.version, named = new.named}
     loaded[new.id] = job
+    if new.terms then setTerms(job, new.terms) end
     write(DATA, new.id, new.data)
     if new.dedupe then write(DEDUPE, new.dedupe, new.id) end
     schedule(job, due, seq)
@@ -134,12 +156,22 @@ end
  * the other fields, or false if those have their defaults.
  */
 export const EXCHANGE: Script = queueScript(`${CLAIMS}
+local function restart(job, new)
+  write(DATA, idOf(job.ref), new.data)
+  job.size, job.closed = #new.data, nil
+  job.signals = math.max(0, (job.signals or 0) - new.signals.count)
+  job.signalBytes = math.max(0, (job.signalBytes or 0) - new.signals.sizeBytes)
+  dropRecords(job, 'journal', new.journalFrom)
+  dropRecords(job, 'inbox', new.inboxFrom)
+end
+
 local function settle(job, outcome)
   local kind = outcome.kind
   if kind == 'release' then job.attempt = job.attempt - 1 end
   job.error = outcome.error or job.error
   if outcome.result then write(RESULTS, idOf(job.ref), outcome.result) end
-  if kind == 'complete' then return finish(job, outcome.isAbandoned and 'cancelled' or 'completed') end
+  if kind == 'complete' then return finish(job, outcome.ending and 'cancelled' or 'completed', false, outcome.ending) end
+  if outcome.restart then restart(job, outcome.restart) end
   if outcome.inboxSeen and (job.inbox or 0) > outcome.inboxSeen then outcome.delayMs = 0 end
   if job.cancelling then return finish(job, 'cancelled') end
   if kind == 'fail' then return finish(job, 'dead', outcome.keepsSlot and job.limit == 1) end
@@ -259,7 +291,7 @@ local most = math.max(
   deleteOld('cancelled', input.keepMs, input.keepMax),
   deleteOld('dead', input.keepDeadMs, input.keepDeadMax))
 commitAndDeleteIfUnused()
-return cjson.encode({hasMore = most == ${MAINTAIN_MAX}, exists = redis.call('exists', META) == 1})`);
+return cjson.encode({hasMore = most == ${MAINTAIN_MAX} or recordsLeft <= 0, exists = redis.call('exists', META) == 1})`);
 
 /** Input: `state` and `limit`. */
 export const PURGE: Script = queueScript(`${DELETION}
@@ -267,11 +299,11 @@ local count = deleteOldest(input.state, input.limit)
 commitAndDeleteIfUnused()
 return count`);
 
-/** Input: the ids. */
+/** Input: `ids`, and optionally the only `state` to delete. */
 export const DELETE: Script = queueScript(`${DELETION}
 local count = 0
-for _, job in ipairs(load(input)) do
-  if job and hasEnded(job) then count = count + delete(job.stage, {job.ref}) end
+for _, job in ipairs(load(input.ids)) do
+  if job and hasEnded(job) and job.stage == (input.state or job.stage) then count = count + delete(job.stage, {job.ref}) end
 end
 commitAndDeleteIfUnused()
 return count`);
@@ -318,7 +350,8 @@ for _, job in ipairs(load(input.ids)) do
   if job and not hasEnded(job) and not (input.result and job.started) then
     count = count + 1
     if input.result then write(RESULTS, idOf(job.ref), input.result) end
-    if job.stage == 'running' then job.cancelling, changed[job] = true, true else finish(job, 'cancelled') end
+    if job.stage == 'running' then job.cancelling, changed[job] = true, true
+    else finish(job, 'cancelled', false, input.result and 'cancelled') end
   end
 end
 commit()

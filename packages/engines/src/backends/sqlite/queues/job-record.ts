@@ -41,6 +41,12 @@ export function decodeJob(record: string): EveryField {
     signals: next(),
     signalBytes: next(),
     closed: next(),
+    terms: next(),
+    ending: next(),
+    output: next(),
+    journalFrom: next(),
+    inboxFrom: next(),
+    outputFrom: next(),
   };
 }
 

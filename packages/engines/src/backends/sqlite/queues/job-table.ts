@@ -2,15 +2,17 @@
  * The jobs of one queue, for one call. A job's row id is the position at which it was added. Payloads have a table of
  * their own, because SQLite rewrites a whole row when any column changes.
  */
-import type { Job } from '../../queue-model/job.ts';
+import { haveSameTerms, type Job, termKeys } from '../../queue-model/job.ts';
 import {
   indexKeys,
   JOB_INDEXES,
   type JobIndex,
+  type JobList,
   type JobRange,
   type JobTable,
   type JobValues,
 } from '../../queue-model/job-table.ts';
+import type { KeyRange } from '../../support/job-index.ts';
 import type { Sql } from '../driver/connection.ts';
 import { decodeJob, encodeJob } from './job-record.ts';
 
@@ -30,6 +32,12 @@ const UPDATE =
 const UPDATE_STAGE = 'update quorate_job set stage = ?, record = ?, result = ifnull(?, result) where seq = ?';
 const INSERT =
   'insert into quorate_job (stage, turn, dedupe, record, result, seq, queue, id) values (?, ?, ?, ?, ?, ?, ?, ?)';
+
+const TERMS = 'quorate_job_term where queue = ? and key >= ? and key < ?';
+/** It changes with each record of any output, which tells the readers in other processes. */
+export const OUTPUT_COUNT = "select value from quorate_counter where name = 'output'";
+const COUNT_OUTPUT =
+  "insert into quorate_counter values ('output', 1) on conflict (name) do update set value = value + 1";
 
 const seqOf = (job: Job): number => Number.parseInt(job.seq, 16);
 
@@ -86,6 +94,8 @@ export class SqliteJobTable implements JobTable {
     else if (isInStageOnly) this.#sql.run(UPDATE_STAGE, stage!, record, result, seq);
     else this.#sql.run(UPDATE, stage!, turn, dedupe, record, result, seq);
     if (values?.data !== undefined) this.#sql.run('replace into quorate_job_data values (?, ?)', seq, values.data);
+    if (values?.result === null) this.#sql.run('update quorate_job set result = null where seq = ?', seq);
+    this.#replaceTerms(before, job);
     this.#jobs.set(job.id, job);
     this.#needsCounter ||= !isNew || job.place !== job.seq;
   }
@@ -98,11 +108,21 @@ export class SqliteJobTable implements JobTable {
     return this.#sql.get<{ value: string | null }>(text, this.#rowOf(id))?.value ?? undefined;
   }
 
-  putRecord(id: string, list: 'journal' | 'inbox', position: number, record: string): void {
+  putRecord(id: string, list: JobList, position: number, record: string): void {
     this.#sql.run('insert into quorate_job_list values (?, ?, ?, ?)', this.#rowOf(id), list, position, record);
+    if (list === 'output') this.#sql.run(COUNT_OUTPUT);
   }
 
-  record(id: string, list: 'journal' | 'inbox', position: number): string {
+  dropRecords(id: string, list: JobList, before: number): void {
+    this.#sql.run(
+      'delete from quorate_job_list where seq = ? and list = ? and position < ?',
+      this.#rowOf(id),
+      list,
+      before,
+    );
+  }
+
+  record(id: string, list: JobList, position: number): string {
     const text = 'select record from quorate_job_list where seq = ? and list = ? and position = ?';
     return this.#sql.get<{ record: string }>(text, this.#rowOf(id), list, position)!.record;
   }
@@ -112,6 +132,7 @@ export class SqliteJobTable implements JobTable {
     this.#sql.run('delete from quorate_job where seq = ?', seq);
     this.#sql.run('delete from quorate_job_data where seq = ?', seq);
     this.#sql.run('delete from quorate_job_list where seq = ?', seq);
+    this.#replaceTerms(this.#jobs.get(id), undefined);
     this.#jobs.delete(id);
   }
 
@@ -123,6 +144,25 @@ export class SqliteJobTable implements JobTable {
   count({ index, from, to }: JobRange, limit: number): number {
     const bound = Math.min(limit, Number.MAX_SAFE_INTEGER);
     return this.#sql.get<{ count: number }>(COUNT[index]!, this.#queue, from, to, bound)!.count;
+  }
+
+  scanTerms({ from, to, isReversed }: KeyRange, limit: number): string[] {
+    const text = `select key from ${TERMS} order by key ${isReversed ? 'desc' : 'asc'} limit ?`;
+    return this.#sql.all<{ key: string }>(text, this.#queue, from, to, limit).map(({ key }) => key);
+  }
+
+  countTerms({ from, to }: KeyRange, limit: number): number {
+    const text = `select count(*) as count from (select 1 from ${TERMS} limit ?)`;
+    return this.#sql.get<{ count: number }>(text, this.#queue, from, to, limit)!.count;
+  }
+
+  #replaceTerms(before: Job | undefined, after: Job | undefined): void {
+    if (haveSameTerms(before, after)) return;
+    const outdated = new Set(termKeys(before));
+    for (const key of termKeys(after))
+      if (!outdated.delete(key)) this.#sql.run('insert into quorate_job_term values (?, ?)', this.#queue, key);
+    for (const key of outdated)
+      this.#sql.run('delete from quorate_job_term where queue = ? and key = ?', this.#queue, key);
   }
 
   #parse({ record }: { readonly record: string }): Job {

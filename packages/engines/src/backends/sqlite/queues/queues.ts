@@ -19,7 +19,7 @@ import { FINISHED_STATES } from '../../support/queue-stages.ts';
 import type { Database } from '../access/database.ts';
 import type { Sql, SqliteDatabase } from '../driver/connection.ts';
 import type { Runner } from '../records.ts';
-import { SqliteJobTable } from './job-table.ts';
+import { OUTPUT_COUNT, SqliteJobTable } from './job-table.ts';
 
 /** Jumps from one name to the next in the index. */
 const NAMES = `with recursive names (queue) as (
@@ -112,5 +112,9 @@ export class SqliteQueues extends ModelQueues<SqliteDatabase> {
     const probe = ({ table }: QueueModel): string =>
       FINISHED_STATES.map((state) => table.scan(inStage(state), 1, true)[0]?.place).join();
     return this.#database.listen(`endings/${queue}`, (sql) => onQueue(sql, queue, probe), signal);
+  }
+
+  override outputs(_queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    return this.#database.listen('outputs', (sql) => sql.get<{ value: number }>(OUTPUT_COUNT)?.value ?? 0, signal);
   }
 }

@@ -1,0 +1,78 @@
+/** The index of jobs in MySQL. `sql/job-index.ts` describes it. */
+import type { JobIndexRange, JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
+import { columnsOf, termPrefixOf, termRangeOf } from '../../sql/job-index.ts';
+import { isCancelled, positionIn, termsText } from '../../support/job-index.ts';
+import { ALL, bytes, INSERT, SELECT_BY_KEYS } from '../expressions.ts';
+import { bytesIn, inStatements } from '../statement-size.ts';
+import { byId, type Given, type JobTable } from './job-table.ts';
+
+const hex = (value: string, digits: number): string => `lpad(lower(hex(${value})), ${digits}, '0')`;
+
+export const INDEX_POSITION: string = `concat(${hex('added_at div 1000', 14)}, ${hex('added_at mod 1000', 3)}, ${hex('seq', 14)}, id)`;
+
+/** The servers do not turn a comparison of rows into an index range. */
+function beyond(operator: '<' | '>', position: string | undefined): string {
+  if (position === undefined) return '';
+  const { addedAt, seq } = columnsOf(position);
+  return `and added_at ${operator}= ${addedAt} and (added_at ${operator} ${addedAt} or seq ${operator} ${seq})`;
+}
+
+/** Its parameters are the phase and the queue. */
+function inPhase({ tables }: JobTable, columns: string, range: JobIndexRange, limit: number): string {
+  const direction = range.isReversed ? 'desc' : 'asc';
+  return `select ${columns} from ${tables.queueJob} force index (by_phase)
+where phase = ? and queue = ? ${beyond('>', range.after)} ${beyond('<', range.before)}
+order by added_at ${direction}, seq ${direction} limit ${limit}`;
+}
+
+export async function search(table: JobTable, wanted: JobIndexSearch, limit: number): Promise<string[]> {
+  if ('phase' in wanted) {
+    const sql = inPhase(table, `${INDEX_POSITION} as found`, wanted, limit);
+    return (await table.query(sql, [bytes(wanted.phase), table.queue])).rows.map(({ found }) => String(found));
+  }
+  const { from, to, isReversed } = termRangeOf(table.queue.toString(), wanted);
+  const sql = `select term from ${table.tables.queueList} force index (by_term) where term >= ? and term < ?
+order by term ${isReversed ? 'desc' : 'asc'} limit ${limit}`;
+  return (await table.query(sql, [bytes(from), bytes(to)])).rows.map(({ term }) => positionIn(String(term)));
+}
+
+export async function countPhase(table: JobTable, phase: JobPhase, limit: number): Promise<number> {
+  const sql = `${SELECT_BY_KEYS} count(*) as count from (${inPhase(table, '1', { phase, isReversed: true }, limit)}) found limit 1`;
+  return Number((await table.query(sql, [bytes(phase), table.queue])).rows[0]?.['count']);
+}
+
+/**
+ * Stores the terms of the jobs that exist. It reads their positions first, because an `insert … select` would lock the
+ * gaps before the jobs until the commit.
+ */
+export async function insertTerms(table: JobTable, jobs: readonly Omit<UnindexedJob, 'phase'>[]): Promise<void> {
+  if (jobs.length === 0) return;
+  const { queueList } = table.tables;
+  const termsOf = new Map(jobs.map(({ id, terms }) => [id, terms]));
+  const given = byId([...termsOf.keys()]);
+  const sql = `${SELECT_BY_KEYS} id, terms, ${INDEX_POSITION} as found from ${table.joined(given)} ${ALL}`;
+  const prefix = termPrefixOf(table.queue.toString());
+  const records = (await table.query(sql, table.parameters(given))).rows.flatMap(({ id, terms: stored, found }) => {
+    const terms = termsOf.get(String(id))!;
+    // Another sender has added the job first.
+    if (stored !== null && String(stored) !== termsText(terms)) return [];
+    return terms.map((term, position) => [String(id), 'term', position, '', `${prefix}${term}/${found}`]);
+  });
+  for (const part of inStatements(records, bytesIn))
+    await table.query(
+      `${INSERT} ignore into ${queueList} (job, list, position, record, term) values ${part.map(() => '(?)')}`,
+      part.map((row) => row.map((value) => (typeof value === 'string' ? bytes(value) : value))),
+    );
+}
+
+/** The terms go first, so that a job counts as indexed only once it has them. */
+export async function addToIndex(table: JobTable, jobs: readonly UnindexedJob[]): Promise<void> {
+  await insertTerms(table, jobs);
+  const all = jobs.map(({ id, terms, phase }) => [id, termsText(terms), phase, Number(isCancelled(phase))]);
+  const where = `terms is null and stage <> 'expired' and (stage = 'cancelled') = is_cancelled`;
+  const phase = `case when stage = 'cancelled' then new_phase when stage in ('completed', 'dead') then stage else 'open' end`;
+  for (const rows of inStatements(all, bytesIn)) {
+    const given: Given = { by: 'id', columns: ['new_terms', 'new_phase', 'is_cancelled'], rows };
+    await table.update({ given, where }, { terms: 'new_terms', phase });
+  }
+}

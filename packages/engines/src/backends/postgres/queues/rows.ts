@@ -1,0 +1,95 @@
+/** Converts jobs and settlements to the parameters of the statements, and their rows back. */
+import type { JobPhase } from '../../../ports/job-index.ts';
+import type { JobRestart } from '../../../ports/journal-store.ts';
+import type {
+  ClaimedQueueJob,
+  QueueClaim,
+  QueueJobState,
+  QueueSettlement,
+  StoredQueueJob,
+} from '../../../ports/queue-store.ts';
+import { endingOf, entryOf } from '../../support/job-index.ts';
+import { isBareCompletion } from '../../support/queue-short-paths.ts';
+import { isFinished } from '../../support/queue-stages.ts';
+import { isNull } from '../driver/rows.ts';
+import type { Settling } from './exchange.ts';
+import { ascii } from './fragments.ts';
+
+export interface StoredRow
+  extends Pick<ClaimedQueueJob, 'id' | 'data' | 'attempt' | 'crashes'>,
+    Record<'key' | 'options' | 'progress' | 'result' | 'error', string | null> {
+  readonly state: QueueJobState;
+  readonly priority: number;
+  readonly added: number;
+  readonly started: number | null;
+  readonly due: number;
+  readonly abridged: boolean;
+  readonly entry: readonly [terms: string, phase: JobPhase, position: string] | null;
+  readonly cursor?: string;
+}
+
+export const listIn = <T>(column: unknown): T[] => (isNull(column) ? [] : JSON.parse(column as string));
+
+export const storedOf = (row: StoredRow): StoredQueueJob => ({
+  id: row.id,
+  data: row.data,
+  attempt: row.attempt,
+  crashes: row.crashes,
+  key: row.key ?? undefined,
+  options: row.options ?? undefined,
+  state: row.state,
+  priority: row.priority,
+  addedAtMs: row.added,
+  runAtMs: row.state === 'delayed' ? row.due : undefined,
+  startedAtMs: row.started ?? undefined,
+  finishedAtMs: isFinished(row.state) ? row.due : undefined,
+  progress: row.progress ?? undefined,
+  result: row.result ?? undefined,
+  error: row.error === null ? undefined : JSON.parse(row.error),
+  ...(row.abridged && { isAbridged: true }),
+  ...(row.entry !== null && { index: entryOf(...row.entry) }),
+});
+
+const fieldsOf = (restart: JobRestart | undefined): object | undefined =>
+  restart && { data: ascii(restart.data), journal: restart.journalFrom, inbox: restart.inboxFrom, ...restart.signals };
+
+/** The parameter that the statements call `GIVEN`. */
+export function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
+  const entries = claims.map((each) => {
+    const entry = {
+      claimId: each.claimId,
+      progress: ascii(each.progress),
+      options: ascii(each.options),
+      isPinned: each.isPinned || undefined,
+      yields: 'yieldsSlot' in each ? each.yieldsSlot : undefined,
+      keeps: 'keepsSlot' in each ? each.keepsSlot : undefined,
+      version: 'version' in each ? each.version : undefined,
+      kind: 'isAbandoned' in each && each.isAbandoned ? 'abandon' : 'kind' in each ? each.kind : undefined,
+      ending: 'kind' in each ? endingOf(each) : undefined,
+      restart: 'restart' in each ? fieldsOf(each.restart) : undefined,
+      follows: 'follows' in each ? each.follows : undefined,
+      seen: 'inboxSeen' in each ? each.inboxSeen : undefined,
+      wanted: 'delayMs' in each ? each.delayMs : undefined,
+      result: 'result' in each ? ascii(each.result) : undefined,
+      error: 'error' in each ? ascii(JSON.stringify(each.error)) : undefined,
+    };
+    return `${JSON.stringify(each.id)}:${JSON.stringify(entry)}`;
+  });
+  return `{${entries}}`;
+}
+
+export function settlingOf(settlements: readonly QueueSettlement[]): Settling {
+  if (settlements.length === 0) return 'none';
+  if (settlements.some(({ follows }) => follows !== undefined)) return 'mixed';
+  if (settlements.every((each) => each.kind === 'complete' && each.isDiscarded)) return 'deletions';
+  return settlements.every(isBareCompletion) ? 'completions' : 'mixed';
+}
+
+export const claimIdsById = (claims: readonly QueueClaim[]): string =>
+  `{${claims.map(({ id, claimId }) => `${JSON.stringify(id)}:${JSON.stringify(claimId)}`)}}`;
+
+export function inOrderOf(ids: readonly string[], jobs: readonly ClaimedQueueJob[]): readonly ClaimedQueueJob[] {
+  if (jobs.every(({ id }, at) => id === ids[at])) return jobs;
+  const found = new Map(jobs.map((job) => [job.id, job]));
+  return ids.map((id) => found.get(id)).filter((job) => job !== undefined);
+}

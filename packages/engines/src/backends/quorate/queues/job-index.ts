@@ -1,0 +1,22 @@
+/** The index of jobs. Its keys are among those of `indexOf`, so they change with their job. */
+import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
+import { indexed } from '../../queue-model/job-index.ts';
+import { keyRangeOf, positionIn } from '../../support/job-index.ts';
+import type { JobTable } from './job-table.ts';
+import { TERMS } from './layout.ts';
+
+export async function search({ directory }: JobTable, wanted: JobIndexSearch, limit: number): Promise<string[]> {
+  const range = keyRangeOf(wanted);
+  if (range.from >= range.to) return [];
+  return (await directory.scan(TERMS, { ...range, limit })).entries.map(({ key }) => positionIn(key));
+}
+
+export async function countPhase({ directory }: JobTable, phase: JobPhase, limit: number): Promise<number> {
+  const range = keyRangeOf({ phase, isReversed: false });
+  return Math.min(limit, (await directory.scan(TERMS, { ...range, limit: 0 })).count);
+}
+
+export async function addToIndex(table: JobTable, jobs: readonly UnindexedJob[]): Promise<void> {
+  const byId = new Map(jobs.map((job) => [job.id, job]));
+  await table.update([...byId.keys()], (job) => indexed(job, byId.get(job.id)!), { wakes: false });
+}
