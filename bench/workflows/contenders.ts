@@ -2,10 +2,12 @@
  * The same three workflows in each library. All use one PostgreSQL with `synchronous_commit` on, and ten connections.
  * The peers are loaded on demand, so the types below describe only what is used here.
  */
+
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
+import { ScheduleLoads } from './schedules.ts';
 
 export const STEPS = 10;
 export const IN_FLIGHT = 200;
@@ -21,6 +23,8 @@ export interface Engine {
   sleep?(id: string): Promise<unknown>;
   /** The number of runs that are not yet asleep. */
   awake?(): Promise<number>;
+  /** Starts the worker of a workflow with stored schedules. */
+  schedules?(): ScheduleLoads;
 }
 
 export interface Contender {
@@ -160,6 +164,7 @@ const quorate: Contender = {
       listen: (id) => listener.start(id).then(() => listener.result(id)),
       signal: (id) => listener.signal(id, 'go'),
       sleep: (id) => sleeper.start(id),
+      schedules: () => new ScheduleLoads(shared),
       awake: async () =>
         (await shared.workflows({ limit: 1 })).reduce((sum, { queued, running }) => sum + queued + running, 0),
     };

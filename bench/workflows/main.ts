@@ -18,7 +18,8 @@ export interface WorkflowBenchOptions {
   readonly only: readonly string[];
 }
 
-const ROWS = ['throughput', 'alone', 'children', 'signal', 'sleeping'];
+const COMPARED_ROWS = ['throughput', 'alone', 'children', 'signal'];
+const ROWS = [...COMPARED_ROWS, 'sleeping', 'idle-schedules', 'due-schedules'];
 const FULL = { forMs: 2000, children: 1000, childrenMaxMs: 15_000, sleeping: 100_000, idleMs: 10_000 };
 const SHORT = { forMs: 300, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
 /** A run has reached its wait after this time. OpenWorkflow's idle worker polls once a second. */
@@ -99,7 +100,7 @@ export async function benchWorkflows(
 
   // Only one contender is alive at a time, because an idle OpenWorkflow worker sends a query for each of its slots.
   const samples = new Map<string, Map<string, number[]>>();
-  for (const { name } of ROWS.slice(0, -1).some(wants) ? CONTENDERS : []) {
+  for (const { name } of COMPARED_ROWS.some(wants) ? CONTENDERS : []) {
     const entrant = await enter(name);
     const { worker } = entrant;
     const measures: Record<string, () => Promise<number | null>> = {
@@ -130,6 +131,28 @@ export async function benchWorkflows(
         `Quorate with ${count(total)} sleeping runs: ${heapMb.toFixed(1)} MB of heap, ${statements.toFixed(1)} statements/s`,
       );
     }
+    await leave(entrant);
+  }
+  if (wants('idle-schedules')) {
+    const entrant = await enter('Quorate', 'idle_schedules');
+    for (const total of [0, size.sleeping]) {
+      await entrant.worker.ask('putIdleSchedules', total);
+      // A worker polls less often once it has been idle for 30 seconds.
+      await sleep(3.5 * size.idleMs);
+      const [heapMb, statements] = await entrant.worker.ask('idle', 2 * size.idleMs);
+      print(
+        `Quorate with ${count(total)} schedules that are not due: ${heapMb.toFixed(1)} MB of heap, ${statements.toFixed(2)} statements/s`,
+      );
+    }
+    await leave(entrant);
+  }
+  if (wants('due-schedules')) {
+    const entrant = await enter('Quorate', 'due_schedules');
+    const total = size.sleeping / 10;
+    const tookMs = await entrant.worker.ask('dueSchedules', total);
+    print(
+      `Quorate with ${count(total)} schedules due together: the last run began after ${count(tookMs)} ms (target 10,000)`,
+    );
     await leave(entrant);
   }
   await server.stop();

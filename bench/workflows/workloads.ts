@@ -1,15 +1,18 @@
 /** The program of one contender's process. Each message names a workload, and is answered with its figures. */
+
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../core/report.ts';
 import { perSecond } from '../engines/measure.ts';
 import { requestsSent } from '../engines/requests.ts';
 import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
+import type { ScheduleLoads } from './schedules.ts';
 
 /** All processes of a machine share this clock. */
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 let engine: Engine;
+let schedules: ScheduleLoads | undefined;
 let signalledAt = 0;
 
 async function timed(work: Promise<unknown>): Promise<number> {
@@ -50,6 +53,11 @@ const workloads = {
       await Promise.all(Array.from({ length: Math.min(left, 1000) }, () => engine.sleep!(randomUUID())));
     while ((await engine.awake!()) > 0) await sleep(200);
   },
+  putIdleSchedules(count: number): Promise<void> {
+    schedules ??= engine.schedules!();
+    return schedules.putIdle(count);
+  },
+  dueSchedules: (count: number): Promise<number> => engine.schedules!().burst(count),
   /** Returns the heap in megabytes, and the statements per second. */
   async idle(forMs: number): Promise<[number, number]> {
     const before = requestsSent();

@@ -72,6 +72,12 @@ export const CARRIERS: readonly Carrier[] = [
     },
   },
   {
+    name: 'inputs of schedules',
+    capability: 'queues',
+    store: (shared, name, input) => shared.queue(name).schedules.put('often', { everyMs: 50, input }),
+    load: (shared, name) => new Promise((resolve) => shared.queue(name).work(({ data }) => resolve(data))),
+  },
+  {
     name: 'signals',
     capability: 'workflows',
     async store(shared, name, value) {

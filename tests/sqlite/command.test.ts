@@ -29,6 +29,24 @@ describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
     await running;
   });
 
+  test('the command line adds jobs and manages schedules, but stores no plain text beside a codec', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url, { codec: { encode: btoa, decode: atob } });
+    const run = (...args: string[]): Promise<string> => quorate(...args, '--engine', url);
+    await shared.queue('secret').add('a');
+    await Promise.all([
+      run('queues', 'add', 'emails', '{"to":"bob"}', '--id', 'first'),
+      run('schedules', 'put', 'workflow/reports', 'acme', '--cron', '0 7 * * *', '--input', '[1]'),
+      expect(run('queues', 'add', 'secret', '"b"')).rejects.toThrow('--unencoded'),
+    ]);
+    expect((await shared.queue('emails').get('first'))?.data).toEqual({ to: 'bob' });
+    await run('schedules', 'pause', 'workflow/reports', 'acme');
+    expect(await shared.admin.workflow('reports').schedules.get('acme')).toMatchObject({ input: [1], isPaused: true });
+    const [owners, listed] = await Promise.all([run('schedules'), run('schedules', 'workflow/reports')]);
+    expect(owners).toMatch(/workflow\/reports +0/);
+    expect(listed).toMatch(/acme +0 7 \* \* \* UTC +paused/);
+  });
+
   test('a command with a mistyped path fails, and creates no file', async () => {
     const path = newPath();
     await expect(quorate('locks', '--engine', `sqlite:${path}`)).rejects.toThrow(`${path} does not exist`);

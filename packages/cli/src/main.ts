@@ -88,7 +88,7 @@ export const GROUPS: readonly Group[] = [
   },
   {
     heading: 'Locks, jobs and workflows in your database:',
-    names: ['locks', 'cron', 'queues', 'streams', 'workflows', 'outbox', 'sagas', 'idempotency'],
+    names: ['locks', 'cron', 'schedules', 'queues', 'streams', 'workflows', 'outbox', 'sagas', 'idempotency'],
     load: async () => (await import('./commands/features/engines.ts')).engineCommands(),
   },
   {

@@ -1,6 +1,7 @@
 /** The runtime of a coordinator, for the workspace packages that build on it. Not a subpath of `quorate`. */
 export { isInternalQueue } from './features/inspection/internal-names.ts';
 export { timeOfList } from './features/inspection/options.ts';
+export { wouldExposeInput } from './features/queue/exposed-input.ts';
 export { storedIdsOf } from './features/queue/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
 export { wouldExposeSignal } from './features/workflow/exposed-signal.ts';

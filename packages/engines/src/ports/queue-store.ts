@@ -276,6 +276,8 @@ export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly i
 export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   /** True if claims respect `runningMax`. */
   readonly limitsRunning?: boolean;
+  /** True if other programs can add jobs to the queue `quorate/intake/<name>`, which workers must then drain. */
+  readonly hasIntake?: boolean;
   /**
    * Stores all jobs in order, or none. A job whose id exists is skipped, so the call can be repeated. The ids and
    * dedupe keys of one call are distinct.

@@ -1,6 +1,6 @@
 /** What the commands on an application's backend share: their flags, the connection, and their output. */
 
-import type { Coordinator, ListOptions } from '@quorate/engines';
+import type { Coordinator, ListOptions, MissedRunPolicy } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
 import { Command, type Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
@@ -22,6 +22,14 @@ export interface ListingFlags {
   readonly delay?: number;
   readonly follow?: boolean;
   readonly unencoded?: boolean;
+  readonly id?: string;
+  readonly idPrefix?: string;
+  readonly input?: string;
+  readonly cron?: string;
+  readonly timeZone?: string;
+  readonly every?: number;
+  readonly missed?: MissedRunPolicy;
+  readonly overlap?: 'skip' | 'allow';
   /** For an action that prints by itself. It returns an empty message and no objects. */
   readonly json?: boolean;
 }
@@ -96,6 +104,18 @@ export interface Listing {
   ): Promise<Listed>;
 }
 
+export function parsedJson(json: string): unknown {
+  try {
+    return JSON.parse(json, (_name, value: unknown) => {
+      if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
+      throw new SettingsError(`a number beyond ${Number.MAX_SAFE_INTEGER} would be rounded: pass it as a string`);
+    });
+  } catch (error) {
+    if (error instanceof SettingsError) throw error;
+    throw new SettingsError(`the value must be JSON, such as '{"amount":20}', '"text"' or null, not ${json}`);
+  }
+}
+
 /** Formats a table cell. Times are shown to the second. */
 function shown(cell: Cell): string {
   if (cell instanceof Date) return cell.toISOString().replace(/\.\d+Z$/, 'Z');
@@ -150,7 +170,9 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
   for (const action of listing.actions ?? [])
     for (const flag of action.flags ?? [])
       if (flag !== 'state' && flags[flag] !== undefined && !own.includes(flag))
-        throw new SettingsError(`--${flag} applies only to quorate ${listing.name} ${usageOf(action)}`);
+        throw new SettingsError(
+          `--${flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} applies only to quorate ${listing.name} ${usageOf(action)}`,
+        );
   const state = own.includes('state') ? undefined : flags.state;
   if (limited === undefined && args.length !== 1 && (state ?? flags.limit) !== undefined) {
     const flag = state === undefined ? 'limit' : 'state';

@@ -7,6 +7,7 @@ import { idempotencyCommand } from './idempotency.ts';
 import { outbox } from './outbox.ts';
 import { queues } from './queues.ts';
 import { sagas } from './sagas.ts';
+import { schedules } from './schedules.ts';
 import { streams } from './streams.ts';
 import { workflows } from './workflows.ts';
 
@@ -34,5 +35,8 @@ const locks: Listing = {
 };
 
 export function engineCommands(): Command[] {
-  return [...[locks, cron, queues, streams, workflows, outbox, sagas].map(engineCommand), idempotencyCommand()];
+  return [
+    ...[locks, cron, schedules, queues, streams, workflows, outbox, sagas].map(engineCommand),
+    idempotencyCommand(),
+  ];
 }

@@ -1,5 +1,5 @@
 import type { Coordinator, ListOptions, Queue, QueueBulkOptions, QueueJobInfo } from '@quorate/engines';
-import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
+import { formatErrorDetails, toJsonText, wouldExposeInput } from '@quorate/engines/internal';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -7,7 +7,7 @@ import { columns } from '../support/columns.ts';
 import { withoutControls, writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, Progress } from '../support/terminal.ts';
-import { type Action, type Listing, type ListingFlags, listed, tableOf } from './engine-command.ts';
+import { type Action, type Listing, type ListingFlags, listed, parsedJson, tableOf } from './engine-command.ts';
 
 const FINISHED = ['completed', 'dead', 'cancelled'] as const;
 const STATES = ['waiting', 'delayed', 'running', ...FINISHED] as const;
@@ -227,6 +227,22 @@ const actions: readonly Action[] = [
     }),
   },
   {
+    name: 'add',
+    arguments: ['<name>', '<json>'],
+    description: 'add a job with this payload; takes --id, --key, --priority and --delay',
+    flags: ['id', 'key', 'priority', 'delay', 'unencoded'],
+    run: onQueue(async (queue, json, { id: chosenId, key, priority, delay, unencoded }) => {
+      const data = parsedJson(json!);
+      if (queue.name.startsWith('workflow/')) throw new SettingsError('use quorate workflows start to start a run');
+      if (unencoded !== true && (await wouldExposeInput(queue, data)))
+        throw new Error(
+          `queue ${queue.name} uses a codec, but this command would store the payload in plain text: add the job from your application, or pass --unencoded`,
+        );
+      const id = await queue.add(data, { id: chosenId, key, priority, delayMs: delay && delay * 1000 });
+      return { message: `queue ${queue.name}: added job ${id}`, object: { id } };
+    }),
+  },
+  {
     name: 'purge',
     arguments: ['<name>', '<state>'],
     description: 'delete the completed, dead or cancelled jobs',
@@ -266,12 +282,13 @@ const actions: readonly Action[] = [
 
 export const queues: Listing = {
   name: 'queues',
-  description: 'list job queues and their jobs, show, change or delete jobs, or pause a queue',
+  description: 'list job queues and their jobs, add, show, change or delete jobs, or pause a queue',
   argument: ['name', 'list the jobs of this queue, without their payloads'],
   examples: [
     'quorate queues --engine postgres://app@db.example/shop',
     'quorate queues emails --state dead',
     'quorate queues show emails 126bdca8ab74e5eeac96cbcc',
+    `quorate queues add emails '{"to":"bob@example.com"}'`,
     'quorate queues redrive emails --all',
     'quorate queues cancel emails --all --key acme',
     'quorate queues purge emails completed',
@@ -281,9 +298,11 @@ export const queues: Listing = {
     new Option('--limit <count>', `the most jobs to list per state (default: ${LIMIT_DEFAULT})`).argParser(
       wholeNumber(1),
     ),
-    new Option('--key <key>', 'cancel only the jobs with this key'),
-    new Option('--priority <number>', 'the new priority; a higher one runs first').argParser(wholeNumber(-1000, 1000)),
-    new Option('--delay <seconds>', 'the new delay, from now').argParser(delaySeconds),
+    new Option('--key <key>', 'the key of the job to add, or of the jobs to cancel'),
+    new Option('--id <id>', 'the id of the job to add; nothing is added while it is in use'),
+    new Option('--unencoded', 'store the payload in plain text, although the application uses a codec'),
+    new Option('--priority <number>', 'the priority; a higher one runs first').argParser(wholeNumber(-1000, 1000)),
+    new Option('--delay <seconds>', 'the delay, from now').argParser(delaySeconds),
   ],
   allFlag: 'redrive every dead letter, cancel every waiting and delayed job, or delete the queue',
   actions,

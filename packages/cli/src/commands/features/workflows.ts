@@ -1,12 +1,11 @@
 import type { Coordinator, ListOptions, WorkflowRunInfo, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
 import { formatErrorDetails, toJsonText, wouldExposeSignal } from '@quorate/engines/internal';
 import { Option } from 'commander';
-import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
 import { writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
-import { type Action, type Listing, type ListingFlags, listed, tableOf } from './engine-command.ts';
+import { type Action, type Listing, type ListingFlags, listed, parsedJson, tableOf } from './engine-command.ts';
 
 const STATES = ['stuck', 'running', 'queued', 'waiting', 'failed', 'cancelled', 'terminated', 'completed'] as const;
 const COUNTS = ['queued', 'running', 'waiting', 'stuck', 'completed', 'unsuccessful'] as const;
@@ -95,14 +94,6 @@ function describe(run: WorkflowRunInfo): string {
   return [columns(facts), ...tables, columns(stack.map((line) => [line]))].join('\n').trimEnd();
 }
 
-function parsed(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    throw new SettingsError(`the value must be JSON, such as '{"amount":20}', '"text"' or null, not ${json}`);
-  }
-}
-
 /** An action whose first argument is the name of a workflow. */
 const onWorkflow =
   (
@@ -137,7 +128,7 @@ const actions: readonly Action[] = [
     description: 'send a value to a run',
     flags: ['unencoded'],
     run: onWorkflow(async (workflow, [id, signal, json], { unencoded }) => {
-      const value = parsed(json!);
+      const value = parsedJson(json!);
       if (unencoded !== true && (await wouldExposeSignal(workflow, id!, value)))
         throw new Error(
           `run ${id} is stored with a codec, but this command would store the value in plain text: send it from your application, or pass --unencoded`,

@@ -1,3 +1,4 @@
+import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import type { QueueCounts } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -25,6 +26,9 @@ export interface QueuesOptions extends ListOptions {
   readonly limit?: number | undefined;
 }
 
+/** An intake is listed only if it needs attention: it has dead letters, or no worker has drained it for this long. */
+const UNDRAINED_MS = 10_000;
+
 /** @param prefix Lists only the queues whose names start with it. */
 export async function listQueues<Tx>(
   context: Context<Tx>,
@@ -44,6 +48,8 @@ export async function listQueues<Tx>(
     .toSorted()) {
     const counts = await request(() => store.counts(name, limit));
     const oldestWaitingMs = counts.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(name));
+    const isHealthy = counts.dead + counts.delayed === 0 && (oldestWaitingMs ?? 0) < UNDRAINED_MS;
+    if (isHealthy && name.startsWith(INTAKE_PREFIX)) continue;
     queues.push({ name, ...counts, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) });
   }
   return queues;

@@ -26,8 +26,6 @@ export interface Companion {
   readonly concurrentMax: number;
   /** Its jobs never end, so `stopWhenEmpty()` does not wait for the delayed ones. */
   readonly isRecurring?: boolean;
-  /** Those who add its jobs send no notification, so its worker must keep polling. */
-  readonly isPolled?: boolean;
   /** Called when its worker starts. */
   handler(): OutcomeHandler;
 }
@@ -71,9 +69,9 @@ export class Standby {
   start(): void {
     if (!this.#leaveStandby() || this.#context.shutdown.phase !== 'open') return;
     const context = this.#context;
-    const { queue: name, concurrentMax, isPolled } = this.#companion;
+    const { queue: name, concurrentMax } = this.#companion;
     const common = workSettings(context.env, { ...this.#options, concurrentMax, keepMs: 0 });
-    const settings = { ...common, backsOff: common.backsOff && isPolled !== true, isInternal: true };
+    const settings = { ...common, isInternal: true };
     const handler = { kind: 'outcome', run: this.#companion.handler() } as const;
     const config = { context, name, store: queueStoreOf(context), schema: undefined, handler, settings };
     this.#worker = withoutAsyncContext(() =>

@@ -39,6 +39,8 @@ export interface QueueWorkerInfo {
   readonly queueConcurrentMax: number | undefined;
   /** Its `queueRateLimit`. */
   readonly queueRateLimit: Quota | undefined;
+  /** True if its coordinator has a `codec`. */
+  readonly hasCodec?: true;
   /** For the worker of a workflow, the versions that it has. */
   readonly versions?: readonly number[] | undefined;
 }
@@ -111,14 +113,18 @@ export class WorkerDirectory {
   }
 
   #report(): Report {
-    const { env, serverClock } = this.#context;
+    const { env, serverClock, values } = this.#context;
     const process = isProcessEnv(env) ? globalThis.process : undefined;
     const now = env.clock.monotonic();
     return {
       host: process?.getBuiltinModule?.('node:os')?.hostname(),
       pid: process?.pid,
       seenAtMs: Math.floor(serverClock.now()),
-      workers: [...this.#workers].map(([report, startedAt]) => ({ ...report(), ageMs: Math.floor(now - startedAt) })),
+      workers: [...this.#workers].map(([report, startedAt]) => ({
+        ...report(),
+        ...(values.hasCodec && { hasCodec: true }),
+        ageMs: Math.floor(now - startedAt),
+      })),
     };
   }
 }

@@ -6,20 +6,17 @@ import { scheduleCompanion } from '../schedule/timers.ts';
 import type { WorkflowStartOptions } from './options.ts';
 import { queueOf } from './storage/format.ts';
 
-interface Owner {
-  readonly name: string;
-  start(id: string, input: never, options: WorkflowStartOptions): Promise<unknown>;
-}
+/** Starts a run on behalf of a schedule or of SQL. */
+export type StartRun = (id: string, input: unknown, options: WorkflowStartOptions) => Promise<void>;
 
-export function companionsOf(context: Context<unknown>, workflow: Owner): Companion[] {
-  const { name } = workflow;
+export function companionsOf(context: Context<unknown>, name: string, start: StartRun): Companion[] {
   return [
     scheduleCompanion(context, {
       queue: queueOf(name),
       subject: `workflow ${name}`,
       unfinished: ['waiting', 'delayed', 'running', 'dead'],
       start: (id, input, options) =>
-        workflow.start(id, context.values.decode(input) as never, options).catch((error: unknown) => {
+        start(id, context.values.decode(input), options).catch((error: unknown) => {
           // An earlier attempt has started this time, before the schedule's input was changed.
           if (!(error instanceof EngineError && error.code === 'mismatch')) throw error;
         }),

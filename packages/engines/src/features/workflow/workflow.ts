@@ -3,7 +3,6 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import type { QueueWorker } from '../queue/worker.ts';
-import { companionsOf } from './companions.ts';
 import { startWorker } from './execution/worker.ts';
 import {
   type Definition,
@@ -86,7 +85,12 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
    * its runs finish their current steps and continue on another worker.
    */
   work(options: WorkflowWorkOptions = {}): QueueWorker {
-    return startWorker(this.#definition, this.store, options, companionsOf(this.#definition.context, this));
+    return startWorker(
+      this.#definition,
+      this.store,
+      options,
+      async (id, input, own) => void (await this.start(id, input as I, own)),
+    );
   }
 
   /**

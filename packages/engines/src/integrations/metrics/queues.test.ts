@@ -9,13 +9,19 @@ const samples = async (registry: Registry): Promise<string[]> =>
 
 test('a scrape reads the depth and the age of queues once, and survives an outage', async () => {
   let queues: unknown;
+  let schedules: unknown;
   await simulated(async (open, env) => {
     const { shared, queue } = open();
     await queue.addMany([{ data: 1 }, { data: 2 }, { data: 3, delayMs: 60_000 }]);
+    await queue.schedules.put('s', { everyMs: 1 });
     await sleep(env, 5000);
+    schedules = await shared.schedules();
     queues = await shared.queues();
   });
-  const source = { queues: vi.fn().mockResolvedValueOnce(queues).mockRejectedValue(new Error('unreachable')) };
+  const source = {
+    schedules: vi.fn().mockResolvedValue(schedules),
+    queues: vi.fn().mockResolvedValueOnce(queues).mockRejectedValue(new Error('unreachable')),
+  };
   const registry = new Registry();
   const measuring = measureQueues(registry, source);
   expect(await samples(registry)).toEqual(
@@ -23,6 +29,8 @@ test('a scrape reads the depth and the age of queues once, and survives an outag
       'quorate_queue_jobs{queue="q",state="waiting"} 2',
       'quorate_queue_jobs{queue="q",state="dead"} 0',
       'quorate_queue_oldest_waiting_seconds{queue="q"} 5',
+      'quorate_schedules_active{kind="queue",name="q"} 1',
+      expect.stringMatching(/^quorate_schedules_overdue_seconds{kind="queue",name="q"} 4\.99/),
       'quorate_queue_up 1',
     ]),
   );

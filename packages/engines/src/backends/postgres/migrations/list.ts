@@ -3,6 +3,7 @@
 import type { Migration } from '../../sql/migrations.ts';
 import { actorSchema } from '../actors.ts';
 import { kvSchema } from '../kv/tables.ts';
+import { intakeFunctions } from '../queues/functions.ts';
 import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { streamSchema } from '../streams/statements.ts';
@@ -113,5 +114,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 7, steps: [queuePriorityIndex(tables)] },
   { version: 8, steps: [queueListTable(tables)] },
   { version: 9, steps: streamSchema(tables) },
-  { version: 10, steps: queueVersionSchema(tables) },
+  { version: 10, steps: [...queueVersionSchema(tables), ...intakeFunctions(tables)] },
 ];

@@ -9,8 +9,9 @@ import type { Query } from '../client.ts';
 import { KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
-import { migrationScript, schemaOf, WEB_ROLES } from './script.ts';
+import { migrationScript, schemaOf } from './script.ts';
 import { sequencesBehind } from './sequences.ts';
+import { WEB_ROLES } from './web-roles.ts';
 
 export interface PrepareOptions {
   readonly schema: string | undefined;

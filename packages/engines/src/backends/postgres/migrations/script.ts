@@ -1,12 +1,10 @@
 /** Turns the migrations into the SQL of `shared.migration`. */
+
 import { creatingSteps } from '../../sql/migrations.ts';
 import { quoteIdentifier, quoteLiteral, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
 import { advanceSequences } from './sequences.ts';
-
-/** A query for the roles under which REST gateways (Supabase, Neon, PostgREST) run requests from the internet. */
-export const WEB_ROLES = `select oid from pg_roles
-      where rolname in ('anon', 'anonymous', 'authenticated', 'web_anon') and rolname not in (current_user, session_user)`;
+import { WEB_ROLES } from './web-roles.ts';
 
 /** A query for the schema of the table that the SQL expression `name` names. It returns no row if there is none. */
 export const schemaOf = (name: string): string =>

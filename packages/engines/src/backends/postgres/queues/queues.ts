@@ -78,6 +78,7 @@ const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly limitsRunning: boolean = true;
+  readonly hasIntake: boolean = true;
   readonly #env: EngineEnv;
   readonly #tables: Tables;
   readonly #sql: QueueStatements;

@@ -6,12 +6,13 @@ import type { Running } from '../../../runtime/declarations.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
 import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
-import { type Companion, withCompanions } from '../../queue/companions.ts';
+import { withCompanions } from '../../queue/companions.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
+import { companionsOf, type StartRun } from '../companions.ts';
 import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, type RunData } from '../storage/format.ts';
-import type { RunStore } from '../storage/run-store.ts';
-import { relay } from '../storage/signal-relay.ts';
+import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
+import { type RelayedStart, relay } from '../storage/signal-relay.ts';
 import { Activation, type WorkerState } from './activation.ts';
 import { RunCache } from './run-cache.ts';
 
@@ -30,7 +31,7 @@ export function startWorker(
   definition: Definition,
   store: RunStore,
   options: WorkflowWorkOptions,
-  companions: readonly Companion[],
+  start: StartRun,
 ): QueueWorker {
   checkKnown('workflow.work', options, OPTIONS);
   const { context, name, version, functions } = definition;
@@ -41,12 +42,17 @@ export function startWorker(
     advice: 'stop the first worker, or use another name or version',
   };
   const worker = context.declarations.start(declaration, () =>
-    withCompanions(context, runWorker(definition, store, options), companions, options),
+    withCompanions(context, runWorker(definition, store, options, start), companionsOf(context, name, start), options),
   );
   return stopOnAbort(context, options.signal, worker);
 }
 
-function runWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker & Running {
+function runWorker(
+  definition: Definition,
+  store: RunStore,
+  options: WorkflowWorkOptions,
+  start: StartRun,
+): QueueWorker & Running {
   const { context, name } = definition;
   const { concurrentMax, ttlMs = 10_000, pollMs, keepMs } = options;
   const draining = new AbortController();
@@ -68,6 +74,9 @@ function runWorker(definition: Definition, store: RunStore, options: WorkflowWor
     return new Activation(state, claim, data).run(run);
   };
 
+  const receive = (data: RelayedSignal | RelayedStart): Promise<void> =>
+    'start' in data ? start(data.id, data.start.input, {}) : relay(store, data, definition);
+
   const workers = [
     store.jobQueue.workOn(
       execute,
@@ -77,11 +86,12 @@ function runWorker(definition: Definition, store: RunStore, options: WorkflowWor
   ];
   if (store.acceptsTransactions)
     workers.push(
-      store.signalQueue.work(({ data }) => relay(store, data, definition), {
+      store.signalQueue.work(({ data }) => receive(data), {
         concurrentMax: 100,
         ttlMs,
         pollMs,
-        keepMs,
+        // What SQL has stored is not encoded.
+        keepMs: 0,
         keepDeadMs: options.keepMs,
       }),
     );

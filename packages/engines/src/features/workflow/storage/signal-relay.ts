@@ -1,6 +1,7 @@
 /**
  * Delivers the signals that were sent in a transaction. A write to the inbox would lock the run until the commit, so
- * such a signal is first a job of the workflow's signal queue, with the run's job id as its key.
+ * such a signal is first a job of the workflow's signal queue, with the run's job id as its key. The SQL
+ * functions use the same queue and key, also to start a run, so that a signal cannot overtake the start.
  */
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import { jobIdOf, type RunLimits, type Signal } from './format.ts';
@@ -11,7 +12,13 @@ const SIGNALS_PER_READ = 16;
 
 const relayed = (signal: Signal): Signal => ({ ...signal, isTransactional: true });
 
-/** Handles a job of the signal queue. It becomes a dead letter if the run cannot receive the signal. */
+/** The payload of a job from `quorate_start_run()`. */
+export interface RelayedStart {
+  readonly id: string;
+  readonly start: { readonly input?: unknown };
+}
+
+/** Handles a signal of the signal queue. It becomes a dead letter if the run cannot receive the signal. */
 export async function relay(store: RunStore, { id, message }: RelayedSignal, limits: RunLimits): Promise<void> {
   const jobId = jobIdOf(store.workflow, id);
   const result = await store.signal(jobId, relayed(message), limits);

@@ -1,0 +1,88 @@
+/** The migration step for a function that other programs call. It runs with its owner's rights, so few may call it. */
+import type { MigrationStep } from '../../sql/migrations.ts';
+import { quoteLiteral, type Tables, tablesIn } from '../schema.ts';
+import { WEB_ROLES } from './web-roles.ts';
+
+/** The migration replaces these in the body of a routine. */
+const PLACEHOLDER = 'quorate schema';
+const OWN_NAME = '@own_name';
+
+/** The tables as the body of a routine names them. It cannot rely on its caller's `search_path`. */
+export const ROUTINE_TABLES: Tables = tablesIn(PLACEHOLDER);
+
+export interface Routine {
+  readonly name: string;
+  /** Each is `name type`, optionally followed by a default. */
+  readonly parameters: readonly string[];
+  readonly returns: string;
+  /** PL/pgSQL declarations. */
+  readonly variables: string;
+  /** PL/pgSQL statements. */
+  readonly body: string;
+}
+
+/** Raises `invalid_parameter_value` unless `condition` is true. */
+export const check = (condition: string, message: string): string =>
+  `if (${condition}) is not true then raise exception using errcode = '22023', message = ${quoteLiteral(message)}; end if;`;
+
+export const utf8 = (text: string): string => `convert_to(${text}, 'UTF8')`;
+
+export const checkText = (parameter: string, maxBytes: number): string =>
+  check(`octet_length(${utf8(parameter)}) between 1 and ${maxBytes}`, `${parameter} must have 1 to ${maxBytes} bytes`);
+
+/** JavaScript would round a larger integer, such as an id. */
+export const checkJson = (parameter: string, maxBytes: number): string =>
+  [
+    check(`${parameter} is not null`, `${parameter} must not be NULL: pass a JSON value, such as 'null'`),
+    check(`octet_length(${parameter}::text) <= ${maxBytes}`, `${parameter} must be at most ${maxBytes} bytes of JSON`),
+    check(
+      `not jsonb_path_exists(${parameter}, 'strict $.** ? (@.type() == "number") ? (@.abs() > ${Number.MAX_SAFE_INTEGER})')`,
+      `${parameter} has a number beyond ${Number.MAX_SAFE_INTEGER}, which JavaScript would round: pass it as a string`,
+    ),
+  ].join('\n');
+
+/** An expression for 24 random hexadecimal digits. PostgreSQL 12 lacks `gen_random_uuid()`. */
+export const RANDOM_ID: string = `left(encode(sha256(${utf8(`concat_ws(' ', random(), random(), clock_timestamp(), pg_backend_pid())`)}), 'hex'), 24)`;
+
+/**
+ * Wakes the listeners of a topic at the commit. A transaction that notifies holds a server-wide lock while it commits,
+ * so only one at a time does, and the others rely on polling. A prepared transaction must not notify.
+ */
+export const notify = (topic: string): string => `if current_setting('max_prepared_transactions') = '0'
+  and pg_try_advisory_xact_lock(hashtextextended('quorate notify', 0)) then
+  perform pg_notify(l.channel, 'queue/' || ${topic}) from ${ROUTINE_TABLES.queueListener} l where l.queue = ${topic} and l.until > now();
+end if;`;
+
+/**
+ * Creates the function beside the tables, unless it is up to date. Grants that were added later stay. A restore without
+ * privileges opens every function to `public`, so the function also checks that itself.
+ */
+export function routine(tables: Tables, { name, parameters, returns, variables, body }: Routine): MigrationStep {
+  const signature = `${name}(${parameters.map((each) => each.split(' ')[1]).join(', ')})`;
+  const source = `#variable_conflict use_variable
+declare ${variables}
+begin
+if has_function_privilege('public', ${OWN_NAME}, 'execute') then
+  raise exception using errcode = '42501', message = 'public must not have access to ${name}(): revoke it, and grant it to roles';
+end if;
+${body}
+end`;
+  const definition = `create or replace function %s.${name}(${parameters.join(', ')}) returns ${returns}
+      language plpgsql security definer set search_path = pg_catalog, pg_temp as %L`;
+  return {
+    sql: `declare
+    home text := (select relnamespace::regnamespace::text from pg_class where oid = to_regclass(${quoteLiteral(tables.record)}));
+    own_name text := home || '.${signature}';
+    source text := replace(replace(${quoteLiteral(source.replaceAll('\n', '\n      '))},
+      '"${PLACEHOLDER}"', home), '${OWN_NAME}', quote_literal(own_name));
+    former oid := to_regprocedure(own_name);
+  begin
+    if not exists (select from pg_proc where oid = former and prosrc = source) then
+      execute format(${quoteLiteral(definition)}, home, source);
+    end if;
+    for command in select 'public' where former is null union all
+      select oid::regrole::text from (${WEB_ROLES}) web where former is null
+    loop execute format('revoke all on function %s from %s', own_name, command); end loop;
+  end;`,
+  };
+}

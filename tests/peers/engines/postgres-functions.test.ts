@@ -1,0 +1,133 @@
+import { postgres } from '@quorate/engines/postgres';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+
+const programs = postgresPrograms();
+const QUICK = { pollMs: 50 };
+const SOON = { timeout: 10_000, interval: 20 };
+const codec = {
+  encode: (text: string) => Buffer.from(text).toString('hex'),
+  decode: (text: string) => Buffer.from(text, 'hex').toString(),
+};
+const withAmount = {
+  '~standard': {
+    version: 1,
+    validate: (value: unknown) => (Object(value).amount > 0 ? { value } : { issues: [{ message: 'no amount' }] }),
+  },
+} as const;
+
+describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () => {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!);
+  });
+  afterAll(() => server?.stop());
+
+  async function open(schema: string) {
+    const options = `-c search_path=${schema}`;
+    const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres', options });
+    const shared = postgres(pool, { schema, codec, onWarning() {} });
+    onTestFinished(() => shared.close().then(() => pool.end()));
+    await shared.prepare();
+    return { shared, pool };
+  }
+
+  test('a trigger adds jobs with its transaction, in the order of their key, through the codec and the schema', async () => {
+    const { shared, pool } = await open('jobs');
+    await pool.query(`create table orders (amount int);
+      create function on_order() returns trigger language plpgsql as $$
+        begin perform quorate_add_job('bills', to_jsonb(new), key => 'acme'); return null; end $$;
+      create trigger bill after insert on orders for each row execute function on_order()`);
+    await pool.query('begin; insert into orders values (99); rollback');
+    await pool.query('insert into orders values (1), (0), (2), (3)');
+    const bills = shared.queue('bills', { schema: withAmount });
+    const seen: unknown[] = [];
+    bills.work(({ data }) => void seen.push(data), QUICK);
+    await expect.poll(() => seen, SOON).toEqual([{ amount: 1 }, { amount: 2 }, { amount: 3 }]);
+    expect((await bills.list('dead')).jobs).toMatchObject([{ data: { amount: 0 } }]);
+    const plain = async () =>
+      (await pool.query(`select from quorate_queue_job where data::text like '%amount%'`)).rowCount;
+    await expect.poll(plain, SOON).toBe(0);
+    expect((await shared.queues()).map(({ name }) => name)).toEqual(['bills']);
+  });
+
+  test('an id adds a job once, and run_at delays it', async () => {
+    const { shared, pool } = await open('ids');
+    const add = `select quorate_add_job('q', '1', id => 'once', run_at => '2999-01-01Z') as id`;
+    expect([(await pool.query(add)).rows, (await pool.query(add)).rows]).toEqual([[{ id: 'once' }], [{ id: 'once' }]]);
+    const queue = shared.queue('q');
+    await queue.work(() => {}).stopWhenEmpty();
+    expect((await queue.list('delayed')).jobs).toMatchObject([{ id: 'once', runAt: new Date('2999-01-01Z') }]);
+  });
+
+  test('signals follow the start in their transaction, and what cannot be delivered is a dead letter', async () => {
+    const { shared, pool } = await open('runs');
+    const orders = shared.workflow('örders', async (wf, input: unknown) => [
+      input,
+      await wf.receive('paid', { timeoutMs: 0 }),
+      await wf.receive('paid', { timeoutMs: 0 }),
+      await wf.receive('paid', { timeoutMs: 0 }),
+    ]);
+    await pool.query(`begin;
+      select quorate_start_run('örders', '№7', '{"$quorate": 1.0, "encodedValue": "x"}');
+      select quorate_start_run('örders', '№7', '"another input"');
+      select quorate_signal('örders', '№7', 'paid', '1', dedupe_key => 'a');
+      select quorate_signal('örders', '№7', 'paid', '2', dedupe_key => 'a');
+      select quorate_signal('örders', '№7', 'paid');
+      select quorate_signal('örders', 'unknown', 'paid');
+      commit`);
+    orders.work(QUICK);
+    await expect.poll(() => orders.get('№7'), SOON).toBeDefined();
+    expect(await orders.result('№7')).toEqual([{ $quorate: 1, encodedValue: 'x' }, 1, true, undefined]);
+    const errors = async () =>
+      (await shared.queue('workflow-signals/örders').list('dead')).jobs.map(({ error }) => error).toSorted();
+    await expect
+      .poll(errors, SOON)
+      .toEqual([expect.stringContaining('does not exist'), expect.stringContaining('another input')]);
+    expect((await shared.queues()).map(({ name }) => name)).toContain('workflow-signals/örders');
+  });
+
+  test('an idle worker is notified', async () => {
+    const { shared, pool } = await open('idle');
+    const echo = shared.workflow('echo', async () => 1);
+    echo.work({ pollMs: 60_000 });
+    const listeners = async () =>
+      (await pool.query(`select from quorate_queue_listener where queue ~ 'signals'`)).rowCount;
+    await expect.poll(listeners, SOON).toBe(1);
+    await pool.query(`select pg_sleep(0.1), quorate_start_run('echo', '1')`);
+    await expect.poll(async () => (await echo.get('1'))?.result, SOON).toBe(1);
+  });
+
+  test('bad input is refused in SQL', async () => {
+    const { pool } = await open('bad');
+    for (const call of [
+      `quorate_add_job(null, '1')`,
+      `quorate_add_job('workflow/x', '1')`,
+      `quorate_add_job('q', null)`,
+      `quorate_add_job('q', '{"ids": [9007199254740993]}')`,
+      `quorate_add_job('q', to_jsonb(repeat('x', 1048576)))`,
+      `quorate_add_job('q', '1', id => '')`,
+      `quorate_add_job('q', '1', run_at => 'infinity')`,
+      `quorate_start_run('a/b', '1')`,
+      `quorate_start_run('w', repeat('é', 257))`,
+      `quorate_signal('w', '1', null)`,
+    ])
+      await expect(pool.query(`select ${call}`), call).rejects.toMatchObject({ code: '22023' });
+  });
+
+  test('a role needs a grant for a function and none for the tables, and public cannot be given one', async () => {
+    const setup = await open('setup');
+    await setup.pool.query(`create role anon; create role client; create schema guarded;
+      grant usage on schema guarded to public;
+      alter default privileges in schema guarded grant execute on functions to anon`);
+    const { shared, pool } = await open('guarded');
+    const addAs = (role: string) => pool.query(`set local role ${role}; select quorate_add_job('q', '1')`);
+    for (const role of ['anon', 'client']) await expect(addAs(role)).rejects.toMatchObject({ code: '42501' });
+    await pool.query('grant execute on function quorate_add_job to client');
+    await pool.query(shared.migration);
+    await addAs('client');
+    await pool.query('grant execute on function quorate_add_job to public');
+    await expect(addAs('anon')).rejects.toThrow('public must not have access');
+  });
+});
