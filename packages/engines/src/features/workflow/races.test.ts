@@ -4,7 +4,23 @@ import { DAY, permanent, simulated, untilAborted } from './workflow.fixture.ts';
 
 const slowly = async (wf: WorkflowScope): Promise<void> => void (await wf.sleep('wait', 1000));
 
+const paid = async (wf: WorkflowScope): Promise<boolean> => (await wf.receive('payment')) === 'paid';
+const paidWithin = async (wf: WorkflowScope, depth: number): Promise<unknown> => {
+  await undefined;
+  return depth === 0 ? paid(wf) : paidWithin(wf, depth - 1);
+};
+const paidLater = async (wf: WorkflowScope): Promise<boolean> => {
+  await wf.sleep('ask', 2000);
+  return await paid(wf);
+};
+
 test.each<[string, (wf: WorkflowScope) => Promise<unknown>]>([
+  ['a race in an async function', (wf) => Promise.race([paid(wf), slowly(wf)])],
+  ['a race in deeply nested async functions', (wf) => Promise.race([paidWithin(wf, 10_000), slowly(wf)])],
+  ['a race before its async function has called it', (wf) => Promise.race([paidLater(wf), slowly(wf)])],
+  ['a race within Promise.allSettled', (wf) => Promise.race([Promise.allSettled([paid(wf)]), slowly(wf)])],
+  ['a race within wf.race()', (wf) => Promise.race([wf.race([paid]), slowly(wf)])],
+  ['wf.race() in then()', (wf) => wf.race([wf.sleep('ask', 1).then(() => wf.receive('payment')), slowly])],
   ['a race', (wf) => Promise.race([wf.receive('payment'), wf.sleep('wait', 1000)])],
   ['a race with a timeout', (wf) => Promise.race([wf.receive('payment', { timeoutMs: DAY }), wf.sleep('wait', 1000)])],
   ['a race behind then()', (wf) => Promise.race([wf.receive('payment').then(String).finally(String), slowly(wf)])],
@@ -98,15 +114,56 @@ test('a reused promise, a timeout and receives that overlap get their signals in
     expect([await reminders.result('1'), warnings]).toEqual([[4, 3, 4], []]);
   }));
 
-test('a receive behind an async function that has lost a Promise.race makes the run stuck', () =>
-  simulated(async ({ shared }) => {
-    const paid = async (wf: WorkflowScope): Promise<boolean> => (await wf.receive('payment')) === 'paid';
+test('an async function that has lost a race gets its signal when it is awaited again', () =>
+  simulated(async ({ shared, pass }) => {
     const orders = shared.workflow('orders', async (wf) => {
-      while (!(await Promise.race([paid(wf), slowly(wf)])));
+      const payment = paid(wf);
+      while (!(await Promise.race([payment, slowly(wf)]))) await wf.step('remind', () => pass(5000));
+      return 'done';
     });
     orders.work();
     await orders.start('1');
-    await expect(orders.result('1')).rejects.toThrow(/stuck: wf.receive\('payment'\).* use wf.race\(\)/);
+    await pass(3000);
+    await orders.signal('1', 'payment', 'paid');
+    expect(await orders.result('1')).toBe('done');
+  }));
+
+test('an async function beside a race, and a loser of wf.race() that cleans up, still take their signals', () =>
+  simulated(async ({ shared, pass }) => {
+    const orders = shared.workflow('orders', async (wf) => {
+      const seen: unknown[] = [];
+      const loser = paidLater(wf);
+      void (async () => seen.push(await wf.receive('note')))();
+      await Promise.race([loser, slowly(wf)]);
+      const build = (wf: WorkflowScope): Promise<unknown> =>
+        wf.receive('built').catch(async () => seen.push(await wf.receive('stopped', { cleanup: true })));
+      await wf.race([build, slowly]);
+      await wf.sleep('rest', 10_000);
+      return seen;
+    });
+    orders.work();
+    await orders.start('1');
+    await pass(5000);
+    for (const name of ['note', 'stopped']) await orders.signal('1', name, name);
+    expect(await orders.result('1')).toEqual(['note', 'stopped']);
+  }));
+
+test('await and then() continue in the order in which they were used', () =>
+  simulated(async ({ shared }) => {
+    const orders = shared.workflow('orders', async (wf) => {
+      const seen: number[] = [];
+      const step = wf.step('a', () => {});
+      const awaiting = async (number: number): Promise<void> => {
+        await step;
+        seen.push(number);
+      };
+      for (const first of [1, 4])
+        await Promise.all([awaiting(first), step.then(() => seen.push(first + 1)), awaiting(first + 2)]);
+      return seen;
+    });
+    orders.work();
+    await orders.start('1');
+    expect(await orders.result('1')).toEqual([1, 2, 3, 4, 5, 6]);
   }));
 
 test('wf.race() settles before its losers have ended, and lets them clean up', () =>
@@ -177,7 +234,7 @@ test('a step that is not awaited is cancelled, and reported', () =>
 
 test('the combinators of Promise are the native ones outside the function', () =>
   simulated(async ({ shared }) => {
-    const combinators = (): unknown[] => [Promise.race, Promise.any, Promise.all];
+    const combinators = (): unknown[] => [Promise.race, Promise.any, Promise.all, Promise.allSettled];
     const before = combinators();
     const orders = shared.workflow('orders', (wf) => wf.step('a', () => void expect(combinators()).toEqual(before)));
     orders.work();

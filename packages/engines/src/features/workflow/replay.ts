@@ -50,7 +50,7 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
   const entries = journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode'));
   const host = new FunctionHost(definition.context.env);
   host.kernel.recorded(entries);
-  await host.start(run, { id, input });
+  await host.start(run, { format, id, input });
   for (;;) {
     const progress = host.kernel.next(0);
     if (progress.kind === 'stuck') return describeDefect(progress);

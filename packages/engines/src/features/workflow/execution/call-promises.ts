@@ -2,63 +2,19 @@
  * Follows what a workflow function does with the promises of its calls, so that a `receive` that has lost a race takes
  * no signal, and `wf.race()` can find the calls behind its losers.
  *
- * They are native promises with another prototype, which sees `then()` and `await`. It does not change their timing.
+ * They are native promises with another prototype, which sees `then()` and `await`. If the function is traced, so are
+ * the promises of its async functions. See docs/decisions/0049-workflow-semantics.md.
  */
-import { isPlainPromise, observe, PromiseOwner } from './rejections.ts';
-
-/** What is behind a promise that does not derive from another. */
-export interface Origin {
-  readonly owner?: PromiseOwner;
-  setAwaited?(isAwaited: boolean): void;
-  cancel(): void;
-}
-
-/** A promise of a call, or one that derives from such promises. */
-class Link {
-  /** Whether it also depends on a promise that is not followed, such as that of an async function. */
-  isOpaque: boolean;
-  /** The function that has made its calls. */
-  readonly owner: PromiseOwner | undefined;
-  readonly #origin: Origin | undefined;
-  #sources: readonly Link[];
-  /** The number of `await`s, and of derived promises that are awaited. Undefined until there has been one. */
-  #users: number | undefined;
-  #isSettled = false;
-
-  constructor(sources: readonly Link[], origin?: Origin) {
-    this.#sources = sources;
-    this.#origin = origin;
-    this.owner = origin?.owner ?? sources[0]?.owner;
-    this.isOpaque = sources.some(({ isOpaque }) => isOpaque);
-    for (const source of sources) source.addUsers(1);
-  }
-
-  /** A promise that has not been used yet counts as awaited, because that may come later. */
-  get #isAwaited(): boolean {
-    return !this.#isSettled && this.#users !== 0;
-  }
-
-  addUsers(count: number): void {
-    const wasAwaited = this.#isAwaited;
-    this.#users = (this.#users ?? 0) + count;
-    if (this.#isAwaited === wasAwaited) return;
-    this.#origin?.setAwaited?.(!wasAwaited);
-    for (const source of this.#sources) source.addUsers(wasAwaited ? -1 : 1);
-  }
-
-  readonly settle = (): void => {
-    if (this.#isAwaited) for (const source of this.#sources) source.addUsers(-1);
-    this.#isSettled = true;
-    this.#sources = [];
-  };
-
-  cancel(): void {
-    this.#origin?.cancel();
-    for (const source of this.#sources) source.cancel();
-  }
-}
+import { Link, type Origin } from './promise-link.ts';
+import { isPlainPromise, observe, type PromiseJob, PromiseOwner } from './rejections.ts';
 
 const links = new WeakMap<object, Link>();
+/** The promises that only pass on the outcome of another. Whoever has made one has also counted its use. */
+const relays = new WeakSet<object>();
+/** The promise whose constructor has just been read, as `await` does before it creates the wrapper. */
+let beingWrapped: Promise<unknown> | undefined;
+/** The job in which a method of a followed promise was last read. */
+let readIn: PromiseJob | undefined;
 /** Set while this file calls a native method, whose use of the promise it accounts for itself. */
 let isNative = false;
 
@@ -72,20 +28,71 @@ function natively<T>(call: () => T): T {
   }
 }
 
-const deriving = (name: 'then' | 'finally'): PropertyDescriptor => ({
-  value(this: Promise<unknown>, ...callbacks: unknown[]): Promise<unknown> {
-    const derived = natively(() => Reflect.apply(Promise.prototype[name], this, callbacks) as Promise<unknown>);
-    return isNative ? derived : attach(derived, new Link([links.get(this)!]));
-  },
-  writable: true,
-  configurable: true,
+const isFollowed = (value: unknown): value is Promise<unknown> =>
+  value instanceof Promise && Object.getPrototypeOf(value) === PROTOTYPE;
+
+/** Returns the link of a promise that has the {@link PROTOTYPE}, or that is being resolved with such a promise. */
+function linkOf(promise: Promise<unknown>): Link {
+  const known = links.get(promise);
+  if (known !== undefined) return known;
+  const link = register(promise, new Link([]));
+  link.isOpaque = true;
+  return link;
+}
+
+/** Returns a promise that settles as late as an `await` of this one continues, so that the two keep their order. */
+function relayOf(promise: Promise<unknown>): Promise<unknown> {
+  const relay = new Promise((resolve) => resolve(promise));
+  relays.add(relay);
+  return relay;
+}
+
+function deriving(name: 'then' | 'finally'): PropertyDescriptor {
+  function method(this: Promise<unknown>, ...callbacks: unknown[]): Promise<unknown> {
+    const derive = (from: Promise<unknown>): Promise<unknown> =>
+      natively(() => Reflect.apply(Promise.prototype[name], from, callbacks) as Promise<unknown>);
+    if (isNative) return derive(this);
+    const { current, job } = PromiseOwner;
+    const link = linkOf(this);
+    // To resolve a promise with this one, the runtime reads `then` at once, and calls it in a job of that promise.
+    if (current?.isTraced && job !== undefined && job !== readIn) {
+      if (!relays.has(job.promise)) linkOf(job.promise).waitFor(link);
+      return derive(this);
+    }
+    if (current === undefined && link.isOpaque && link.owner === undefined) {
+      // The promise has left the function, so what derives from it belongs to the application.
+      link.addUsers(1);
+      return derive(this);
+    }
+    return attach(derive(current?.isTraced ? relayOf(this) : this), new Link([link]));
+  }
+  return {
+    get() {
+      readIn = PromiseOwner.job;
+      return method;
+    },
+    set(this: object, value: unknown) {
+      Object.defineProperty(this, name, { value, writable: true, configurable: true });
+    },
+    configurable: true,
+  };
+}
+
+/** Any constructor but `Promise` makes `await` wrap a promise in a new one, whose parent is the async function's. */
+const WRAPPED: unknown = /* @__PURE__ */ Object.defineProperty(class extends Promise<unknown> {}, 'name', {
+  value: 'Promise',
 });
 
 const PROTOTYPE: object = /* @__PURE__ */ Object.create(Promise.prototype, {
   // `await` reads this, and calls no method if it is `Promise`.
   constructor: {
-    get(this: object) {
-      if (!isNative) links.get(this)?.addUsers(1);
+    get(this: Promise<unknown>) {
+      if (isNative || !isFollowed(this)) return Promise;
+      if (PromiseOwner.current?.isTraced) {
+        beingWrapped = this;
+        return WRAPPED;
+      }
+      linkOf(this).addUsers(1);
       return Promise;
     },
   },
@@ -93,9 +100,28 @@ const PROTOTYPE: object = /* @__PURE__ */ Object.create(Promise.prototype, {
   finally: deriving('finally'),
 });
 
-function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
-  observe(promise, link.settle, link.settle);
+/** Call this for each promise that a traced function creates. Returns true if it is the wrapper of an `await`. */
+export function trace(promise: Promise<unknown>, parent: Promise<unknown> | undefined): boolean {
+  const awaited = beingWrapped;
+  beingWrapped = undefined;
+  if (parent === undefined) {
+    if (isPlainPromise(promise)) Object.setPrototypeOf(promise, PROTOTYPE);
+    return false;
+  }
+  if (awaited === undefined || isNative || awaited === parent) return false;
+  relays.add(promise);
+  linkOf(parent).waitFor(linkOf(awaited));
+  return true;
+}
+
+function register(promise: Promise<unknown>, link: Link): Link {
+  natively(() => observe(promise, link.settle, link.settle));
   links.set(promise, link);
+  return link;
+}
+
+function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
+  register(promise, link);
   return Object.setPrototypeOf(promise, PROTOTYPE);
 }
 
@@ -110,7 +136,7 @@ export const cancelPromise = (promise: Promise<unknown>): void => links.get(prom
 type Combinator = (this: unknown, members: Iterable<unknown>) => Promise<unknown>;
 
 function combine(combinator: () => Promise<unknown>, members: readonly unknown[]): Promise<unknown> {
-  const sources = members.flatMap((member) => links.get(member as object) ?? []);
+  const sources = members.filter(isFollowed).map(linkOf);
   if (sources.length === 0) return combinator();
   const link = new Link(sources);
   link.isOpaque ||= members.some(isOpaque);
@@ -119,7 +145,7 @@ function combine(combinator: () => Promise<unknown>, members: readonly unknown[]
 
 const isOpaque = (member: unknown): member is Promise<unknown> => member instanceof Promise && !links.has(member);
 
-/** Counts the async functions that are still running when a race has been decided. */
+/** Without tracing, counts the async functions that are still running when a race has been decided. */
 function countLosers(race: Promise<unknown>, members: readonly unknown[], owner: PromiseOwner): void {
   const running = new Set(members.filter(isPlainPromise));
   if (running.size === 0) return;
@@ -147,16 +173,16 @@ const isCollection = (value: unknown): boolean =>
 /** `Promise.race()` for promises that are followed. */
 export const raceOf = (members: readonly Promise<unknown>[], onDecided: () => void): Promise<unknown> => {
   const race = natively(() => Promise.race(members));
-  observe(race, onDecided, onDecided);
+  natively(() => observe(race, onDecided, onDecided));
   return attach(race, new Link(members.map((member) => links.get(member)!)));
 };
 
 /**
- * Wraps the combinators that can settle before their members, and returns a function that restores them. A member has
- * no other way to learn that it has lost. For other promises, the wrappers do what the originals do.
+ * Wraps the combinators, and returns a function that restores them. A member has no other way to learn that it has
+ * lost. For other promises, the wrappers do what the originals do.
  */
 export function watchCombinators(): () => void {
-  const restorers = (['race', 'any', 'all'] as const).map((name) => {
+  const restorers = (['race', 'any', 'all', 'allSettled'] as const).map((name) => {
     const original = Promise[name] as Combinator;
     const wrapper: Combinator = function (iterable) {
       const members = isCollection(iterable) ? [...iterable] : iterable;
@@ -164,7 +190,7 @@ export function watchCombinators(): () => void {
       const combined = combine(() => original.call(this, members), members);
       // Without promise hooks, only a call among the members shows whose race it is.
       const owner = PromiseOwner.current ?? links.get(combined)?.owner;
-      if (owner !== undefined && name !== 'all') countLosers(combined, members, owner);
+      if (owner?.isTraced === false && (name === 'race' || name === 'any')) countLosers(combined, members, owner);
       return combined;
     };
     Reflect.set(Promise, name, wrapper);

@@ -22,7 +22,7 @@ import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, type RunData, storable } from '../storage/format.ts';
-import { follow, watchCombinators } from './call-promises.ts';
+import { follow, trace, watchCombinators } from './call-promises.ts';
 import { RunProgress } from './progress.ts';
 import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
 import { type Branch, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
@@ -109,7 +109,10 @@ export class FunctionHost implements ScopeTarget {
     return [...this.#owner.unhandled.values()];
   }
 
-  start(run: WorkflowFunction<never, unknown, unknown>, { id, input }: Pick<RunData, 'id' | 'input'>): Promise<void> {
+  start(run: WorkflowFunction<never, unknown, unknown>, data: Pick<RunData, 'format' | 'id' | 'input'>): Promise<void> {
+    const { format, id, input } = data;
+    // Tracing delays each await by a microtask, which could reorder the calls that the first format has recorded.
+    this.#owner.isTraced = format > 1;
     return this.#turn(() => {
       new Promise((resolve) => resolve(run(scopeOf(id, this), input as never)))
         .then((value) => this.#checked(() => awaitOutcome(this.#env, 'the workflow', value)))
@@ -166,7 +169,7 @@ export class FunctionHost implements ScopeTarget {
     return follow(this.#isInTurn ? never() : Promise.reject(error), { cancel: ignore });
   }
 
-  /** An async function that has lost a race cannot be told from one that is still needed, so neither gets a signal. */
+  /** Without tracing, an async function that has lost a race cannot be told from one that is still needed. */
   #checkReceive(name: string): void {
     if (this.#owner.losers > 0 && !this.kernel.isReplaying && this.kernel.isReceiving(name))
       throw invalid(
@@ -228,7 +231,7 @@ export class FunctionHost implements ScopeTarget {
   }
 
   async #turn(begin: () => void): Promise<void> {
-    if (turns++ === 0) unwatch = [watchPromises(), watchCombinators()];
+    if (turns++ === 0) unwatch = [watchPromises(trace), watchCombinators()];
     this.#isInTurn = true;
     try {
       this.#owner.run(begin);

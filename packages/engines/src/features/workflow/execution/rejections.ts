@@ -12,12 +12,18 @@
 /** The most that one function keeps. Only the first is reported. */
 const REJECTIONS_MAX = 100;
 
+export interface PromiseJob {
+  readonly promise: Promise<unknown>;
+}
+
 /** The promises of one workflow function. */
 export class PromiseOwner {
   /** The errors of its rejected promises that have no handler yet. */
   readonly unhandled: Map<Promise<unknown>, unknown> = new Map();
   /** The number of its async functions that have lost a `Promise.race`, and are still running. */
   losers = 0;
+  /** Whether the awaits of its async functions are followed. That needs promise hooks. */
+  isTraced = false;
   readonly #isExpected: (error: unknown) => boolean;
 
   /** @param isExpected Whether an error is not worth reporting. */
@@ -30,9 +36,16 @@ export class PromiseOwner {
     return current;
   }
 
+  /** The microtask that is running, with the promise that it will settle. */
+  static get job(): PromiseJob | undefined {
+    return job;
+  }
+
   /** Calls workflow code. {@link watchPromises} must be in effect. */
   run(code: () => void): void {
     current = stopHooks && this;
+    job = undefined;
+    this.isTraced &&= current !== undefined;
     try {
       code();
     } finally {
@@ -49,6 +62,7 @@ export class PromiseOwner {
 const owners = new WeakMap<Promise<unknown>, PromiseOwner>();
 const handled = new WeakSet<Promise<unknown>>();
 let current: PromiseOwner | undefined;
+let job: PromiseJob | undefined;
 let isObserving = false;
 let stopHooks: (() => void) | undefined;
 const thrownByCalls = new WeakSet<object>();
@@ -78,31 +92,35 @@ export function observe(
   }
 }
 
-const HOOKS = {
+/** Learns of a new promise of a traced function. Returns true if its `parent` is waiting for it, not the reverse. */
+type Tracer = (promise: Promise<unknown>, parent: Promise<unknown> | undefined) => boolean;
+
+const hooksOf = (trace: Tracer): object => ({
   init(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
     const owner = current;
     if (owner === undefined || isObserving) return;
     owners.set(promise, owner);
-    if (parent !== undefined) {
-      handled.add(parent);
-      owner.unhandled.delete(parent);
-    }
     // An exception in a hook would end the process.
     if (isPlainPromise(promise)) observe(promise, undefined, (error) => owner.rejected(promise, error));
+    if ((owner.isTraced && trace(promise, parent)) || parent === undefined) return;
+    handled.add(parent);
+    owner.unhandled.delete(parent);
   },
   before(promise: Promise<unknown>): void {
     current = owners.get(promise);
+    job = current && { promise };
   },
   after(): void {
     current = undefined;
+    job = undefined;
   },
-};
+});
 
 /** Enables the hooks, and returns a function that disables them. They slow down every promise of the process. */
-export function watchPromises(): () => void {
+export function watchPromises(trace: Tracer): () => void {
   try {
     const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
-    stopHooks = v8?.promiseHooks?.createHook(HOOKS) as (() => void) | undefined;
+    stopHooks = v8?.promiseHooks?.createHook(hooksOf(trace)) as (() => void) | undefined;
   } catch {
     // Bun only declares this API.
   }
@@ -113,5 +131,6 @@ export function watchPromises(): () => void {
     stopHooks?.();
     stopHooks = undefined;
     current = undefined;
+    job = undefined;
   };
 }

@@ -15,6 +15,7 @@ import type { Block, Program } from './program.fixture.ts';
 export const POLL_MS = 1000;
 export const TTL_MS = 3000;
 const QUEUE = queueOf(WORKFLOW);
+const STREAMS: readonly unknown[] = ['wakeups', 'endings', 'outputs'];
 const NEVER = (): Promise<never> => new Promise(() => {});
 
 export interface WorkerOptions {
@@ -148,7 +149,7 @@ export class Deployment {
       get: (store, method) => {
         const member = Reflect.get(store, method) as unknown;
         if (typeof member !== 'function') return member;
-        if (method === 'wakeups' || method === 'endings') return member.bind(store);
+        if (STREAMS.includes(method)) return member.bind(store);
         return (...parameters: unknown[]) =>
           this.#request(env, { method: String(method), parameters, worker }, () => member.apply(store, parameters));
       },

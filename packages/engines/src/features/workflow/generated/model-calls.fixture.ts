@@ -100,7 +100,7 @@ function timer({ id }: ModelCall, ms: number | undefined, { run }: Situation): E
   return startMs === undefined || ms === undefined ? [] : [{ ...instant(startMs + ms), outcome: { value: undefined } }];
 }
 
-export const isListening = ({ node, part, cancelledAt }: ModelCall, name: string): boolean =>
+const isListening = ({ node, part, cancelledAt }: ModelCall, name: string): boolean =>
   node.kind === 'receive' && node.name === name && part.isAwaited && cancelledAt === undefined;
 
 function receiveEndings(call: ModelCall, { name, timeoutMs }: Receive, situation: Situation): Ending[] {

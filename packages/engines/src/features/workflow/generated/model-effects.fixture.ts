@@ -11,7 +11,7 @@ function ensure(holds: boolean, otherwise: string): void {
 export function checkEffects(model: ModelRun, runs: ReadonlyMap<string, ObservedRun>): void {
   const { run, state, outcome } = model;
   ensure(run.state === state, `expected the run to be ${state}, but it is ${run.state}: ${run.outcome}`);
-  if (outcome === undefined || model.wasStuck) return;
+  if (outcome === undefined) return;
   const expected = 'error' in outcome ? outcome.error : outcome.value;
   ensure(run.outcome === expected, `expected the run to end with ${expected}, but it has ended with ${run.outcome}`);
   const left = model.signals.map(({ value }) => value).join();

@@ -31,13 +31,10 @@ export class Part {
     return this.hasLost || this.#parent?.isWithinLoser === true;
   }
 
-  get isWithinLosingFunction(): boolean {
-    return this.#isFunction ? this.isWithinLoser : this.#parent!.isWithinLosingFunction;
-  }
-
-  /** An async function that has lost keeps running, so it still awaits its own calls. */
+  /** A function that has been cancelled still awaits the calls with which it cleans up. */
   get isAwaited(): boolean {
-    return this.#isFunction || (!this.hasLost && this.#parent!.isAwaited);
+    if (this.#parent === undefined || (this.#isFunction && this.isCancelled)) return true;
+    return !this.hasLost && this.#parent.isAwaited;
   }
 }
 

@@ -4,7 +4,6 @@ import {
   type Ending,
   endingsOf,
   instant,
-  isListening,
   type ModelCall,
   type Signal,
   type Situation,
@@ -34,9 +33,6 @@ interface Event extends Span {
   happen(): void;
 }
 
-/** Ends the function of a run that is stuck. */
-class Stuck extends Error {}
-
 /** It follows the observed trace, and throws a {@link Disagreement} at the first line that differs. */
 export class ModelRun implements Runtime, Situation {
   readonly run: ObservedRun;
@@ -50,10 +46,8 @@ export class ModelRun implements Runtime, Situation {
   now: Span;
   /** The number of lines of the trace that agree. */
   matched = 0;
-  state: 'running' | 'stuck' | 'completed' | 'failed' | 'cancelled' = 'running';
+  state: 'running' | 'completed' | 'failed' | 'cancelled' = 'running';
   outcome: Outcome | undefined;
-  /** Whether its function was stuck, so that it has made no further call. */
-  wasStuck = false;
   readonly #surroundings: Surroundings;
   readonly #root = new Part(undefined, true);
   readonly #ids = new CallIds();
@@ -77,16 +71,8 @@ export class ModelRun implements Runtime, Situation {
       this.#end({ error: CANCELLED });
       return;
     }
-    try {
-      new ModelFunction(this).block(body, this.#root, (outcome) => this.#end(outcome));
-      while (this.pending.length > 0 && this.#deliverNext());
-    } catch (error) {
-      if (!(error instanceof Stuck)) throw error;
-      this.wasStuck = true;
-      this.state = this.run.state === 'stuck' ? 'stuck' : 'cancelled';
-      this.outcome = { error: CANCELLED };
-      return;
-    }
+    new ModelFunction(this).block(body, this.#root, (outcome) => this.#end(outcome));
+    while (this.pending.length > 0 && this.#deliverNext());
     const waiting = this.pending.find(({ part, node }) => part.isAwaited || node.kind !== 'receive');
     if (waiting !== undefined) throw new Disagreement(`${waiting.id} has never ended`);
     const extra = this.run.trace[this.matched];
@@ -138,7 +124,6 @@ export class ModelRun implements Runtime, Situation {
     for (const call of this.pending)
       if (call.part.isCancelledMember || (!call.node.cleanup && call.part.isWithinCancelled))
         call.cancelledAt ??= this.now;
-    this.#checkReceives();
     const events: Event[] = [
       ...this.pending.flatMap((call) => endingsOf(call, this).map((ending) => this.#eventOf(call, ending))),
       ...this.#cancellation(),
@@ -150,16 +135,6 @@ export class ModelRun implements Runtime, Situation {
     this.now = { fromMs: Math.max(this.now.fromMs, event.fromMs), untilMs: Math.max(this.now.untilMs, event.untilMs) };
     event.happen();
     return true;
-  }
-
-  /** While an async function that has lost is running, a receive must not begin behind another with its name. */
-  #checkReceives(): void {
-    const { state, inputs, trace } = this.run;
-    const isCancelled = state === 'cancelled' && inputs.some(({ kind }) => kind === 'cancel');
-    if ((state !== 'stuck' && !isCancelled) || this.matched < trace.length) return;
-    const hasLoser = this.pending.some(({ part }) => part.isWithinLosingFunction);
-    const names = this.pending.filter((call) => isListening(call, call.node.name)).map(({ node }) => node.name);
-    if (hasLoser && new Set(names).size < names.length) throw new Stuck();
   }
 
   #eventOf(call: ModelCall, { fromMs, untilMs, isOptional, outcome, signal }: Ending): Event {

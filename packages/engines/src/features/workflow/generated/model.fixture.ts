@@ -77,34 +77,18 @@ class Judge {
   #childEnd(id: string, body: Block): ChildEnd | undefined {
     const run = this.#runs.get(id);
     if (run === undefined) return undefined;
-    // The simulation ends when any run is stuck, so this one may still be going on.
-    const never = { fromMs: Number.POSITIVE_INFINITY, untilMs: Number.POSITIVE_INFINITY, outcome: { error: 'none' } };
-    if (run.finishedMs === Number.POSITIVE_INFINITY) return never;
-    const { outcome, now, state } = this.models.get(id) ?? this.explain(run, body);
-    return state === 'stuck' ? never : { fromMs: now.fromMs, untilMs: run.finishedMs, outcome: outcome! };
+    const { outcome, now } = this.models.get(id) ?? this.explain(run, body);
+    return { fromMs: now.fromMs, untilMs: run.finishedMs, outcome: outcome! };
   }
-}
-
-/** Returns the body of the run with this id. */
-function bodyOf(program: Program, id: string): Block {
-  if (id === ROOT_ID) return program.body;
-  const name = /(\w+)(~\d+)?$/.exec(id)![1];
-  let body: Block = [];
-  JSON.stringify(program.body, (_, node) => {
-    if (node?.kind === 'child' && node.name === name) body = node.body;
-    return node;
-  });
-  return body;
 }
 
 /** Returns the models of the runs, or throws a {@link RunDisagreement}. */
 export function judge(program: Program, runs: ReadonlyMap<string, ObservedRun>, allowances: Allowances): ModelRun[] {
   const judge = new Judge(runs, allowances);
   const stuck = [...runs.values()].find(({ state }) => state === 'stuck');
-  const first = stuck ?? runs.get(ROOT_ID)!;
-  judge.explain(first, bodyOf(program, first.id));
+  if (stuck !== undefined) throw new RunDisagreement(`${stuck.id} is stuck: ${stuck.outcome}`);
+  judge.explain(runs.get(ROOT_ID)!, program.body);
   const models = [...judge.models.values()];
-  if (models.some(({ wasStuck }) => wasStuck)) return models;
   const called = models.flatMap(({ run, calls }) => calls.map(({ id }) => childId(run.id, id)));
   const orphan = [...runs.keys()].find((id) => id !== ROOT_ID && !called.includes(id));
   if (orphan !== undefined) throw new RunDisagreement(`${orphan} exists, but no run has called it`);
