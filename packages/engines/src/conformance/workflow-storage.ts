@@ -1,6 +1,7 @@
 /** Cases for what a workflow's store accepts: after a failover, at the end of a run, at its limits and under a lock. */
 import { newJob } from '../features/queue/new-jobs.ts';
 import type { InboxSignals } from '../ports/journal-store.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { COMPLETE, HOUR_MS } from './queue-worker.ts';
@@ -220,6 +221,33 @@ const runCases: readonly EngineCase[] = [
     });
     const listed = (await orders.get('alone'))?.signals.map(({ value }) => value);
     expectEqual(listed, ['late'], 'the signal that was committed after the end');
+  }),
+
+  workflowCase("a committed signal has the server's time, and reaches a full run", async ({ subject, ...world }) => {
+    const { shared, transaction } = world.client;
+    if (transaction === undefined || shared.backend.queues!.completeWithin === undefined) return;
+    const { name } = world.queue;
+    const pages = shared.workflow(
+      name,
+      async (wf) => {
+        await wf.receive('page');
+        return (await wf.receive<string>('page', { timeoutMs: 0 }))?.[0];
+      },
+      { sizeMaxBytes: 100_000 },
+    );
+    await pages.start('1');
+    await pages.signal('1', 'page', 'a'.repeat(45_000));
+    expectEqual(await outcomeOf(pages.signal('1', 'page', 'x'.repeat(9000))), 'too-large', 'a plain signal');
+    const ahead = await subject.open({ wallAheadMs: hasOneWriter(world.client) ? 0 : HOUR_MS });
+    try {
+      const sender = ahead.shared.workflow(name, async () => {});
+      await ahead.transaction!((tx) => sender.signal('1', 'page', 'b'.repeat(9000), { tx }));
+    } finally {
+      await ahead.close();
+    }
+    await sleep(subject.env, 5);
+    pages.work(QUICK);
+    expectEqual(await pages.result('1'), 'b', 'the second signal');
   }),
 
   workflowCase('cancel() ends a stuck run, or names terminate()', async ({ client: { shared }, queue, until }) => {

@@ -74,8 +74,8 @@ function runWorker(
     return new Activation(state, claim, data).run(run);
   };
 
-  const receive = (data: RelayedSignal | RelayedStart): Promise<void> =>
-    'start' in data ? start(data.id, data.start.input, {}) : relay(store, data, definition);
+  const receive = (id: string, data: RelayedSignal | RelayedStart): Promise<void> =>
+    'start' in data ? start(data.id, data.start.input, {}) : relay(store, id, data);
 
   const workers = [
     store.jobQueue.workOn(
@@ -86,7 +86,7 @@ function runWorker(
   ];
   if (store.acceptsTransactions)
     workers.push(
-      store.signalQueue.work(({ data }) => receive(data), {
+      store.signalQueue.work(({ id, data }) => receive(id, data), {
         concurrentMax: 100,
         ttlMs,
         pollMs,

@@ -3,6 +3,7 @@
  * such a signal is first a job of the workflow's signal queue, with the run's job id as its key. The SQL
  * functions use the same queue and key, also to start a run, so that a signal cannot overtake the start.
  */
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import { jobIdOf, type RunLimits, type Signal } from './format.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
@@ -10,7 +11,17 @@ import type { RelayedSignal, RunStore } from './run-store.ts';
 /** Each may have 512 KiB. */
 const SIGNALS_PER_READ = 16;
 
-const relayed = (signal: Signal): Signal => ({ ...signal, isTransactional: true });
+/** The sender has been told that the signal is stored, so only the size of the store's counters limits it. */
+const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
+
+/**
+ * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its own
+ * estimate only decides the rounding, which keeps the signal in order with others that it has sent just then.
+ */
+function relayed(signal: Signal, { addedAtMs }: Pick<StoredQueueJob, 'addedAtMs'>): Signal {
+  const atMs = Math.min(Math.max(signal.atMs, addedAtMs - 1), addedAtMs + 1);
+  return { ...signal, atMs, isTransactional: true };
+}
 
 /** The payload of a job from `quorate_start_run()`. */
 export interface RelayedStart {
@@ -18,12 +29,15 @@ export interface RelayedStart {
   readonly start: { readonly input?: unknown };
 }
 
-/** Handles a signal of the signal queue. It becomes a dead letter if the run cannot receive the signal. */
-export async function relay(store: RunStore, { id, message }: RelayedSignal, limits: RunLimits): Promise<void> {
+/** Handles the job `relayId` of the signal queue. It becomes a dead letter if the run cannot receive its signal. */
+export async function relay(store: RunStore, relayId: string, { id, message }: RelayedSignal): Promise<void> {
   const jobId = jobIdOf(store.workflow, id);
-  const result = await store.signal(jobId, relayed(message), limits);
+  const [job] = await store.request(() => store.port.get(store.signalQueue.name, [relayId], 0));
+  if (job === undefined) return;
+  const signal = relayed(message, job);
+  const result = await store.signal(jobId, signal, STORE_LIMITS);
   if (result === 'stored' || result === 'stuck' || (await store.hasSignal(jobId, message))) return;
-  const isListed = result === 'ended' && (await store.signal(jobId, relayed(message), limits, true)) !== 'ended';
+  const isListed = result === 'ended' && (await store.signal(jobId, signal, STORE_LIMITS, true)) !== 'ended';
   const why = result === 'full' ? 'is at its limit of signals' : isListed ? 'has ended' : 'does not exist';
   const text = `run ${id} of workflow ${store.workflow} ${why}, so it cannot receive the signal ${shown(message.name)}`;
   throw new EngineError('refused', text);
@@ -48,11 +62,12 @@ export async function relayCommitted(
     const jobs = await store.request(() => port.get(signalQueue.name, some));
     const signals = jobs
       .toSorted((a, b) => some.indexOf(a.id) - some.indexOf(b.id))
-      .flatMap(({ data }) => (context.values.inspect(data) as Partial<RelayedSignal> | null)?.message ?? [])
+      .flatMap((job) => {
+        const message = (context.values.inspect(job.data) as Partial<RelayedSignal> | null)?.message;
+        return message === undefined ? [] : relayed(message, job);
+      })
       .filter(({ atMs }) => atMs <= untilMs);
     if (signals.length === 0 && jobs.length > 0) return;
-    await Promise.all(
-      signals.filter((each) => !isKnown(each)).map((each) => store.signal(jobId, relayed(each), limits)),
-    );
+    await Promise.all(signals.filter((each) => !isKnown(each)).map((each) => store.signal(jobId, each, STORE_LIMITS)));
   }
 }
