@@ -39,9 +39,9 @@ test('alarm list shows alarms, and alarm disarm reports what it cleared', async 
   expect(await on(['put', 'large/3', '-'], large)).toMatchObject({ status: 1 });
   expect((await on(['alarm', 'list'])).out).toMatch(/^no-space of (n1|the cluster)\n$/);
   expect(JSON.parse((await on(['alarm', 'list', '--json'])).out)).toMatchObject([{ alarm: 'no-space' }]);
-  await on(['del', 'large/', '--prefix']);
-  await on(['compact']);
   expect((await on(['alarm', 'disarm'])).out).toMatch(/^disarmed no-space of (n1|the cluster)\n.* of 1.0MiB in use\n$/);
+  await on(['del', 'large/', '--prefix']);
+  await expect.poll(async () => (await on(['alarm', 'list'])).out, { timeout: 20_000 }).toBe('no alarm\n');
   expect(await on(['put', 'large/2', '-'], large)).toMatchObject({ status: 0 });
   await on(['del', 'large/', '--prefix']);
 });

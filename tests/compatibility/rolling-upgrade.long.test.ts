@@ -32,6 +32,13 @@ test.skipIf(release === undefined)('a cluster of the last release is upgraded on
     }
   }
 
+  /** The command `drain` is newer than the last release, whose members would skip it. */
+  async function drains(): Promise<boolean> {
+    await using client = await connect(cluster.endpoints[0]!);
+    const draining = client.drain({ kind: 'lease-grant', id: 0, ttlSeconds: 60 });
+    return draining.then(Boolean, (error) => (error.code === 'wrong-protocol' ? false : Promise.reject(error)));
+  }
+
   // The old cluster still has format 1. It moves to the newest while old and new members run together.
   await exercise(false);
   for (const node of cluster.nodes) {
@@ -40,6 +47,7 @@ test.skipIf(release === undefined)('a cluster of the last release is upgraded on
     cluster.spawn(node);
     for (const each of cluster.nodes) await untilReady(each);
     await exercise(true);
+    await expect.poll(drains, PATIENCE).toBe(node === cluster.nodes.at(-1));
   }
 
   await using client = await connect({ endpoints: [...cluster.endpoints] });

@@ -10,7 +10,9 @@ import type {
   AddResponse,
   CompactResponse,
   DeleteRangeResponse,
+  DrainRequest,
   KeyValue,
+  LeaseGrantResponse,
   PutRequest,
   PutResponse,
   RangeRequest,
@@ -238,6 +240,11 @@ export class Client implements KeyCalls, AsyncDisposable {
    */
   txn(parts: Transaction, options?: CallOptions): Promise<TxnResponse> {
     return this.#write(() => transaction(parts), options);
+  }
+
+  /** Applies a request even while the `no-space` alarm is active. For the writes that shrink a backlog. @internal */
+  drain(request: DrainRequest['request']): Promise<TxnResponse | LeaseGrantResponse> {
+    return this.#write(() => ({ kind: 'drain', request }), undefined);
   }
 
   /**

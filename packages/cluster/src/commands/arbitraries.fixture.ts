@@ -101,6 +101,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   put,
   deleteRange,
   txn,
+  fc.record({ kind: fc.constant('drain' as const), request: txn }),
   fc.record({ kind: fc.constant('compact' as const), revision: int }),
   fc.record({ kind: fc.constant('lease-grant' as const), id: uint, ttlSeconds: int }),
   fc.record({ kind: fc.constant('lease-revoke' as const), id: uint, leaderTerm: uint }),

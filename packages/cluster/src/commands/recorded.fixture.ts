@@ -38,6 +38,7 @@ export const RECORDED_COMMANDS: readonly (readonly [command: Command, hex: strin
   ],
   [{ kind: 'compact', revision: 1000 }, '04a80f'],
   [{ kind: 'lease-grant', id: 0, ttlSeconds: 60 }, '05003c'],
+  [{ kind: 'drain', request: { kind: 'lease-grant', id: 0, ttlSeconds: 60 } }, '1205003c'],
   [{ kind: 'lease-revoke', id: 7 }, '060700'],
   [{ kind: 'lease-revoke', id: 7, leaderTerm: 3 }, '060703'],
   [{ kind: 'alarm', action: 'deactivate', alarm: 'corrupt', memberId: 300 }, '070101ac02'],

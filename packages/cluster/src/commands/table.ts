@@ -1,7 +1,13 @@
 /** All commands. To add one, create a file in this folder, add its types to `requests.ts`, and list it here. */
 import type { CoreError } from '../protocol/errors.ts';
 import { coreError } from '../protocol/messages.ts';
-import type { RangeResponse, TxnOperationResponse, WriteRequest, WriteResponse } from '../protocol/requests.ts';
+import type {
+  DrainRequest,
+  RangeResponse,
+  TxnOperationResponse,
+  WriteRequest,
+  WriteResponse,
+} from '../protocol/requests.ts';
 import type { UsersCommand, UsersResponse } from '../protocol/users.ts';
 import { add } from './add.ts';
 import { type AdvanceCommand, type AdvanceResponse, advance } from './advance.ts';
@@ -10,6 +16,7 @@ import type { Answered, CommandDefinition, Kinded, ResponseDefinition } from './
 import { type CommonVersionCommand, type CommonVersionResponse, commonVersion } from './common-version.ts';
 import { compact } from './compact.ts';
 import { deleteRange } from './delete-range.ts';
+import { drain } from './drain.ts';
 import { type LeaseEpochCommand, type LeaseEpochResponse, leaseEpoch } from './lease-epoch.ts';
 import { leaseGrant } from './lease-grant.ts';
 import { leaseRevoke } from './lease-revoke.ts';
@@ -32,6 +39,7 @@ export type Command =
   | LeaseEpochCommand
   | CommonVersionCommand
   | AdvanceCommand
+  | DrainRequest
   | UsersCommand;
 /** The response to any command or range read. */
 export type Response =
@@ -63,6 +71,7 @@ const byKind: { readonly [K in Command['kind']]: CommandDefinition<Extract<Comma
   'common-version': commonVersion,
   users,
   advance,
+  drain,
 };
 
 /** Codes are below 128, because the highest bit is `SESSION_FLAG`. */

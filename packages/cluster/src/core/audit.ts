@@ -2,7 +2,7 @@
 import { formatKey } from '../kv/encoding/key-text.ts';
 import { decodeKey } from '../kv/encoding/keys.ts';
 import { CoreError, type CoreErrorCode } from '../protocol/errors.ts';
-import type { WriteRequest } from '../protocol/requests.ts';
+import type { DrainRequest, WriteRequest } from '../protocol/requests.ts';
 
 /** A key, or the range from `from` up to but excluding `to`. Without `to` the range has no upper bound. */
 export type AuditedKey = string | { readonly from: string; readonly to?: string };
@@ -95,8 +95,10 @@ export function auditedMutations<Mutation extends { readonly kind: string }>(
 type Written = Pick<AuditEntry, 'about' | 'keys'>;
 
 /** Describes what a request would change. Returns `undefined` for a read-only transaction. */
-export function auditedChange(write: WriteRequest): Written | undefined {
+export function auditedChange(write: WriteRequest | DrainRequest): Written | undefined {
   switch (write.kind) {
+    case 'drain':
+      return auditedChange(write.request);
     case 'put':
     case 'add':
       return { keys: [auditedKey(write.key)] };

@@ -92,6 +92,11 @@ export function nodeHealthOf(memberId: number, stores: readonly StoreHealth[]): 
   return { memberId, isReady, stores };
 }
 
+const ALARM_ADVICE = {
+  'no-space': 'delete data, or raise the quota and run quorate alarm disarm',
+  corrupt: 'fix the cause, then run quorate alarm disarm',
+} as const;
+
 /** Derives the core's health from a member's status. */
 export function coreHealthOf(status: CoreStatus, isCurrent: boolean = true): StoreHealth {
   const { removed, starting, raft, alarms, sizeBytes: usedBytes, quotaBytes } = status;
@@ -105,7 +110,7 @@ export function coreHealthOf(status: CoreStatus, isCurrent: boolean = true): Sto
     if (raft.damaged)
       problems.push(notReady('damaged', 'the log is damaged or incomplete: waiting for the leader to repair it'));
     for (const code of new Set(alarms.map((raised) => raised.alarm)))
-      problems.push(alarm(code, `alarm ${code} is active: fix the cause, then run quorate alarm disarm`));
+      problems.push(alarm(code, `alarm ${code} is active: ${ALARM_ADVICE[code]}`));
   }
   return { store: 'core', problems, usedBytes, quotaBytes };
 }

@@ -218,6 +218,12 @@ export interface MemberChangeResponse {
   readonly members: readonly MemberRecord[];
 }
 
+/** Applies `request` even while the `no-space` alarm is active, and responds as it would. */
+export interface DrainRequest {
+  readonly kind: 'drain';
+  readonly request: TxnRequest | LeaseGrantRequest;
+}
+
 /** Any request that goes through the Raft log. */
 export type WriteRequest =
   | PutRequest

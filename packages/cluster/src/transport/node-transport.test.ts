@@ -264,9 +264,9 @@ test.each([
   ],
   [
     'another version',
-    hello({ versionMin: 8, versionMax: 9 }),
+    hello({ versionMin: 90, versionMax: 91 }),
     'wrong-version',
-    /versions 8 to 9, but the node supports 7 to \d/,
+    /versions 90 to 91, but the node supports 7 to \d/,
   ],
   ['a removed peer', hello({ from: NodeId.of(66) } as never), 'unknown-peer', /node 66 was removed/],
   ['garbage', [bytes(1, 2, 3, 4)], 'wrong-protocol', /it starts with 01 02 03 04/],

@@ -16,8 +16,9 @@ export const PREFACE: Uint8Array = new Uint8Array([0x51, 0x55, 0x4f, 0x52, 0x41,
  * - 5: lease ids up to 2^63 − 1.
  * - 6: the order of changes within a revision survives compaction.
  * - 7: the command `advance`.
+ * - 8: the command `drain`.
  */
-export const PROTOCOL_VERSION = 7;
+export const PROTOCOL_VERSION = 8;
 /** The oldest version that a peer or client may speak. Stored logs may still start at version 1. */
 export const PROTOCOL_VERSION_MIN = 7;
 

@@ -69,9 +69,9 @@ test('skips trailing fields that a later version adds', () => {
 });
 
 test('reports the supported versions to a caller that offers only later ones', () => {
-  expect(decodeHello(new Uint8Array([8, 9, 255, 255]))).toEqual({
+  expect(decodeHello(new Uint8Array([90, 91, 255, 255]))).toEqual({
     code: 'wrong-version',
-    message: `the caller supports protocol versions 8 to 9, but the node supports 7 to ${PROTOCOL_VERSION}: upgrade one release at a time`,
+    message: `the caller supports protocol versions 90 to 91, but the node supports 7 to ${PROTOCOL_VERSION}: upgrade one release at a time`,
   });
 });
 

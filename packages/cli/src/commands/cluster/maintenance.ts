@@ -105,7 +105,7 @@ function alarmListCommand(): Command {
 
 function alarmDisarmCommand(): Command {
   return clientCommand('disarm', 'clear all alarms, so that the cluster accepts writes again', [
-    'quorate compact && quorate alarm disarm   # after a no-space alarm, free space first',
+    'quorate alarm disarm   # after you have raised the quota',
   ])
     .option('--json', 'print the cleared alarms as JSON', false)
     .action(async (flags: ClientFlags & { json: boolean }) => {

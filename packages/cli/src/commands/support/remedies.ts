@@ -8,7 +8,8 @@ import { withoutPasswords } from '@quorate/patterns/base';
  */
 const REMEDIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   CoreError: {
-    'no-space': 'free space, then re-enable writes: quorate del KEY --prefix; quorate compact; quorate alarm disarm',
+    'no-space':
+      'free a tenth of the quota with quorate del KEY --prefix, or raise the quota and run quorate alarm disarm',
     'no-leader':
       'quorate status shows which members are down: start them; if a majority is permanently lost, see quorate recover --help',
     'timed-out': 'quorate status shows which nodes respond; set their addresses with --endpoints or QUORATE_ENDPOINTS',

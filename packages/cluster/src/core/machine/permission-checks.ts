@@ -26,6 +26,8 @@ function mayExecute(state: CoreState, caller: Caller, command: Command): boolean
       return mayDelete(state, caller, command);
     case 'txn':
       return mayTransact(state, caller, command);
+    case 'drain':
+      return mayExecute(state, caller, command.request);
     case 'add':
       // The response reveals the value, so this needs read permission too.
       return mayBoth(state, caller, command.key);
@@ -76,6 +78,7 @@ function* mayUseLeases({ users, leases, meter }: CoreState, caller: Caller, ids:
 function leasesOf(command: Command | TxnOperation, ids: Set<number> = new Set()): Set<number> {
   if (command.kind === 'put') ids.add(command.lease ?? 0);
   else if (command.kind === 'lease-revoke') ids.add(command.id);
+  else if (command.kind === 'drain') leasesOf(command.request, ids);
   else if (command.kind === 'txn') for (const part of [...command.success, ...command.failure]) leasesOf(part, ids);
   return ids;
 }

@@ -259,7 +259,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     }
     const { commonVersion } = this.#backend;
     const command = payload.subarray(start, end);
-    if (kind === Kind.txn) expectFewOperations(command);
+    if (kind === Kind.txn || kind === Kind.drain) expectFewOperations(command);
     const since = commonVersion.has(PROTOCOL_VERSION) ? 1 : requiredVersionOfEncoded(command);
     if (!commonVersion.has(since)) {
       const kept = command.slice();

@@ -4,6 +4,7 @@ import type { Command } from '../../commands/table.ts';
 import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
 import { readTxn } from '../../protocol/codec/txn-requests.ts';
 import { CoreError } from '../../protocol/errors.ts';
+import { coreError } from '../../protocol/messages.ts';
 import { TXN_TOTAL_OPERATIONS_MAX, tooManyInTotal } from '../../protocol/validation.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import { checkResponseSize } from './response-size.ts';
@@ -24,14 +25,14 @@ interface AdmissionSink {
  * writes can still make the response too large. A transaction is refused if it would take too long to apply.
  */
 export class WriteAdmission {
-  readonly #backend: Pick<CoreBackend, 'state' | 'slices'>;
+  readonly #backend: Pick<CoreBackend, 'state' | 'slices' | 'quota'>;
   readonly #sink: AdmissionSink;
   /** The writes that arrived during a check that takes several slices. The connection's request limit bounds them. */
   #waiting: Parameters<AdmissionSink['submit']>[] | undefined;
   /** The total size of the waiting writes. */
   waitingBytes = 0;
 
-  constructor(backend: Pick<CoreBackend, 'state' | 'slices'>, sink: AdmissionSink) {
+  constructor(backend: Pick<CoreBackend, 'state' | 'slices' | 'quota'>, sink: AdmissionSink) {
     this.#backend = backend;
     this.#sink = sink;
   }
@@ -44,7 +45,9 @@ export class WriteAdmission {
       return;
     }
     const kind = encoded[0]! & ~SESSION_FLAG;
-    const isChecked = kind === Kind.deleteRange || (kind === Kind.txn && encoded.length >= CHECKED_TXN_BYTES_MIN);
+    if (kind === Kind.drain && !this.#backend.quota.hasReserve) return this.#sink.refuse(id, coreError('no-space'));
+    const isTxn = kind === Kind.txn || kind === Kind.drain;
+    const isChecked = kind === Kind.deleteRange || (isTxn && encoded.length >= CHECKED_TXN_BYTES_MIN);
     const command = isChecked ? decoded(encoded) : undefined;
     if (command?.kind === 'delete-range' && command.prevKv === true && command.rangeEnd !== undefined) {
       return this.#measure(id, encoded.slice(), forward, command);
@@ -84,7 +87,9 @@ export function expectFewOperations(encoded: Uint8Array): void {
   // An operation takes at least two bytes.
   if (encoded.length <= 2 * TXN_TOTAL_OPERATIONS_MAX) return;
   const reader = new ByteReader(encoded);
-  readHeader(reader, reader.u8());
+  const first = reader.u8();
+  readHeader(reader, first);
+  if ((first & ~SESSION_FLAG) === Kind.drain && reader.u8() !== Kind.txn) return;
   let total = 0;
   readTxn(reader, 1, (length) => {
     total += length;
@@ -92,10 +97,11 @@ export function expectFewOperations(encoded: Uint8Array): void {
   });
 }
 
-/** Returns `undefined` for a malformed command, which the state machine refuses. */
+/** Unwraps `drain`. Returns `undefined` for a malformed command, which the state machine refuses. */
 function decoded(encoded: Uint8Array): Command | undefined {
   try {
-    return decodeCommand(encoded).command;
+    const { command } = decodeCommand(encoded);
+    return command.kind === 'drain' ? command.request : command;
   } catch (error) {
     if (error instanceof CoreError) return undefined;
     throw error;

@@ -60,8 +60,13 @@ export class CommonVersion {
   async adoptNewest(isLeading: () => boolean, catchUp: () => Promise<void>): Promise<void> {
     while (isLeading() && !this.has(PROTOCOL_VERSION)) {
       try {
+        const version = this.#rejection(PROTOCOL_VERSION) === undefined ? PROTOCOL_VERSION : PROTOCOL_VERSION_MIN;
+        if (this.has(version)) {
+          await this.#parts.pause();
+          continue;
+        }
         await catchUp();
-        await this.raise(PROTOCOL_VERSION);
+        await this.raise(version);
       } catch {
         if (isLeading()) await this.#parts.pause();
       }

@@ -30,6 +30,8 @@ const LOOK_MS_MIN = 100;
  * half of this allowance.
  */
 const HISTORY_SHARE = 3 / 4;
+/** During the `no-space` alarm, this fraction of the quota counts as space for history. */
+const DRAINING_SHARE = 1 / 8;
 /** Delay after a failed compaction. */
 const RETRY_MS = 1000;
 
@@ -45,6 +47,8 @@ export class Compactor implements Disposable {
   readonly #seen: { readonly at: Instant; readonly revision: number }[] = [];
   /** Revisions below this one are older than `keepMs`. */
   #outdated = 0;
+  /** The last revision of an alarm. An operator who follows etcd's procedure compacts it, which must not fail. */
+  #spared = 0;
   #timer: Disposable | undefined;
   #compacting = false;
   #notBefore: Instant | undefined;
@@ -77,12 +81,14 @@ export class Compactor implements Disposable {
   /** Returns the lowest revision whose compaction frees enough space, or 0 if space is not short. */
   #filling(): number {
     const { machine, quotaBytes } = this.#parts;
-    const { sizeBytes } = machine;
+    const { sizeBytes, revision, alarms } = machine;
     if (sizeBytes <= quotaBytes * HISTORY_SHARE) return 0;
-    // During an alarm, leave compaction to the operator, whose own command would otherwise fail as already compacted.
-    if (machine.alarms.length > 0) return 0;
-    const history = machine.bytesBelow(machine.revision);
-    const room = quotaBytes - (sizeBytes - history);
+    if (alarms.some(({ alarm }) => alarm === 'corrupt')) return 0;
+    if (alarms.length > 0) this.#spared = revision;
+    const history = machine.bytesBelow(revision);
+    const free = quotaBytes - (sizeBytes - history);
+    // A full cluster is still being drained, and its readers and watchers need some history.
+    const room = alarms.length > 0 ? Math.max(free, quotaBytes * DRAINING_SHARE) : free;
     if (room <= 0 || history <= room * HISTORY_SHARE) return 0;
     const wanted = history - (room * HISTORY_SHARE) / 2;
     let low = Math.max(machine.compactRevision, 1) + 1;
@@ -92,7 +98,7 @@ export class Compactor implements Disposable {
       if (machine.bytesBelow(middle) < wanted) low = middle + 1;
       else high = middle;
     }
-    return high;
+    return high === this.#spared ? high - 1 : high;
   }
 
   #compact(revision: number): void {

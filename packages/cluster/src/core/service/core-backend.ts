@@ -39,6 +39,7 @@ export interface CoreBackend {
   ): void;
   /** This node's state, for checks before a write is submitted. */
   readonly state: Pick<CoreMachine, 'rangeBytes' | 'checkTxnCost'>;
+  readonly quota: { readonly hasReserve: boolean };
   readonly slices: SlicedJobs;
   /** Calls the listener after each turn's entries have been applied and their responses produced. */
   onApplied(listener: () => void): Disposable;

@@ -185,6 +185,25 @@ test('exceeding the quota raises the alarm and rejects writes until space is fre
   });
 });
 
+test('a full cluster applies the command drain, and clears its alarm when there is room', async () => {
+  const cluster = new SimCluster({ config: { quotaBytes: 20_000 } });
+  await cluster.run(async (app) => {
+    const client = await app.connect();
+    await expect(async () => {
+      for (let i = 0; ; i++) await client.put(`k${i}`, new Uint8Array(1000));
+    }).rejects.toMatchObject({ code: 'no-space' });
+    const claim = { kind: 'put', key: bytes('claim'), value: new Uint8Array(1000) } as const;
+    for (let i = 0; i < 100; i++) await client.drain({ kind: 'txn', compare: [], success: [claim], failure: [] });
+    expect(await client.drain({ kind: 'lease-grant', id: 7, ttlSeconds: 60 })).toMatchObject({ id: 7 });
+    const { alarms, sizeBytes } = await client.cluster.status();
+    expect(alarms).not.toEqual([]);
+    expect(sizeBytes, 'the size with history').toBeLessThan(35_000);
+    await client.delete({ prefix: 'k' });
+    await app.sleep(1000);
+    await client.put('again', '1');
+  });
+});
+
 describe('a lease with an id beyond 2^53 − 1', () => {
   const id = leaseIdOf(2n ** 63n - 1n);
 

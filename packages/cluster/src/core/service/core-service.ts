@@ -85,7 +85,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
   readonly #localWrites: LocalWrites;
   readonly #known: KnownMembers;
   readonly #memberCalls: MemberCalls;
-  readonly #quota: QuotaWatch;
+  readonly quota: QuotaWatch;
   readonly #compactor: Compactor;
   readonly #current: FreshnessTracker;
   readonly #appliedReplies: AppliedReplies;
@@ -115,7 +115,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       group,
       view: this.view,
       forward: (leader, payload, batch) => forwarding.forward(leader, payload, batch),
-      ended: () => this.#quota.check(),
+      ended: () => this.quota.check(),
     });
     this.reads = new ReadQueue(group, this.view);
     this.#current = new FreshnessTracker(env, this.view, this.reads, parts.onCurrent);
@@ -155,12 +155,13 @@ export class CoreService implements UncheckedCore, CoreBackend {
       reads: this.#localReads,
       write: (request) => this.write(request),
     });
-    this.#quota = new QuotaWatch({
+    this.quota = new QuotaWatch({
       quotaBytes: this.quotaBytes,
       sizeBytes: () => machine.sizeBytes,
       historyBytes: () => machine.bytesBelow(machine.revision),
       alarms: () => machine.alarms,
       raise: () => this.write({ kind: 'alarm', action: 'activate', alarm: 'no-space', memberId: self }),
+      clear: (alarm) => this.write({ kind: 'alarm', action: 'deactivate', ...alarm }),
     });
     this.#compactor = new Compactor({
       env,
@@ -196,6 +197,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       machine.onApplied(() => this.#usersChanges.check()),
       this.view.onChange(() => this.#adoptNewestVersion()),
       machine.onApplied(() => this.#compactor.check()),
+      machine.onApplied(() => this.quota.checkRecovery()),
       this.view.onChange(() => this.users.syncClock()),
       this.onUsersChanged(() => this.users.syncClock()),
       this.#compactor,

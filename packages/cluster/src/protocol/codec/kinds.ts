@@ -30,6 +30,7 @@ export const Kind = {
   /** A prefix that names the caller of the command after it. */
   onBehalf: 16,
   advance: 17,
+  drain: 18,
   range: 20,
   /** The remaining codes occur only in responses. */
   member: 21,
