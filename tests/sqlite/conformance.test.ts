@@ -4,7 +4,7 @@ import { type EngineSubject, PortLink } from '@quorate/engines/conformance';
 import { SqliteBackend, type SqliteDatabase, sqlite } from '@quorate/engines/sqlite';
 import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
-import { afterAll, beforeAll, describe, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testCases } from '../peers/engines/cases.fixture.ts';
 import { connect, LACKS_SQLITE, newPath } from './database.fixture.ts';
 import { RemoteProcess } from './remote-backend.fixture.ts';
@@ -25,11 +25,13 @@ describe.skipIf(LACKS_SQLITE)('SQLite', () => {
   /** Each case has its own file. Its first client runs in this process, and the others in two more. */
   function subjectOn(path: string): EngineSubject<SqliteDatabase> {
     let clients = 0;
+    let first: ReturnType<typeof connect>;
     return {
       env,
       ttlMs: TTL_MS,
       async open({ wallAheadMs = 0 } = {}) {
         const [db, link, remote] = [connect(path), new PortLink(), [undefined, ...remotes][clients++ % 3]];
+        first ??= db;
         const local = new SqliteBackend(db);
         await local.prepare();
         // The file's clock is that of the machine. Only the coordinator's is wrong.
@@ -47,7 +49,8 @@ describe.skipIf(LACKS_SQLITE)('SQLite', () => {
               await work(db);
               db.exec('commit');
             } catch (error) {
-              db.exec('rollback');
+              // SQLite rolls back by itself when the file is full.
+              if (db.isTransaction ?? db.inTransaction) db.exec('rollback');
               throw error;
             }
           },
@@ -56,6 +59,14 @@ describe.skipIf(LACKS_SQLITE)('SQLite', () => {
             db.close();
           },
         };
+      },
+      async fill() {
+        const pages = first.prepare('pragma page_count').get() as { page_count: number };
+        first.exec(`pragma max_page_count = ${pages.page_count + 20}; create table ballast (bytes)`);
+        expect(() => {
+          for (;;) first.exec('insert into ballast values (zeroblob(3000))');
+        }).toThrow('is full');
+        return async () => void first.exec('pragma max_page_count = 100000');
       },
       async plant(_name, token) {
         const db = connect(path);

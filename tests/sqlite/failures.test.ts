@@ -236,12 +236,34 @@ describe.skipIf(LACKS_SQLITE)('SQLite and its file', () => {
     const results = await Promise.allSettled(Array.from({ length: 20 }, () => queue.add('x'.repeat(20_000))));
     const acknowledged = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
     expect(results.at(-1)).toMatchObject({
-      reason: { code: 'unavailable', outcome: 'not-applied', message: expect.stringContaining('free some disk space') },
+      reason: {
+        code: 'unavailable',
+        outcome: 'not-applied',
+        message: expect.stringContaining('raise its max_page_count'),
+      },
     });
     expect(acknowledged).not.toEqual([]);
     expect((await queue.list('waiting')).jobs.map(({ id }) => id)).toEqual(acknowledged);
     await limitPages(1000);
     await queue.add('x'.repeat(20_000));
+  });
+
+  test('a queue that keeps filling the file is drained each time, and the file stays near max_page_count', async () => {
+    const db = connect(newPath());
+    await using shared = sqlite(db, { onWarning() {} });
+    await shared.prepare();
+    db.exec('pragma max_page_count = 200');
+    const queue = shared.queue('a');
+    const add = () => queue.addMany(Array.from({ length: 50 }, () => ({ data: 'x'.repeat(500) })));
+    for (let round = 0; round < 4; round++) {
+      await add();
+      await expect(async () => {
+        for (;;) await add();
+      }).rejects.toMatchObject({ reason: 'no-space' });
+      await queue.work(() => {}, { concurrentMax: 100, keepMs: 0 }).stopWhenEmpty();
+      expect(await queue.counts()).toMatchObject({ waiting: 0 });
+    }
+    expect(Number(column(db, 'pragma max_page_count')[0])).toBeLessThan(250);
   });
 
   test('when the log cannot grow, every write of that commit fails, and nothing acknowledged is lost', async () => {

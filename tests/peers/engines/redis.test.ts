@@ -321,6 +321,7 @@ function testServer(program: string): void {
       for (let i = 0; i < 10; i++) await shared.once(`k${i}`, () => 'x'.repeat(1_000_000), { keepMs: 600_000 });
       for (let i = 0; i < 10; i++) await client.zadd('{quorate}:expiry', 'XX', 1, `once/k${i}`);
       await client.config('SET', 'maxmemory', '8mb');
+      expect(await shared.once('new', () => 'stored')).toBe('stored');
       await using held = await shared.lock('x').acquire();
       expect(
         await redis(client)

@@ -2,6 +2,7 @@ import type { Capability } from '../ports/capabilities.ts';
 import { actorStoreCases } from './actor-store.ts';
 import { dueCases } from './due-work.ts';
 import { failureCases } from './failures.ts';
+import { fullCases } from './full-backend.ts';
 import { jobCases } from './jobs.ts';
 import { kvCases } from './kv.ts';
 import { limitCases } from './limits.ts';
@@ -18,6 +19,7 @@ import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
 import { scheduleCases } from './schedules.ts';
+import { stalledTransactionCase } from './stalled-transactions.ts';
 import { storeCases } from './stores.ts';
 import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
@@ -49,6 +51,8 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...listCases,
     ...dueCases,
     ...valueCases.core,
+    fullCases.calls,
+    fullCases.caches,
   ],
   expiry: expiryCases,
   'rate-limits': limitCases,
@@ -61,6 +65,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueOperationCases,
     ...scheduleCases.queues,
     ...valueCases.queues,
+    fullCases.queues,
   ],
   workflows: [
     ...workflowCases,
@@ -71,13 +76,14 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...scheduleCases.workflows,
     ...workflowStepCases,
     ...valueCases.workflows,
+    fullCases.workflows,
   ],
-  streams: [...streamCases, ...valueCases.streams],
-  outboxes: [...outboxCases, ...valueCases.outboxes],
-  actors: actorStoreCases,
+  streams: [...streamCases, ...valueCases.streams, fullCases.streams],
+  outboxes: [...outboxCases, ...valueCases.outboxes, fullCases.outboxes],
+  actors: [...actorStoreCases, fullCases.actors],
   kv: kvCases,
   guard: guardCases,
-  transactions: onceTransactionCases,
+  transactions: [...onceTransactionCases, stalledTransactionCase],
   'sync-transactions': syncTransactionCases,
 };
 

@@ -1,8 +1,7 @@
 import type { Queue } from '../features/queue/queue.ts';
-import { sleep } from '../runtime/async/time.ts';
 import { randomId } from '../runtime/random-id.ts';
-import { expectCode, expectThat } from './expect.ts';
-import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
+import { expectCode } from './expect.ts';
+import { type EngineCase, type EngineClient, type EngineSubject, waitUntil, withClients } from './subject.ts';
 
 export interface QueueWorld {
   readonly subject: EngineSubject;
@@ -19,16 +18,10 @@ export const queueCase = (name: string, run: (world: QueueWorld) => Promise<void
   run: (subject) =>
     withClients(subject, 1, async (client) => {
       const { shared, link } = client;
-      const { env, ttlMs } = subject;
+      const { env } = subject;
       if (shared.backend.queues === undefined)
         return expectCode(async () => shared.queue('x'), 'unsupported', 'queue() on a backend without queues');
-      const until: QueueWorld['until'] = async (what, condition) => {
-        const deadline = env.clock.monotonic() + 20 * ttlMs;
-        while (!(await condition())) {
-          expectThat(env.clock.monotonic() < deadline, `timed out waiting for ${what}`);
-          await sleep(env, 20);
-        }
-      };
+      const until: QueueWorld['until'] = (what, condition) => waitUntil(subject, what, condition);
       try {
         await run({ subject, client, until, queue: shared.queue(`queue ${randomId(env)}`) });
       } finally {

@@ -1,6 +1,7 @@
 import type { ConformanceCase } from '@quorate/env/conformance';
 import type { Coordinator } from '../coordinator.ts';
-import type { EngineEnv } from '../runtime/async/time.ts';
+import { type EngineEnv, sleep } from '../runtime/async/time.ts';
+import { expectThat } from './expect.ts';
 
 /**
  * The fault mode of a {@link Link}.
@@ -47,6 +48,8 @@ export interface EngineSubject<Tx = unknown> {
   plant?(name: string, token: bigint): Promise<void>;
   /** Makes the backend delete a free name as if it had long been unused. For backends that clean up such names. */
   outdate?(name: string): Promise<void>;
+  /** Makes the backend reach its limit on space, and returns a function that frees some. For backends with a limit. */
+  fill?(): Promise<() => Promise<void>>;
   /** `now()` kills the server and restarts it. `leases` says whether leases survive that. */
   readonly restart?: { readonly leases: 'kept' | 'forgotten'; now(): Promise<void> };
 }
@@ -56,6 +59,19 @@ export type EngineCase = ConformanceCase<EngineSubject> & { readonly alone?: tru
 
 /** Whether an open transaction keeps all others from writing, as on SQLite. */
 export const hasOneWriter = ({ shared }: EngineClient): boolean => shared.backend.syncTransactions !== undefined;
+
+/** Waits for a condition, and fails the case if that takes too long. */
+export async function waitUntil(
+  { env, ttlMs }: EngineSubject,
+  what: string,
+  condition: () => boolean | Promise<boolean>,
+): Promise<void> {
+  const deadline = env.clock.monotonic() + 20 * ttlMs;
+  while (!(await condition())) {
+    expectThat(env.clock.monotonic() < deadline, `timed out waiting for ${what}`);
+    await sleep(env, 20);
+  }
+}
 
 /** Opens `count` clients for `work`, and closes them afterwards even if it fails. */
 export async function withClients<Tx>(

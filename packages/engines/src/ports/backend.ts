@@ -67,6 +67,8 @@ export interface AcquireRequest {
   readonly waits: boolean;
   /** True if the caller tolerates overlapping holders, so the backend may skip a safety delay after an expiry. */
   readonly mayOverlap?: boolean;
+  /** True if the holder will store a new record, so a full backend should refuse. Other leases let work continue. */
+  readonly isNewWork?: boolean;
   /** True if the caller will renew the lease until it releases it, so the backend may set resources aside for that. */
   readonly renews?: boolean;
 }

@@ -125,7 +125,9 @@ export class KeyspaceActors implements ActorStore {
     for (const { key, value, dueAt, previousDueAt } of writes) {
       const row = `${base}row/${key}`;
       steps.push(
-        value === undefined ? { kind: 'delete', key: row } : { kind: 'put', key: row, value: encoder.encode(value) },
+        value === undefined
+          ? { kind: 'delete', key: row }
+          : { kind: 'put', key: row, value: encoder.encode(value), isNewWork: true },
       );
       if (dueAt === previousDueAt) continue;
       if (previousDueAt !== undefined) steps.push({ kind: 'delete', key: dueKey(base, previousDueAt, key) });

@@ -2,6 +2,7 @@
  * A lock is a queue of keys, one per attempt, each attached to a lease. The oldest key holds the lock, and its create
  * revision is the token. Waiters are therefore served in order, and a deleted key never returns with the same token.
  */
+
 import { createHash } from 'node:crypto';
 import { queuePosition, type RevisionEntry } from '@quorate/patterns/leases';
 import { LruMap } from '@quorate/patterns/resilience';
@@ -42,7 +43,7 @@ export class KeyspaceLeases implements LeaseStore {
     this.#prefix = prefix;
   }
 
-  async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
+  async acquire({ name, attempt, ttlMs, waits, isNewWork }: AcquireRequest): Promise<AcquireResult> {
     const line = this.#line(name);
     const own = line + attempt;
     const busy = { kind: 'busy', retryAfterMs: ttlMs / RENEWALS_PER_TTL } as const;
@@ -54,7 +55,7 @@ export class KeyspaceLeases implements LeaseStore {
       if (first !== undefined && !waits) return busy;
       fresh = await this.#freshLease(own, ttlMs);
       if (fresh === undefined) return { ...busy, retryAfterMs: 0 };
-      ({ mine, first } = await this.#look(line, own, fresh));
+      ({ mine, first } = await this.#look(line, own, fresh, isNewWork));
     }
     const { lease } = mine!;
     this.#granted.set(own, lease);
@@ -88,10 +89,10 @@ export class KeyspaceLeases implements LeaseStore {
    * Reads the attempt's key and the oldest in the queue. With `lease`, first creates the attempt's key if it is
    * missing.
    */
-  async #look(line: string, own: string, lease?: bigint): Promise<Line> {
+  async #look(line: string, own: string, lease?: bigint, isNewWork: boolean = false): Promise<Line> {
     const look = [one(own), oldestOf(line)];
     const isNew = { key: own, target: 'create', result: 'equal', revision: 0n } as const;
-    const put = { kind: 'put', key: own, value: NOTHING } as const;
+    const put = { kind: 'put', key: own, value: NOTHING, isNewWork } as const;
     const { found } = await (lease === undefined
       ? this.#keyspace.txn([], look)
       : this.#keyspace.txn([isNew], [{ ...put, lease }, ...look], look));

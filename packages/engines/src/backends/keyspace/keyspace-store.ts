@@ -3,6 +3,7 @@
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
+import { isNewWorkEntry, isNewWorkRecord } from '../support/new-work.ts';
 import type { ExpiryLeases } from './expiry-leases.ts';
 import { type Change, type Condition, type Keyspace, type KeyValue, one, type Step } from './keyspace.ts';
 import { type KeyspaceLeases, leaseOf } from './keyspace-leases.ts';
@@ -69,7 +70,8 @@ export class KeyspaceRecords implements RecordStore {
   ): Promise<PutResult> {
     const own = this.#prefix + key;
     const condition = { key: own, target: 'mod', result: 'equal', revision: ifRevision } as const;
-    const put = { kind: 'put', key: own, keepsLease: expiry === 'kept' && ifRevision !== 0n } as const;
+    const isNewWork = isNewWorkRecord(key, value, ifRevision, under);
+    const put = { kind: 'put', key: own, keepsLease: expiry === 'kept' && ifRevision !== 0n, isNewWork } as const;
     const end = typeof expiry === 'number' &&
       value !== undefined && { lease: await this.#parts.expiries.ending(Math.max(expiry, BRIEF_MS)) };
     const step = value === undefined ? ({ kind: 'delete', key: own } as const) : { ...put, ...end, value };
@@ -185,7 +187,8 @@ export class KeyspaceLogs implements LogStore {
         result: 'greater',
         revision: 0n,
       });
-    return (await write(this.#parts, conditions, { kind: 'put', key: own, value: entry }, under)).succeeded;
+    const put = { kind: 'put', key: own, value: entry, isNewWork: isNewWorkEntry(position) } as const;
+    return (await write(this.#parts, conditions, put, under)).succeeded;
   }
 
   async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {

@@ -39,6 +39,8 @@ export type Step =
       readonly value: Uint8Array;
       readonly lease?: bigint;
       readonly keepsLease?: boolean;
+      /** A full Quorate cluster refuses such a put, unless it replaces a value without growing it much. */
+      readonly isNewWork?: boolean;
     }
   /** With `within`, also deletes all later keys that have that prefix. */
   | { readonly kind: 'delete'; readonly key: string; readonly within?: string };

@@ -14,6 +14,8 @@ import {
   type Step,
   type TxnAnswer,
 } from '../keyspace/keyspace.ts';
+import { SMALL_BYTES } from '../support/new-work.ts';
+import { drain, isFull } from './draining.ts';
 
 interface StoredKey {
   readonly key: Uint8Array;
@@ -71,6 +73,11 @@ export type Operation =
         readonly sortTarget: 'key' | 'create';
       });
 
+/** A transaction or a lease grant, as the cluster's protocol has it. */
+export type RawRequest =
+  | Extract<Operation, { kind: 'txn' }>
+  | { readonly kind: 'lease-grant'; readonly id: number; readonly ttlSeconds: number };
+
 /** The part of Quorate's cluster client that the backend uses. `connect()` and `node.client()` return one. */
 export interface QuorateClient {
   txn(parts: {
@@ -99,6 +106,8 @@ export interface QuorateClient {
     readonly revision: number;
     readonly events: readonly { readonly type: 'put' | 'delete'; readonly kv: StoredKey }[];
   }>;
+  /** @internal */
+  drain?(request: RawRequest): Promise<unknown>;
   kv?(): { readonly store: KvStore };
   readonly cluster: {
     keepLeaseAlive(id: number, options: { readonly timeoutMs: number }): Promise<number>;
@@ -125,9 +134,24 @@ export class ClientKeyspace implements Keyspace {
     // Use plain reads, because every transaction is written to the log.
     if (conditions.length === 0 && reads.length === then.length) return this.#read(reads);
     const parts = { if: conditions.map(compared), then: then.map(operation), else: otherwise.map(operation) };
-    const { revision, succeeded, responses } = await asked(() => this.#client.txn(parts));
+    const { revision, succeeded, responses } = await asked(() =>
+      this.#client.txn(parts).catch(async (error: unknown) => {
+        if (!isFull(error) || (await this.#addsWork(then))) throw error;
+        const request = { kind: 'txn', compare: parts.if, success: parts.then, failure: parts.else } as const;
+        return drain<Awaited<ReturnType<QuorateClient['txn']>>>(this.#client, request, error);
+      }),
+    );
     const found = responses.flatMap((response) => ('kvs' in response ? [response.kvs.map(decoded)] : []));
     return { revision: BigInt(revision), succeeded, found };
+  }
+
+  async #addsWork(steps: readonly Step[]): Promise<boolean> {
+    for (const step of steps) {
+      if (step.kind !== 'put' || step.isNewWork !== true) continue;
+      const [stored] = (await this.#client.range(bytes(step.key), {})).kvs;
+      if (stored === undefined || step.value.length > Math.max(stored.value.length, SMALL_BYTES)) return true;
+    }
+    return false;
   }
 
   async #read(ranges: readonly Range[]): Promise<TxnAnswer> {
@@ -146,9 +170,13 @@ export class ClientKeyspace implements Keyspace {
 
   async grant(id: bigint, ttlSeconds: number): Promise<boolean> {
     try {
-      const lease = await asked(() => this.#client.lease(ttlSeconds, { id: Number(id) }));
-      // Otherwise the client would renew the lease indefinitely. The lock's holder decides about renewals.
-      lease.abandon('the lock holder renews this lease');
+      await asked(() =>
+        this.#client.lease(ttlSeconds, { id: Number(id) }).then(
+          // Otherwise the client would renew the lease indefinitely. The lock's holder decides about renewals.
+          (lease) => lease.abandon('the lock holder renews this lease'),
+          (error: unknown) => drain(this.#client, { kind: 'lease-grant', id: Number(id), ttlSeconds }, error),
+        ),
+      );
       return true;
     } catch (error) {
       if (codeOf(error) !== 'lease-exists') throw error;

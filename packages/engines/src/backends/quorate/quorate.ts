@@ -9,6 +9,7 @@ import { checkFrom, checkKnown, type Names, warnIfInherited } from '../../runtim
 import { Warnings } from '../../runtime/warnings.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
+import { draining } from './draining.ts';
 import { checkFormats } from './formats.ts';
 import { QuorateQueues } from './queues/queues.ts';
 import { QuorateStreams } from './streams.ts';
@@ -40,8 +41,14 @@ export class QuorateBackend extends KeyspaceEngine {
     warnIfInherited(new Warnings(options), options, 'prefix');
     const { prefix = 'quorate', queueBacklogMax = 100_000, env = processEnv() } = options;
     super('quorate', new ClientKeyspace(client), { prefix, env }, TTL_MIN_MS);
-    this.queues = new QuorateQueues(env, client, prefix, checkFrom('queueBacklogMax', queueBacklogMax, 1));
-    this.streams = new QuorateStreams(env, client, prefix);
+    const backlogMax = checkFrom('queueBacklogMax', queueBacklogMax, 1);
+    this.queues = new QuorateQueues(env, draining(client), prefix, backlogMax);
+    this.streams = new QuorateStreams(env, draining(client), prefix);
+    // Only new jobs and events stop at the quota.
+    const producer = new QuorateQueues(env, client, prefix, backlogMax);
+    const appender = new QuorateStreams(env, client, prefix);
+    this.queues.add = producer.add.bind(producer);
+    this.streams.append = appender.append.bind(appender);
     this.#client = client;
     this.#prefix = prefix;
     this.#hasPrefix = options.prefix !== undefined;

@@ -233,9 +233,6 @@ export function codeOf(error: unknown): string | undefined {
 /** Whether a translated error says that the server is out of memory. */
 export const isOutOfMemory = (error: unknown): boolean => error instanceof EngineError && codeOf(error.cause) === 'OOM';
 
-/** A full server lets an existing value be rewritten up to this size, so that heartbeats and removals continue. */
-export const SMALL_BYTES = 1024;
-
 /** Transient codes: the server is starting, busy with a script, unable to write its disk, or failing over. */
 const TRANSIENT_CODES = new Set('LOADING BUSY MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
 

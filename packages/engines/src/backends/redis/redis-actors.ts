@@ -3,6 +3,7 @@
  * cluster while a batch needs at most 16 scripts. Each tag has a hash of fences (`<generation> <sequence>` by shard), a
  * hash of rows, and a sorted set of due times for each shard.
  */
+
 import type {
   ActorCommit,
   ActorKeyPage,
@@ -12,8 +13,9 @@ import type {
   ActorStore,
   DueActorRow,
 } from '../../ports/actor-store.ts';
+import { SMALL_BYTES } from '../support/new-work.ts';
 import { allParts } from '../support/partial-writes.ts';
-import { isOutOfMemory, type Run, SMALL_BYTES, scriptOf } from './client.ts';
+import { isOutOfMemory, type Run, scriptOf } from './client.ts';
 
 /** Part of the stored format. */
 const TAGS = 16;

@@ -26,12 +26,14 @@ end
 
 /**
  * KEYS: lease, last, waiting. ARGV: attempt, TTL, and the mode: '' for a single try, 'asks' for a polling waiter,
- * 'told' for a subscribed one.
+ * 'told' for a subscribed one. Then '1' if a full server must accept it.
  *
  * Returns the token. If the lease is held, returns its remaining time, its token, and 1 if the attempt has just joined
  * the queue.
  */
 const ACQUIRE = scriptOf(`${NEXT_TOKEN}
+-- A full server refuses a script only until its first write, and never refuses this one, which deletes nothing.
+if ARGV[4] == '1' then redis.call('hdel', KEYS[1], '') end
 local owner = redis.call('hget', KEYS[1], 'owner')
 local token = owner and redis.call('hget', KEYS[1], 'token')
 if owner and owner ~= ARGV[1] then
@@ -123,11 +125,12 @@ export class RedisLeases implements LeaseStore {
     if (turns !== undefined) this.released = (_name, signal, attempt) => turns.of(attempt!, signal);
   }
 
-  async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
+  async acquire({ name, attempt, ttlMs, waits, isNewWork }: AcquireRequest): Promise<AcquireResult> {
     const keys = [this.#keys.lease(name), this.#keys.last, this.#keys.waiting(name)];
     const willNotify = this.#turns !== undefined;
     const willHear = waits && this.#turns?.isLive === true;
-    const answer = await this.#run(ACQUIRE, keys, [attempt, whole(ttlMs), waits ? (willNotify ? 'told' : 'asks') : '']);
+    const mode = waits ? (willNotify ? 'told' : 'asks') : '';
+    const answer = await this.#run(ACQUIRE, keys, [attempt, whole(ttlMs), mode, isNewWork ? '' : '1']);
     const [token, leftMs, holder, joined] = Array.isArray(answer) ? answer : [answer];
     if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
     this.#standing.set(attempt, waits && token === null);

@@ -6,7 +6,8 @@
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { isOutOfMemory, type Run, SMALL_BYTES, scriptOf } from './client.ts';
+import { SMALL_BYTES } from '../support/new-work.ts';
+import { isOutOfMemory, type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { NEXT_TOKEN } from './redis-leases.ts';
 import { fromText, toText } from './stored-bytes.ts';
@@ -44,9 +45,9 @@ const IS_MEMBERSHIP = `string.find(ARGV[2], '^actors/[^/]+/directory$') or strin
  * '' to delete, optional TTL. Returns {result, revision}.
  *
  * A deletion's id is kept in a separate key, for longer than a client resends. A new record does not inherit its
- * predecessor's expiry. A full server accepts a script whose first write is a deletion, so a new fenced record starts
- * with one: it is the result of work that has been done. So does a small update, such as a heartbeat, and any
- * update of the membership of actors.
+ * predecessor's expiry. A full server accepts a script whose first write is a deletion, so a fenced write starts
+ * with one: it is the result of work that has been done. So does a small update, such as a heartbeat, any
+ * update of the membership of actors, and the invalidation of a cached value.
  */
 const PUT = scriptOf(`${NEXT_TOKEN}${SWEEP}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
@@ -54,7 +55,7 @@ if id == ARGV[4] then return {1, present} end
 if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
 if ${LOST} then return {-1, present} end
 if present ~= ARGV[3] then return {0, present} end
-if ARGV[5] == '' or (present == '0' and ARGV[1] ~= '') then redis.call('zrem', KEYS[7], ARGV[2]) end
+if ARGV[5] == '' or (present == '0' and (ARGV[1] ~= '' or string.find(ARGV[2], '^cache//'))) then redis.call('zrem', KEYS[7], ARGV[2]) end
 if ARGV[5] == '' then
   redis.call('hdel', KEYS[3], ARGV[2])
   redis.call('hdel', KEYS[4], ARGV[2])
@@ -62,7 +63,7 @@ if ARGV[5] == '' then
   redis.call('set', KEYS[6], '', 'px', 600000)
   return {1, '0'}
 end
-if present ~= '0' and (#ARGV[5] <= ${SMALL_BYTES} or ${IS_MEMBERSHIP}) then redis.call('hdel', KEYS[4], ARGV[2]) end
+if present ~= '0' and (ARGV[1] ~= '' or #ARGV[5] <= ${SMALL_BYTES} or ${IS_MEMBERSHIP}) then redis.call('hdel', KEYS[4], ARGV[2]) end
 local revision = grown(KEYS[2])
 redis.call('hset', KEYS[3], ARGV[2], revision .. ' ' .. ARGV[4])
 redis.call('hset', KEYS[4], ARGV[2], ARGV[5])
@@ -136,6 +137,8 @@ local position = tonumber(ARGV[2])
 if position < length and redis.call('lindex', KEYS[2], position) == ARGV[3] then return 1 end
 if ${LOST} then return -1 end
 if position ~= length then return 0 end
+-- A full server refuses a script only until its first write, and never refuses this one, which removes nothing.
+if position > 0 then redis.call('ltrim', KEYS[2], 0, -1) end
 redis.call('rpush', KEYS[2], ARGV[3])
 return 1`);
 

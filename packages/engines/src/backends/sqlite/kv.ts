@@ -180,6 +180,7 @@ export class SqliteKvStore implements KvStore {
   }
 
   #commit(sql: Sql, write: KvWrite): KvCommitResult {
+    this.#database.pages.isNewWork = write.mutations.some(({ kind }) => kind !== 'delete');
     const version = Math.max(currentValue(sql, 'kv') + 1, sql.now * 1000);
     const versionstamp = versionstampOf(version);
     const effect = evaluateWrite(write, versionstamp, (key) => currentEntry(sql, bytesFromBinary(key)));

@@ -32,6 +32,7 @@ import { SqliteKvStore } from './kv.ts';
 import { SqliteLeases } from './leases.ts';
 import { sqliteLogs } from './logs.ts';
 import { sqliteMeters } from './meters.ts';
+import { markNewWork } from './new-work.ts';
 import { SqliteOutboxes } from './outboxes.ts';
 import { SqliteQueues } from './queues/queues.ts';
 import { WatchedRecords } from './records.ts';
@@ -117,6 +118,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
     this.outboxes = new SqliteOutboxes(database, joining);
     this.queues = new SqliteQueues(database, joining);
     this.streams = new SqliteStreams(database, joining);
+    markNewWork(database, this);
     this.joined = transactions.joined;
     this.syncTransactions = transactions;
   }

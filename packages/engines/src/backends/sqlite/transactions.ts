@@ -35,7 +35,7 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
       const message = 'the callback ended its transaction: remove commit and rollback, and throw to roll back';
       throw new EngineError('invalid-argument', message, { reason: 'nested-transaction', outcome: 'unknown' });
     };
-    return this.#database.write(call, { isAlone: true, signal });
+    return this.#database.write(call, { isAlone: true, isNewWork: 'if-growing', signal });
   }
 
   within(tx: SqliteDatabase): SyncStores {
@@ -44,18 +44,24 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
       <P extends unknown[], T>(work: (sql: Sql, ...parameters: P) => T) =>
       (...parameters: P): T =>
         this.#inTransaction(connection, (sql) => work(sql, ...parameters));
+    // A transaction that records the progress of running work may exceed `max_page_count`.
+    const continuing = <P extends unknown[], T>(work: (sql: Sql, ...parameters: P) => T) =>
+      bound((sql, ...parameters: P): T => {
+        this.#database.pages.isNewWork = false;
+        return work(sql, ...parameters);
+      });
     return {
       guard: bound((sql, name, token) => checkFence(sql, { name, token }, ROLL_BACK)),
       savepoint: (work) => this.#inTransaction(connection, () => work()),
       isHeld: bound(isHeld),
       records: { get: bound(getRecord), put: bound(putRecord), removeIfOver: bound(removeIfOver) },
-      logs: { append: bound(appendToLog), read: bound(readLog), remove: bound(removeLog) },
-      streams: { append: bound(appendEvents), swap: bound(swapRecord) },
+      logs: { append: continuing(appendToLog), read: bound(readLog), remove: bound(removeLog) },
+      streams: { append: bound(appendEvents), swap: continuing(swapRecord) },
       outboxes: { append: bound(appendMessages) },
       queues: {
         add: bound(addJobs),
-        complete: bound(completeJob),
-        append: bound(appendRecord),
+        complete: continuing(completeJob),
+        append: continuing(appendRecord),
         payload: bound(payloadOf),
       },
     };

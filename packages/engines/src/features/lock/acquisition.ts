@@ -52,7 +52,7 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
   #allowExit: (() => void) | undefined;
 
   constructor(context: Context<Tx>, request: LockRequest, signal: AbortSignal | undefined, leaveQueue: () => void) {
-    const { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby } = request;
+    const { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, isNewWork = false } = request;
     this.#context = context;
     this.#request = request;
     this.#signal = signal;
@@ -60,7 +60,11 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     this.#leaveQueue = leaveQueue;
     this.#isUnfair = waits && context.backend.guarantees.waiters === 'unfair';
     const yields = this.#isUnfair && this.#queues.mustYield(name, context.env.clock.monotonic());
-    this.#driver = new LeaseDriver(context, { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, yields }, this);
+    this.#driver = new LeaseDriver(
+      context,
+      { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, isNewWork, yields },
+      this,
+    );
   }
 
   start(): Promise<LockHandle<Tx> | undefined> {

@@ -35,6 +35,8 @@ export interface LeaseRequest {
   readonly timeoutMs: number;
   /** See `AcquireRequest.mayOverlap`. */
   readonly mayOverlap: boolean;
+  /** See `AcquireRequest.isNewWork`. */
+  readonly isNewWork?: boolean;
   /** True for background work that can wait for days. It waits in the wait loop instead of the backend's wait queue. */
   readonly isStandby: boolean;
 }
@@ -330,12 +332,20 @@ export class LeaseDriver {
 
   /** Keeps running after the request has timed out. */
   async #send(attempt: Attempt): Promise<AcquireResult> {
-    const { name, ttlMs, mayOverlap } = this.#request;
+    const { name, ttlMs, mayOverlap, isNewWork = false } = this.#request;
     const waits = this.#request.waits && this.#waitLoop === undefined;
     if (attempt.footprint === 'none') attempt.footprint = 'sent';
     let result: AcquireResult | undefined;
     try {
-      result = await this.#leases.acquire({ name, attempt: attempt.id, ttlMs, waits, mayOverlap, renews: true });
+      result = await this.#leases.acquire({
+        name,
+        attempt: attempt.id,
+        ttlMs,
+        waits,
+        mayOverlap,
+        isNewWork,
+        renews: true,
+      });
       // Even a late response shows that the backend is slow rather than silent.
       this.#limiter.record(0, false);
       return result;
@@ -403,7 +413,8 @@ export class LeaseDriver {
     if (isUnknown) this.#unknownOutcomes += 1;
     // A request that has only timed out is still pending, and `#send` releases it when it settles.
     if (this.#hasResponded || (isUnknown && error.code === 'unavailable')) attempt.footprint = 'received';
-    if (!isTransient(error) || (!this.#hasResponded && now - this.#startedAt >= timeoutMs)) {
+    const isOverdue = !this.#hasResponded && now - this.#startedAt >= timeoutMs;
+    if (!isTransient(error) || isOverdue || (this.#request.isNewWork === true && error.reason === 'no-space')) {
       this.#finish();
       if (attempt.footprint === 'received') void this.#pendingReleases.release(this.#releaseOf(attempt));
       return this.#events.failed(this.#unknownOutcomes > 0 && error instanceof EngineError ? asUnknown(error) : error);

@@ -45,6 +45,8 @@ export type { AcquireOptions, LockAcquireOptions } from './wait-limit.ts';
 export interface LockUse {
   /** See `AcquireRequest.mayOverlap`. */
   readonly mayOverlap?: boolean;
+  /** See `AcquireRequest.isNewWork`. */
+  readonly isNewWork?: boolean;
   /** False for the permits of a semaphore, which is traced as a whole. */
   readonly isTraced?: boolean;
   /** True if the application uses the lock directly, so that a loss must be reported. */
@@ -119,10 +121,16 @@ export class Lock<Tx = never> {
 
   #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
     const [context, { name }] = [this.#context, this];
-    const { mayOverlap = false, isStandby = false, isTraced = true, reportsLoss = false } = this.#use;
+    const {
+      mayOverlap = false,
+      isStandby = false,
+      isNewWork = false,
+      isTraced = true,
+      reportsLoss = false,
+    } = this.#use;
     const acquire = async (): Promise<LockHandle<Tx> | undefined> => {
       refuseDeadlock(context, name);
-      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap, isStandby };
+      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap, isStandby, isNewWork };
       const handle = await acquireLock(context, request, signal);
       return reportsLoss ? handle?.reportLossAs(name) : handle;
     };

@@ -86,7 +86,8 @@ async function claimNow<Tx>(
     await context.shutdown.throttleRefusal();
     throw inProgress(key);
   }
-  const held = await new Lock(context, name, options).tryAcquire();
+  // The steps of a saga that has started must be able to finish on a full backend.
+  const held = await new Lock(context, name, options, { isNewWork: !key.startsWith('saga/') }).tryAcquire();
   if (held === undefined) {
     const finished = await lookUp();
     if (finished === undefined || finished.startedBy !== undefined) throw inProgress(key);

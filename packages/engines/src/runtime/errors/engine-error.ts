@@ -38,7 +38,7 @@ export type EngineErrorCode =
  * - `login-rejected`: the server did not accept the credentials, or closed the session.
  * - `tls`: the TLS handshake or configuration failed.
  * - `too-large`: the request exceeds a size limit.
- * - `no-space`: the cluster has reached its storage quota, or Redis its `maxmemory`.
+ * - `no-space`: the cluster has reached its storage quota, Redis its `maxmemory`, or SQLite a limit on its size.
  * - `possibly-transient`: an unspecific refusal, which a restart or a failover can also cause.
  * - `scripts-unsupported`: the Redis server cannot run Lua scripts.
  * - `schema-outdated`: the feature needs a table that a later migration adds.

@@ -9,6 +9,7 @@ import type { Driver } from '../driver/drivers.ts';
 import { BusyError, OpenReadError, OpenTransactionError } from '../driver/errors.ts';
 import { BorrowedSession } from './borrowed-session.ts';
 import { OwnSession } from './own-session.ts';
+import { type NewWork, PageLimit } from './page-limit.ts';
 import type { Session, Synchronous } from './session.ts';
 import { type Probe, Watcher } from './watcher.ts';
 import { busyDelayMs, type WriteOptions, Writer, type WriteTarget } from './writer.ts';
@@ -29,13 +30,16 @@ export interface DatabaseOptions {
 
 export class Database implements WriteTarget {
   readonly options: DatabaseOptions;
+  readonly pages: PageLimit;
   readonly #writer: Writer;
   readonly #watcher: Watcher;
   readonly #session: Session;
+  #isNewWork: NewWork = false;
 
   constructor(options: DatabaseOptions) {
     const { application, path, synchronous } = options;
     this.options = options;
+    this.pages = new PageLimit(path);
     this.#session = application ? new BorrowedSession(application, path, synchronous) : new OwnSession(options);
     this.#writer = new Writer(options.env, this, options.busyTimeoutMs);
     this.#watcher = new Watcher(options.env, (work) => this.#session.read(work));
@@ -46,11 +50,26 @@ export class Database implements WriteTarget {
     if (this.#session instanceof OwnSession) this.#session.mayCreate = true;
   }
 
+  /** Says whether the requests that `call` makes before it returns are new work. */
+  marking<T>(isNewWork: NewWork, call: () => T): T {
+    this.#isNewWork = isNewWork;
+    try {
+      return call();
+    } finally {
+      this.#isNewWork = false;
+    }
+  }
+
+  #marked(options: WriteOptions | undefined): WriteOptions | undefined {
+    return this.#isNewWork ? { ...options, isNewWork: this.#isNewWork } : options;
+  }
+
   /**
    * Runs `work` on a snapshot, without the write lock. If it turns out to write, it runs again from the start under
    * the lock. So a request that finds nothing to do neither waits for other processes nor wakes them.
    */
-  async run<T>(work: (sql: Sql) => T, options?: WriteOptions): Promise<T> {
+  async run<T>(work: (sql: Sql) => T, given?: WriteOptions): Promise<T> {
+    const options = this.#marked(given);
     const { env, busyTimeoutMs } = this.options;
     // A caller that polls in a loop must not starve the event loop, and with it the writes that it is waiting for.
     await nextTurn(processEnv());
@@ -71,7 +90,7 @@ export class Database implements WriteTarget {
 
   /** Runs `work` under the write lock, after this process's earlier writes. It may run more than once. */
   write<T>(work: (sql: Connection) => T, options?: WriteOptions): Promise<T> {
-    return this.#writer.add(work, options);
+    return this.#writer.add(work, this.#marked(options));
   }
 
   /** See {@link Watcher.listen}. */
@@ -91,7 +110,18 @@ export class Database implements WriteTarget {
   }
 
   begin(runsCallback: boolean): Connection {
-    return this.#session.begin(runsCallback);
+    const sql = this.#session.begin(runsCallback);
+    try {
+      this.pages.lift(sql);
+    } catch (error) {
+      this.#session.end();
+      throw error;
+    }
+    return sql;
+  }
+
+  perform(sql: Connection, work: (sql: Connection) => unknown, { isNewWork = false }: WriteOptions): unknown {
+    return this.pages.run(sql, isNewWork, work);
   }
 
   check(): void {
@@ -104,6 +134,7 @@ export class Database implements WriteTarget {
 
   ended(): void {
     this.#session.end();
+    this.pages.restore();
     this.poke();
   }
 

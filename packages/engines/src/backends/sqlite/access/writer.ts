@@ -9,6 +9,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { processEnv } from '../../../runtime/process/process-env.ts';
 import type { Connection } from '../driver/connection.ts';
 import { BusyError } from '../driver/errors.ts';
+import type { NewWork } from './page-limit.ts';
 
 /** A transaction takes no further writes after this time. */
 const BATCH_MS = 5;
@@ -25,6 +26,8 @@ export const busyDelayMs = (env: EngineEnv, waitedMs: number): number =>
 export interface WriteTarget {
   /** Begins a transaction that has the write lock. Throws a `BusyError` if the lock is taken. */
   begin(runsCallback: boolean): Connection;
+  /** Runs one write. If it throws after writing, the transaction is rolled back. */
+  perform(sql: Connection, work: (sql: Connection) => unknown, options: WriteOptions): unknown;
   /** Called before the commit. If it throws, the transaction is rolled back. */
   check(): void;
   /** Called after each commit or rollback. */
@@ -38,6 +41,8 @@ export interface WriteOptions {
   readonly isUrgent?: boolean;
   /** Gives the write its own transaction, and runs it at most once. For callbacks of the application. */
   readonly isAlone?: boolean;
+  /** Refuses the write if it takes the file beyond `max_page_count`. */
+  readonly isNewWork?: NewWork;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -130,7 +135,7 @@ export class Writer {
       const writesBefore = sql.writes;
       try {
         options.signal?.throwIfAborted();
-        const result = work(sql);
+        const result = this.#target.perform(sql, work, options);
         settles.push(() => resolve(result));
       } catch (error) {
         if (isAlone || sql.writes !== writesBefore || !sql.isInTransaction) {

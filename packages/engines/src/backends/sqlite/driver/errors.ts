@@ -68,7 +68,11 @@ export function translateError(cause: unknown, path: string, isCommit = false): 
     case 'PROTOCOL':
       return new BusyError(`${text}: begin transactions with BEGIN IMMEDIATE, and set a busy timeout`, cause);
     case 'FULL':
-      return new EngineError('unavailable', `${text}: free some disk space`, { outcome: 'not-applied', cause });
+      return new EngineError('unavailable', `${text}: free some disk space, or raise max_page_count`, {
+        reason: 'no-space',
+        outcome: 'not-applied',
+        cause,
+      });
     case 'IOERR':
       return new EngineError('unavailable', `${text}: check the disk, its free space and any quota`, {
         outcome: isCommit ? 'unknown' : 'not-applied',

@@ -62,12 +62,15 @@ export class LoadLeases {
   }
 
   /** Fails fast during an outage. If it rejects, a lease that the backend grants anyway is released, however late. */
-  async acquire(name: string, attempt: string, ttlMs: number = this.ttlMs): Promise<AcquireResult> {
+  async acquire(name: string, attempt: string, writerTtlMs?: number): Promise<AcquireResult> {
+    // A load stores a new value. A writer, which passes its own TTL, must be able to invalidate one on a full backend.
+    const isNewWork = writerTtlMs === undefined;
+    const ttlMs = writerTtlMs ?? this.ttlMs;
     const { env, backend, health } = this.#context;
     const pending = this.#context.state(PendingReleases);
     let response: Promise<AcquireResult> | undefined;
     const send = (): Promise<AcquireResult> => {
-      response = backend.leases.acquire({ name, attempt, ttlMs, waits: false, mayOverlap: true });
+      response = backend.leases.acquire({ name, attempt, ttlMs, waits: false, mayOverlap: true, isNewWork });
       return response;
     };
     try {
