@@ -136,7 +136,7 @@ export class ClientKeyspace implements Keyspace {
     const parts = { if: conditions.map(compared), then: then.map(operation), else: otherwise.map(operation) };
     const { revision, succeeded, responses } = await asked(() =>
       this.#client.txn(parts).catch(async (error: unknown) => {
-        if (!isFull(error) || (await this.#addsWork(then))) throw error;
+        if (!isFull(error) || this.#client.drain === undefined || (await this.#addsWork(then))) throw error;
         const request = { kind: 'txn', compare: parts.if, success: parts.then, failure: parts.else } as const;
         return drain<Awaited<ReturnType<QuorateClient['txn']>>>(this.#client, request, error);
       }),
