@@ -15,7 +15,6 @@ import {
   type TxnAnswer,
 } from '../keyspace/keyspace.ts';
 import { SMALL_BYTES } from '../support/new-work.ts';
-import { drain, isFull } from './draining.ts';
 
 interface StoredKey {
   readonly key: Uint8Array;
@@ -214,6 +213,19 @@ export class ClientKeyspace implements Keyspace {
       else if (!signal.aborted) throw translated(error);
     }
   }
+}
+
+const isFull = (error: unknown): boolean => Object(error).code === 'no-space';
+
+/**
+ * Repeats a write that the `no-space` alarm has refused as the command `drain`. Only a full cluster ever sees that
+ * command, so members of an earlier release matter only then.
+ */
+export async function drain<T>(client: QuorateClient, request: RawRequest, refusal: unknown): Promise<T> {
+  if (!isFull(refusal) || client.drain === undefined) throw refusal;
+  return (client.drain(request) as Promise<T>).catch((error: unknown) =>
+    Promise.reject(['wrong-protocol', 'unhealthy-cluster'].includes(Object(error).code) ? refusal : error),
+  );
 }
 
 /** Makes a call of the client, and translates its error. */
