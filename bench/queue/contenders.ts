@@ -65,8 +65,8 @@ function openPool(address: Address): pg.Pool {
 }
 
 /** Quorate runs with its defaults, so it keeps the completed jobs unless a row sets `keepMs`. */
-function quorateClient<Tx>(shared: Coordinator<Tx>, disconnect: () => unknown): QueueClient {
-  const queue = shared.queue<Payload>(QUEUE);
+function quorateClient<Tx>(shared: Coordinator<Tx>, disconnect: () => unknown, shards?: number): QueueClient {
+  const queue = shared.queue<Payload>(QUEUE, { shards });
   return {
     add: ({ data, ...options }) => queue.add(data, options),
     addMany: (jobs) => queue.addMany(jobs),
@@ -184,19 +184,25 @@ const pgBoss12: Contender = {
   },
 };
 
+async function openOnRedis({ port }: Address, shards?: number): Promise<QueueClient> {
+  const client = new Redis(port, '127.0.0.1');
+  const subscriber = client.duplicate();
+  const shared = redis(client, { subscriber });
+  await shared.prepare();
+  return quorateClient(shared, () => Promise.all([client.quit(), subscriber.quit()]), shards);
+}
+
+/** It is compared only with Quorate without shards. */
+export const SHARDED: Contender = {
+  name: 'Quorate, 12 shards',
+  server: 'Redis',
+  open: (address) => openOnRedis(address, 12),
+};
+
 export const CONTENDERS: readonly Contender[] = [
   bullmq,
-  {
-    name: 'Quorate',
-    server: 'Redis',
-    async open({ port }) {
-      const client = new Redis(port, '127.0.0.1');
-      const subscriber = client.duplicate();
-      const shared = redis(client, { subscriber });
-      await shared.prepare();
-      return quorateClient(shared, () => Promise.all([client.quit(), subscriber.quit()]));
-    },
-  },
+  { name: 'Quorate', server: 'Redis', open: (address) => openOnRedis(address) },
+  SHARDED,
   graphileWorker,
   // pg-boss 12 needs Node.js 22.
   Number.parseInt(process.versions.node, 10) >= 22 ? pgBoss12 : pgBoss10,

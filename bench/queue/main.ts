@@ -3,7 +3,7 @@ import { againstBestPeer, type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { measureOneCaller } from './bare-driver.ts';
 import { benchCluster } from './cluster.ts';
-import { CONTENDERS, type Contender, type ServerKind } from './contenders.ts';
+import { CONTENDERS, type Contender, type ServerKind, SHARDED } from './contenders.ts';
 import { Site } from './site.ts';
 import { benchSqlite } from './sqlite/main.ts';
 import { Workers } from './workers.ts';
@@ -26,7 +26,7 @@ export interface QueueBenchOptions {
   readonly only: readonly string[];
 }
 
-const USUAL_ROWS = ['drain', 'add', 'latency', 'keys'] as const;
+const USUAL_ROWS = ['drain', 'add', 'latency', 'keys', 'shards'] as const;
 const ROWS = [...USUAL_ROWS, 'backlog', 'long-transaction'] as const;
 const SERVERS: Readonly<Record<string, ServerKind>> = { redis: 'Redis', postgres: 'PostgreSQL' };
 const WORKERS = 4;
@@ -44,7 +44,7 @@ async function measureRow(
 ): Promise<readonly Figure[]> {
   const { jobs, keyedJobs, forMs, backlog, transactionMs } = options.short ? SHORT : FULL;
   const { print, site } = rig;
-  const contenders = CONTENDERS.filter(({ server }) => server === site.kind);
+  const contenders = CONTENDERS.filter((each) => each.server === site.kind && each !== SHARDED);
   const own = contenders.at(-1)!;
   const rate = (label: string, target?: number): Measure => ({
     label: `${site.kind}: ${label}`,
@@ -109,6 +109,20 @@ async function measureRow(
         measures,
         variants,
         async (each) => [await measureDrain(rig, own, each)],
+        print,
+      );
+    }
+    case 'shards': {
+      if (site.kind !== 'Redis') return [];
+      const variants = [
+        { name: 'without shards', contender: own },
+        { name: SHARDED.name, contender: SHARDED },
+      ];
+      return measureAlternating(
+        options.runs,
+        [rate(`draining ${count(jobs)} jobs`, 0.8)],
+        variants,
+        async ({ contender }) => [await measureDrain(rig, contender, { jobs })],
         print,
       );
     }

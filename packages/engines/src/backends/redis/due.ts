@@ -9,6 +9,7 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import { isOutage } from '../../runtime/errors/classify.ts';
+import { shardNamed } from '../queue-shards/shard-store.ts';
 import { ECHO } from '../support/channel-proof.ts';
 import { answerDue, type DueParts, type DueRow } from '../support/due-answers.ts';
 import { ENDED_STATES, retentionOf } from '../support/queue-stages.ts';
@@ -100,12 +101,15 @@ function partsOf(prefix: string, keys: Keys): DueParts<Probe[]> {
         ),
       })),
     retention: (queries) =>
-      queries.map((query) => ({
-        at: query.at,
-        kind: 'scores',
-        keys: ENDED_STATES.map((state) => queueKey(prefix, query.name, state)),
-        input: ENDED_STATES.map((state) => retentionOf(state, query).ms),
-      })),
+      queries.map((query) => {
+        const suffixes = shardNamed(query.name) === undefined ? ENDED_STATES : [...ENDED_STATES, 'forward-checks'];
+        return {
+          at: query.at,
+          kind: 'scores',
+          keys: suffixes.map((suffix) => queueKey(prefix, query.name, suffix)),
+          input: [...ENDED_STATES.map((state) => retentionOf(state, query).ms), 0],
+        };
+      }),
     alarms: (queries) =>
       queries.flatMap(({ at, group, shards, withinMs }) =>
         dueKeysByTag(prefix, group, shards).map((due) => ({

@@ -14,6 +14,7 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
+import { ShardRouter } from '../queue-shards/shard-router.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
 import { epochOf, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
@@ -23,6 +24,7 @@ import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
 import { checkPersistence } from './persistence.ts';
 import { RedisQueues } from './queues/queues.ts';
+import { RedisShards } from './queues/shards.ts';
 import { RedisActors } from './redis-actors.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
@@ -91,7 +93,7 @@ export class RedisBackend implements Backend {
   readonly #durable: Precondition;
   readonly #asksInfo: boolean;
   readonly #run: Run;
-  readonly #due: RedisDue;
+  readonly #shards: ShardRouter;
   readonly #keys: Keys;
   /** The implementation of shared data, presence and pub/sub. */
   readonly sharing: RedisSharing;
@@ -128,16 +130,17 @@ export class RedisBackend implements Backend {
     this.actors = new RedisActors(run, prefix);
     this.meters = new RedisMeters(write, keys);
     const queues = new RedisQueues(env, run, prefix, subscriber);
-    this.queues = queues;
     this.streams = new RedisStreams(env, run, prefix, subscriber);
     queues.add = this.#durable.before(queues.add.bind(queues));
     this.streams.append = this.#durable.before(this.streams.append.bind(this.streams));
-    this.#due = new RedisDue({ run, prefix, keys, queues, asksInfo: this.#asksInfo });
+    const due = new RedisDue({ run, prefix, keys, queues, asksInfo: this.#asksInfo });
+    this.#shards = new ShardRouter(env, new RedisShards({ run, prefix, queues, due, subscriber }));
+    this.queues = this.#shards.queues;
     this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);
   }
 
   due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
-    return this.#due.answer(queries);
+    return this.#shards.due(queries);
   }
 
   async now(): Promise<number> {

@@ -29,8 +29,10 @@ class SubscriberState {
   reconnect: Promise<void> | undefined;
   handshake: Promise<void> | undefined;
   readonly subscriptions = new Map<string, ReleaseSubscription>();
-  /** The receiver of each channel's messages, with ioredis. */
+  /** The receiver of each channel's messages. */
   readonly receivers = new Map<string, (attempt: string) => void>();
+  /** The channels of sharded pub/sub. */
+  readonly shardChannels = new Set<string>();
 }
 
 /**
@@ -123,12 +125,37 @@ function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
     throw invalid(`subscriber must be a client from duplicate(), not ${shown(subscriber)}`);
-  if (typeof call !== 'function') return (receive) => listenBy(subscriber as NodeRedisSubscriber, channel, receive);
-  const client = subscriber as IoredisSubscriber;
+  const client = typeof call === 'function' ? (subscriber as IoredisSubscriber) : undefined;
   return (receive) => {
-    const receivers = stateOf(client, SubscriberState).receivers;
-    if (receivers.size === 0) client.on('message', (from, attempt) => receivers.get(from)?.(attempt));
+    const { receivers } = stateOf(subscriber, SubscriberState);
+    if (receivers.size === 0) client?.on('message', (from, attempt) => receivers.get(from)?.(attempt));
     receivers.set(channel, receive);
-    return subscribeWith(client, channel);
+    return client ? subscribeWith(client, channel) : listenBy(subscriber as NodeRedisSubscriber, channel, receive);
   };
+}
+
+/** A cluster client of either package that can use sharded pub/sub. */
+interface ShardSubscriber extends EventEmitter {
+  readonly masters?: unknown;
+  readonly options?: { readonly shardedSubscribers?: boolean };
+  ssubscribe(channel: string): Promise<unknown>;
+  sSubscribe(channel: string, listener: (message: string) => void): Promise<unknown>;
+}
+
+/**
+ * Subscribes to a channel of sharded pub/sub, if the client can. Each of its messages has the name of an ordinary
+ * channel and a message for that. While a shard's channel has no subscriber, scripts publish on the ordinary channel.
+ */
+export function listenOnShard(subscriber: RedisSubscriber, channel: string): void {
+  const client = subscriber as unknown as ShardSubscriber;
+  const isIoredis = client.options?.shardedSubscribers === true;
+  const { receivers, shardChannels } = stateOf(subscriber, SubscriberState);
+  if (shardChannels.has(channel) || !(isIoredis || (client.masters !== undefined && 'sSubscribe' in client))) return;
+  const receive = (text: string): void => {
+    const [ordinary, message] = text.split('\0');
+    if (message !== undefined) receivers.get(ordinary!)?.(message);
+  };
+  if (isIoredis && shardChannels.size === 0) client.on('smessage', (_from: string, text: string) => receive(text));
+  shardChannels.add(channel);
+  (isIoredis ? client.ssubscribe(channel) : client.sSubscribe(channel, receive)).catch(() => {});
 }

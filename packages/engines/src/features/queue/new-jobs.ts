@@ -3,10 +3,9 @@ import { type NewQueueJob, PRIORITY_MAX } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkFrom, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import { storedIdOf } from './job-ids.ts';
+import { newJobId, storedIdOf } from './job-ids.ts';
 import { checkInteger, type QueueJobOptions } from './options.ts';
 
 /** The limit of a payload or a result, as JSON. */
@@ -84,7 +83,7 @@ export function newJob(env: EngineEnv, data: string, options: QueueJobOptions, q
     dedupeKey: dedupeKey === undefined ? undefined : checkName(dedupeKey, 'dedupeKey'),
   };
   return {
-    id: id === undefined ? randomId(env) : storedIdOf(queue, id),
+    id: id === undefined ? newJobId(env) : storedIdOf(queue, id),
     ...(id !== undefined && { isNamed: true, replacesCancelled: true }),
     data,
     options: (attemptsMax ?? runMaxMs ?? id ?? dedupeKey) === undefined ? undefined : JSON.stringify(stored),

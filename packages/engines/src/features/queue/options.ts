@@ -26,6 +26,11 @@ export interface QueueOptions<In = unknown, D = In> {
    */
   readonly schema?: QueueSchema<In, D> | undefined;
   /**
+   * Spreads the queue over the nodes of a Redis Cluster, in up to 256 shards. The number is fixed at first use. Other
+   * backends ignore it. By default, a queue has the number that is stored, or else no shards.
+   */
+  readonly shards?: number | undefined;
+  /**
    * The timeout of each request of `add()`, `get()` and the other calls, in milliseconds. `addMany()` gets this time
    * for every 1,000 jobs. Default 5,000.
    */

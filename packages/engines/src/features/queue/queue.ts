@@ -62,7 +62,7 @@ import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Results } from './results.ts';
 import { storeKeepMs } from './retention.ts';
 import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
-import { lacks, noTransactions, queueStoreOf } from './store.ts';
+import { declareShards, lacks, noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 
@@ -86,16 +86,18 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly #store: QueueStore<Tx>;
   readonly #schema: QueueSchema | undefined;
   readonly #timeoutMs: number;
+  readonly #hasShards: boolean;
   #schedules: Schedules<In, Tx> | undefined;
 
   /** @internal */
   constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}) {
-    checkKnown('queue', options, { schema: true, timeoutMs: true });
+    checkKnown('queue', options, { schema: true, shards: true, timeoutMs: true });
     this.name = checkName(name);
     this.#context = context;
     this.#store = queueStoreOf(context);
     this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
+    this.#hasShards = declareShards(context, this.name, options.shards);
   }
 
   /** The stored schedules that add jobs to this queue. Its workers serve them. */
@@ -278,6 +280,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
         throw lacks(context, option);
     if (settings.queueConcurrentMax !== undefined && this.#store.limitsRunning !== true)
       throw lacks(context, 'queueConcurrentMax');
+    if (settings.queueConcurrentMax !== undefined && this.#hasShards)
+      throw invalid(`queue ${this.name} has shards, so it cannot enforce queueConcurrentMax`);
     context.shutdown.closing.throwIfAborted();
     const config = {
       context,

@@ -20,6 +20,8 @@ export interface WorkflowOptions<Tx = never> extends WorkflowAttemptOptions {
   readonly entriesMax?: number | undefined;
   /** The same limits for their total size as JSON. Default 32 MiB. */
   readonly sizeMaxBytes?: number | undefined;
+  /** Spreads the runs over the nodes of a Redis Cluster, like the option of a queue. */
+  readonly shards?: number | undefined;
   /** The timeout of each request of `start()`, `signal()` and the other calls, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number | undefined;
 }
@@ -58,6 +60,7 @@ const OPTIONS: Names<WorkflowOptions> = {
   before: true,
   entriesMax: true,
   sizeMaxBytes: true,
+  shards: true,
   timeoutMs: true,
 };
 

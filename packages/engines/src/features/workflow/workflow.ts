@@ -2,6 +2,7 @@ import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { declareShards } from '../queue/store.ts';
 import type { QueueWorker } from '../queue/worker.ts';
 import { startWorker } from './execution/worker.ts';
 import {
@@ -49,6 +50,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
       options as WorkflowOptions<unknown>,
     );
     super(context, name, options.timeoutMs, definition);
+    declareShards(context, this.store.queue, options.shards);
     this.#definition = definition;
     this.version = definition.version;
     this.limits = storedLimits(definition);

@@ -17,7 +17,7 @@ for i, job in ipairs(jobs) do
   local isHeld = job and job.stage == 'running' and job.claim == new.claimId and not job.cancelling
   local follows = isHeld and new.position <= (job.journal or 0)
   if follows and new.lastRead then
-    follows = redis.call('hget', LISTS, recordField(new.id, 'inbox', new.lastRead.position)) == new.lastRead.record
+    follows = readField(LISTS, recordField(new.id, 'inbox', new.lastRead.position)) == new.lastRead.record
   end
   if follows and new.position == (job.journal or 0) then
     write(LISTS, recordField(new.id, 'journal', new.position), new.record)
@@ -43,13 +43,13 @@ for i, job in ipairs(jobs) do
   end
 end
 flush()
-redis.pcall('publish', ARGV[1] .. '${OUTPUTS}', ARGV[2])
+announce(ARGV[1] .. '${OUTPUTS}')
 return cjson.encode(accepted)`);
 
 /** Input: a list of one reopening. Returns 1 if the job was changed. */
 export const REOPEN: Script = journalScript(`
 local job, new = jobs[1], input[1]
-if not job or not hasEnded(job) or redis.call('hget', DATA, new.id) ~= new.before then return 0 end
+if not job or not hasEnded(job) or readField(DATA, new.id) ~= new.before then return 0 end
 allowWhenFull()
 write(DATA, new.id, new.data)
 write(RESULTS, new.id, false)
@@ -100,7 +100,7 @@ for i, job in ipairs(jobs) do
       return cjson.encode(rows)
     end
     -- An entry of an unknown kind stops the run, which must not repeat steps that it has recorded.
-    local record = redis.call('hget', LISTS, recordField(read.id, read.list, position)) or '[{"kind":"evicted by Redis"}]'
+    local record = readField(LISTS, recordField(read.id, read.list, position)) or '[{"kind":"evicted by Redis"}]'
     rows[#rows + 1], size = {i - 1, record}, size + #record
   end
 end

@@ -5,10 +5,14 @@
  * with equal scores are in the order in which they were added. Times are milliseconds on the server's clock.
  */
 import type { JobPhase } from '../../../ports/job-index.ts';
+import { shardNamed } from '../../queue-shards/shard-store.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
+import { tagOfShard } from './shard-tags.ts';
 
 /** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */
 export const FORMAT = 1;
+/** The `format` in the `meta` of a queue with shards. That key also has their number, and is the queue's only one. */
+export const SHARDED_FORMAT = 1000;
 
 /**
  * - `meta`: the `format`, the last `position` issued, and `paused`. It exists while the queue has jobs or is paused.
@@ -105,11 +109,36 @@ export interface JobRecord {
 
 export const versionText = (version: number): string => version.toString(16).padStart(13, '0');
 
+/**
+ * The keys that only a shard has.
+ *
+ * - `forwards`: by identity, a forwarding record as JSON.
+ * - `forward-checks`: the same identities, scored by the time at which to check that their job still exists.
+ */
+export const SHARD_KEYS = ['forwards', 'forward-checks'] as const;
+
+/**
+ * Redis cannot move a key of more than 512 MB. So a shard divides each of these hashes into `<key>:<part>`, where the
+ * part is two digits of the job's id. Scripts do not declare those keys.
+ */
+export const DIVIDED_HASHES = ['jobs', 'data', 'results', 'lists'] as const;
+/** The position of those digits, from 0. In a generated id they follow the time, so a batch needs few parts. */
+export const PART_AT = 6;
+
 const SUFFIXES = [...HASHES, ...INDEXES, ...STAGES];
+const SHARD_SUFFIXES = [...SUFFIXES, ...SHARD_KEYS];
 
-/** A brace in the name shortens the hash tag, but does so for all keys alike. */
-export const queueKey = (prefix: string, queue: string, suffix: string): string =>
-  `{${prefix}/queue/${queue}}:${suffix}`;
+function keyStart(prefix: string, queue: string): string {
+  const shard = shardNamed(queue);
+  // A brace in the name shortens the hash tag, but does so for all keys alike.
+  if (shard === undefined) return `{${prefix}/queue/${queue}}:`;
+  return `{${tagOfShard(prefix, shard)}}:${shard.queue}/${shard.index}:`;
+}
 
-export const queueKeys = (prefix: string, queue: string): string[] =>
-  SUFFIXES.map((suffix) => queueKey(prefix, queue, suffix));
+/** `queue` may be the name of a shard. */
+export const queueKey = (prefix: string, queue: string, suffix: string): string => keyStart(prefix, queue) + suffix;
+
+export function queueKeys(prefix: string, queue: string): string[] {
+  const start = keyStart(prefix, queue);
+  return (shardNamed(queue) === undefined ? SUFFIXES : SHARD_SUFFIXES).map((suffix) => start + suffix);
+}

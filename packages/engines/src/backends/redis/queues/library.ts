@@ -6,7 +6,7 @@
  */
 import { PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { ENDED_STATES } from '../../support/queue-stages.ts';
-import { FORMAT, HASHES, INDEXES, SEQ_DIGITS, STAGES } from './layout.ts';
+import { DIVIDED_HASHES, FORMAT, HASHES, INDEXES, PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
 
 /** A priority outweighs any difference of positions. */
 export const PRIORITY_WEIGHT: number = 2 ** 40;
@@ -20,21 +20,39 @@ export const OUTPUTS = ':emitted';
 
 const NAMED = [...HASHES, ...INDEXES].map((name) => name.toUpperCase());
 
-/** Ends the script if it does not know the queue's format. */
+/** The number of keys that every queue has. Those of a shard follow them. */
+export const KEY_COUNT: number = NAMED.length + STAGES.length;
+
+/** Ends the script if the queue has shards, or if it does not know the queue's format. */
 export const READ_META: string = `
 local format, position, paused = unpack(redis.call('hmget', META, 'format', 'position', 'paused'))
 if format and tonumber(format) > ${FORMAT} then
-  return redis.error_reply('FORMAT this queue was written by a newer release of Quorate: upgrade this process')
+  local shards = redis.call('hget', META, 'shards')
+  return redis.error_reply(shards and 'SHARDS ' .. shards or 'FORMAT this queue was written by a newer release of Quorate: upgrade this process')
+end`;
+
+/**
+ * A cluster sends a published message to every node, so a shard first tries the channel that is named after its `meta`
+ * key. If this user may not publish, or the server has no sharded pub/sub, the call fails harmlessly.
+ */
+export const ANNOUNCE = `
+local function announce(channel)
+  if FORWARDS and (tonumber(redis.pcall('spublish', META, channel .. '\\0' .. ARGV[2])) or 0) > 0 then return end
+  redis.pcall('publish', channel, ARGV[2])
 end`;
 
 const STORAGE = `
 local ${NAMED} = unpack(KEYS)
 local STAGE = {${STAGES.map((stage, at) => `${stage} = KEYS[${NAMED.length + at + 1}]`)}}
 local IS_HASH = {${HASHES.map((name) => `[${name.toUpperCase()}] = true`)}}
+-- Only a shard has these.
+local FORWARDS, FORWARD_CHECKS = unpack(KEYS, ${KEY_COUNT + 1})
+local IS_DIVIDED = FORWARDS and {${DIVIDED_HASHES.map((name) => `[${name.toUpperCase()}] = true`)}} or {}
 local input = cjson.decode(ARGV[3])
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 ${READ_META}
+${ANNOUNCE}
 position = tonumber(position) or 0
 
 -- The jobs that were read, by id. Then the changed jobs, and the other buffered writes by Redis key.
@@ -47,8 +65,31 @@ local function seqOf(job) return tonumber(string.sub(job.ref, 1, ${SEQ_DIGITS}),
 local ENDED = {${ENDED_STATES.map((state) => `${state} = true`)}}
 local function hasEnded(job) return ENDED[job.stage] end
 
+-- Returns the key that has a field of a hash. The fields of a divided hash start with a job's id.
+local function keyOf(hash, field)
+  if not IS_DIVIDED[hash] then return hash end
+  local key = hash .. ':' .. string.sub(field, ${PART_AT + 1}, ${PART_AT + 2})
+  IS_HASH[key] = true
+  return key
+end
+
+local function readField(hash, field) return redis.call('hget', keyOf(hash, field), field) end
+
+-- Returns the fields of a hash, by their keys.
+local function byKey(hash, fields)
+  if not IS_DIVIDED[hash] then return {[hash] = fields} end
+  local groups = {}
+  for i = 1, #fields do
+    local key = keyOf(hash, fields[i])
+    local group = groups[key]
+    if group then group[#group + 1] = fields[i] else groups[key] = {fields[i]} end
+  end
+  return groups
+end
+
 -- Sets a field of a hash or the score of a member. False removes it.
 local function write(key, field, value)
+  if IS_DIVIDED[key] then key = keyOf(key, field) end
   local fields = writes[key]
   if fields then fields[field] = value else writes[key] = {[field] = value} end
 end
@@ -85,6 +126,14 @@ end
 
 local function readFields(key, fields)
   local values = {}
+  if IS_DIVIDED[key] then
+    local found = {}
+    for part, own in pairs(byKey(key, fields)) do
+      for i, value in ipairs(readFields(part, own)) do found[own[i]] = value end
+    end
+    for i = 1, #fields do values[i] = found[fields[i]] end
+    return values
+  end
   for from = 1, #fields, ${ARGUMENTS_MAX} do
     local part = redis.call('hmget', key, unpack(fields, from, math.min(#fields, from + ${ARGUMENTS_MAX - 1})))
     for i = 1, #part do values[from + i - 1] = part[i] end
@@ -296,10 +345,9 @@ local function commit()
   assignSlots()
   for prefix, hadNone in pairs(hadNoOffer) do wakes = wakes or (hadNone and firstIn(OFFERS, prefix, 1)[1]) end
   if wakes or (hadNoneReady and redis.call('exists', STAGE.ready) == 1) or (earliest and earliest == firstScore('delayed')) then
-    -- If this user may not publish, workers poll.
-    redis.pcall('publish', ARGV[1], ARGV[2])
+    announce(ARGV[1])
   end
-  if hasFinished then redis.pcall('publish', ARGV[1] .. '${ENDINGS}', ARGV[2]) end
+  if hasFinished then announce(ARGV[1] .. '${ENDINGS}') end
 end
 `;
 

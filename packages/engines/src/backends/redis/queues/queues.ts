@@ -12,7 +12,6 @@ import type {
 } from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
-  ClaimedQueueJob,
   EndedJobState,
   FinishedJobState,
   NewQueueJob,
@@ -31,105 +30,32 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
-import { timeKey } from '../../queue-model/job.ts';
+import { shardNamed } from '../../queue-shards/shard-store.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
-import { endingOf, entryOf, isCancelled, keyRangeOf, positionIn, termsText } from '../../support/job-index.ts';
+import { isCancelled, keyRangeOf, positionIn, termsText } from '../../support/job-index.ts';
 import { pageOf } from '../../support/journal-pages.ts';
 import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
-import { isBareCompletion, isOnePlainJob } from '../../support/queue-short-paths.ts';
-import { isFinished, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
+import { isOnePlainJob } from '../../support/queue-short-paths.ts';
+import { isFinished, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { Run, Script } from '../client.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
+import { type Call, callOf, channelOf, wholeName } from './calls.ts';
+import { claimedIn, type Found, inputOfJob, inputOfSettlement, storedOf } from './conversions.ts';
 import { QueueDirectory } from './directory.ts';
 import * as index from './job-index.ts';
 import * as journals from './journals.ts';
-import { type JobRecord, queueKey, queueKeys, SEQ_DIGITS, versionText } from './layout.ts';
+import { queueKey, versionText } from './layout.ts';
 import { ENDINGS, OUTPUTS } from './library.ts';
 import * as scripts from './scripts.ts';
 
 const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/;
 
-interface Found {
-  readonly now: number;
-  readonly found?: readonly {
-    readonly job: JobRecord;
-    readonly data: string;
-    readonly result?: string;
-    readonly isAbridged?: true;
-  }[];
-  readonly next?: string;
-}
-
-const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
-  found.map(({ job, data, result, isAbridged }) => {
-    const state = publicState(job.stage === 'versioned' ? 'ready' : job.stage, job.due <= now);
-    return {
-      id: job.ref.slice(SEQ_DIGITS),
-      data,
-      options: job.options,
-      key: job.key,
-      attempt: job.attempt ?? 0,
-      crashes: job.crashes ?? 0,
-      state,
-      priority: job.priority ?? 0,
-      addedAtMs: job.added,
-      runAtMs: state === 'delayed' ? job.due : undefined,
-      startedAtMs: job.started,
-      finishedAtMs: isFinished(state) ? job.due : undefined,
-      progress: job.progress,
-      result,
-      error: job.error === undefined ? undefined : JSON.parse(job.error),
-      ...(isAbridged && { isAbridged }),
-      ...(job.terms !== undefined && { index: entryOf(job.terms, job.phase!, timeKey(job.added) + job.ref) }),
-    };
-  });
-
-const inputOfJob = (job: NewQueueJob): object => ({
-  id: job.id,
-  data: job.data,
-  options: job.options,
-  priority: job.priority || undefined,
-  delay: Math.ceil(job.delayMs) || undefined,
-  runAt: job.runAtMs,
-  key: job.key,
-  limit: job.key === undefined ? undefined : job.keyConcurrentMax,
-  dedupe: job.dedupeKey,
-  replaces: job.replaces || undefined,
-  version: job.version && versionText(job.version),
-  named: job.isNamed || undefined,
-  replacesCancelled: job.replacesCancelled,
-  terms: termsText(job.terms),
-});
-
-/** Returns false if it would repeat the previous settlement, as most do in a batch. */
-function inputOfSettlement(settlement: QueueSettlement, previous: QueueSettlement | undefined): object | false {
-  if (previous?.claimId === settlement.claimId && isBareCompletion(previous) && isBareCompletion(settlement))
-    return false;
-  if (settlement.kind === 'complete') return { ...settlement, id: undefined, ending: endingOf(settlement) };
-  return {
-    ...settlement,
-    id: undefined,
-    delayMs: 'delayMs' in settlement ? Math.ceil(settlement.delayMs) : undefined,
-    error: 'error' in settlement ? JSON.stringify(settlement.error) : undefined,
-    version: 'version' in settlement ? settlement.version && versionText(settlement.version) : undefined,
-  };
-}
-
-/** Reads the `jobs` that `EXCHANGE` returns. */
-function claimedIn(entries: readonly unknown[]): ClaimedQueueJob[] {
-  const jobs: ClaimedQueueJob[] = [];
-  for (let at = 0; at < entries.length; at += 3) {
-    const { options, key, attempt = 1, crashes = 0 } = (entries[at + 2] || {}) as Partial<ClaimedQueueJob>;
-    jobs.push({ id: entries[at] as string, data: entries[at + 1] as string, options, key, attempt, crashes });
-  }
-  return jobs;
-}
-
 export class RedisQueues implements QueueStore {
   readonly limitsRunning: boolean = true;
   readonly #run: Run;
+  readonly #call: Call;
   readonly #prefix: string;
   readonly #channel: string;
   readonly #directory: QueueDirectory;
@@ -145,7 +71,8 @@ export class RedisQueues implements QueueStore {
   constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
     this.#run = run;
     this.#prefix = prefix;
-    this.#channel = `{${prefix}}:queues`;
+    this.#call = callOf(run, prefix);
+    this.#channel = channelOf(prefix);
     this.#directory = new QueueDirectory(env, run, prefix);
     this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#subscriber = subscriber;
@@ -163,15 +90,10 @@ export class RedisQueues implements QueueStore {
     return subscription?.isLive === true && this.#proof.silentMs(subscription) >= ECHO_MS ? this.#channel : undefined;
   }
 
-  async #call<T>(script: Script, queue: string, input: object): Promise<T> {
-    const args = [this.#channel, queue, JSON.stringify(input)];
-    return JSON.parse(String(await this.#run(script, queueKeys(this.#prefix, queue), args)));
-  }
-
   /** Calls a script that can make jobs claimable. */
   async #change<T>(script: Script, queue: string, input: object): Promise<T> {
     const reply = await this.#call<T>(script, queue, input);
-    this.#local.notify(queue);
+    this.#local.notify(wholeName(queue));
     return reply;
   }
 
@@ -181,23 +103,20 @@ export class RedisQueues implements QueueStore {
 
   async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     if (isOnePlainJob(jobs) && jobs[0]!.priority === 0) return this.#addPlain(queue, jobs[0]!);
-    type Reply = {
-      readonly isNew: boolean;
-      readonly twins?: Readonly<Record<string, string | false>>;
-      readonly isStopping?: true;
-    };
-    const { isNew, twins, isStopping } = await this.#change<Reply>(scripts.ADD, queue, jobs.map(inputOfJob));
+    const { isNew, twins, isStopping } = await this.#change<scripts.AddReply>(scripts.ADD, queue, jobs.map(inputOfJob));
     if (isStopping) throw jobStopping();
     await this.#directory.register(queue, isNew);
     return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);
   }
 
   async #addPlain(queue: string, { id, data, options }: NewQueueJob): Promise<AddedIds> {
-    const keys = scripts.PLAIN_KEYS.map((suffix) => queueKey(this.#prefix, queue, suffix));
-    const args = [this.#channel, queue, id, data];
+    const keys = scripts
+      .plainSuffixes(id, shardNamed(queue) !== undefined)
+      .map((suffix) => queueKey(this.#prefix, queue, suffix));
+    const args = [this.#channel, wholeName(queue), id, data];
     if (options !== undefined) args.push(JSON.stringify(options));
     const isNew = Number(await this.#run(scripts.ADD_PLAIN, keys, args)) === 1;
-    this.#local.notify(queue);
+    this.#local.notify(wholeName(queue));
     await this.#directory.register(queue, isNew);
     return [id];
   }
@@ -219,7 +138,7 @@ export class RedisQueues implements QueueStore {
       },
     });
     // This worker will not take the jobs that it has returned or unblocked.
-    if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
+    if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
     return { jobs: claimedIn(reply.jobs ?? []), rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
   }
 

@@ -3,19 +3,26 @@
  */
 import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
-import { FORMAT, SEQ_DIGITS } from './layout.ts';
-import { LIBRARY, PRIORITY_WEIGHT, READ_META } from './library.ts';
+import { FORMAT, PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
+import { ANNOUNCE, KEY_COUNT, LIBRARY, PRIORITY_WEIGHT, READ_META } from './library.ts';
 
 const queueScript = (body: string): Script => scriptOf(LIBRARY + body);
 
 const DELETION = `
 local LIST_NAMES = {'journal', 'inbox', 'output'}
 
+local function deleteFields(hash, fields)
+  for key, own in pairs(byKey(hash, fields)) do callInParts('hdel', key, own) end
+end
+
+-- The lists of a shard are in other keys, but their jobs all have terms.
+local function hasLists() return redis.call('exists', LISTS, TERMS) > 0 end
+
 -- With keepsIds, a named job expires instead. The script must commit afterwards.
 local function delete(stage, refs, keepsIds)
   local ids, gone, records = map(refs, idOf), {}, {}
   callInParts('zrem', STAGE[stage], refs)
-  local jobs = (keepsIds or stage == 'dead' or redis.call('exists', LISTS, TERMS) > 0) and load(ids) or {}
+  local jobs = (keepsIds or stage == 'dead' or hasLists()) and load(ids) or {}
   for i, id in ipairs(ids) do
     local job = jobs[i]
     loaded[id] = nil
@@ -32,9 +39,10 @@ local function delete(stage, refs, keepsIds)
     if job and job.named and keepsIds then move({ref = job.ref, added = job.added, due = job.due, size = 0}, 'expired', job.due)
     else gone[#gone + 1] = id end
   end
-  callInParts('hdel', LISTS, records)
-  callInParts('hdel', JOBS, gone)
-  for _, key in ipairs({DATA, RESULTS}) do callInParts('hdel', key, ids) end
+  deleteFields(LISTS, records)
+  deleteFields(JOBS, gone)
+  deleteFields(DATA, ids)
+  deleteFields(RESULTS, ids)
   return #ids
 end
 
@@ -42,7 +50,7 @@ end
 local recordsLeft = ${DELETED_RECORDS_MAX}
 
 local function withinBudget(refs)
-  if redis.call('exists', LISTS) == 0 then return refs end
+  if not hasLists() then return refs end
   local taken = {}
   for _, ref in ipairs(refs) do
     if recordsLeft <= 0 then break end
@@ -59,17 +67,27 @@ end
 
 local function commitAndDeleteIfUnused()
   commit()
-  if not paused and redis.call('exists', JOBS) == 0 then redis.call('unlink', unpack(KEYS)) end
+  local used = FORWARDS and {unpack(KEYS, ${KEY_COUNT - STAGES.length + 1}, ${KEY_COUNT})} or {JOBS}
+  if not paused and redis.call('exists', unpack(used)) == 0 then redis.call('unlink', unpack(KEYS, 1, ${KEY_COUNT})) end
 end
 `;
 
+export interface AddReply {
+  readonly isNew: boolean;
+  readonly twins?: Readonly<Record<string, string | false>>;
+  readonly isStopping?: true;
+}
+
 /**
  * Input: the jobs. Returns whether the queue is new, and by their id the twins of the duplicates, or false for a named
- * job that exists. Returns only `isStopping` if a job has to replace one that is still running.
+ * job that exists. Returns only `isStopping` if a job has to replace one that is still running. A job with `isProbe` is
+ * treated only as a duplicate, and never stored.
  */
 export const ADD: Script = queueScript(`${DELETION}
 local existing, twins, cancelled = load(map(input, function(new) return new.id end)), {}, {}
 for i, new in ipairs(input) do
+  local identity = FORWARDS and not new.isProbe and (new.named and 'id ' .. new.id or new.dedupe and 'dedupe ' .. new.dedupe)
+  if identity and redis.call('hexists', FORWARDS, identity) == 1 then return redis.error_reply('FORWARDED to another shard') end
   local job = new.replacesCancelled and existing[i]
   if job and job.stage == 'running' and job.cancelling then return cjson.encode({isStopping = true}) end
   if job and job.stage == 'cancelled' then cancelled[#cancelled + 1], existing[i] = job.ref, false end
@@ -92,7 +110,7 @@ for i, new in ipairs(input) do
     end
   elseif existing[i] then
     if new.named then twins[new.id] = false end
-  else
+  elseif not new.isProbe then
     local seq = nextPosition()
     local job = {ref = string.format('%0${SEQ_DIGITS}x', seq) .. new.id, added = now, size = #new.data,
       priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe,
@@ -104,12 +122,16 @@ for i, new in ipairs(input) do
     schedule(job, due, seq)
   end
 end
-if not format then write(META, 'format', ${FORMAT}) end
+if not format and position > 0 then write(META, 'format', ${FORMAT}) end
 commit()
 return cjson.encode({isNew = not format, twins = next(twins) and twins})`);
 
-/** The keys that {@link ADD_PLAIN} declares. */
-export const PLAIN_KEYS = ['meta', 'jobs', 'data', 'ready'] as const;
+/** Returns the suffixes of the keys that {@link ADD_PLAIN} declares for a job. */
+export function plainSuffixes(id: string, isShard: boolean): string[] {
+  if (!isShard) return ['meta', 'jobs', 'data', 'ready'];
+  const part = id.slice(PART_AT, PART_AT + 2);
+  return ['meta', `jobs:${part}`, `data:${part}`, 'ready', 'forwards'];
+}
 
 /**
  * `ADD` for the commonest call: one job without a key, a dedupe key, a delay or a priority. Defining the library would
@@ -117,8 +139,9 @@ export const PLAIN_KEYS = ['meta', 'jobs', 'data', 'ready'] as const;
  * a JSON string. Returns 1 if the queue is new.
  */
 export const ADD_PLAIN: Script = scriptOf(`
-local ${PLAIN_KEYS.map((name) => name.toUpperCase())} = unpack(KEYS)
+local META, JOBS, DATA, READY, FORWARDS = unpack(KEYS)
 ${READ_META}
+${ANNOUNCE}
 local time = redis.call('time')
 local now = time[1] .. string.sub('00000' .. time[2], -6, -4)
 position = (position or 0) + 1
@@ -130,7 +153,7 @@ if redis.call('hsetnx', JOBS, id, job) == 0 then return 0 end
 redis.call('hset', DATA, id, data)
 redis.call('hset', META, 'position', place)
 redis.call('zadd', READY, place, ref)
-if redis.call('zcard', READY) == 1 then redis.pcall('publish', ARGV[1], ARGV[2]) end
+if redis.call('zcard', READY) == 1 then announce(ARGV[1]) end
 return format and 0 or redis.call('hset', META, 'format', ${FORMAT})`);
 
 const CLAIMS = `
@@ -375,10 +398,10 @@ return #jobs`);
 const DESCRIBE = `
 local function describe(job)
   local id = idOf(job.ref)
-  if input.valueMaxBytes and math.max(job.size, redis.call('hstrlen', RESULTS, id)) > input.valueMaxBytes then
+  if input.valueMaxBytes and math.max(job.size, redis.call('hstrlen', keyOf(RESULTS, id), id)) > input.valueMaxBytes then
     return {job = job, data = 'null', isAbridged = true}
   end
-  return {job = job, data = redis.call('hget', DATA, id) or 'null', result = redis.call('hget', RESULTS, id) or nil}
+  return {job = job, data = readField(DATA, id) or 'null', result = readField(RESULTS, id) or nil}
 end
 `;
 

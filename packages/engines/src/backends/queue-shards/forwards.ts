@@ -1,0 +1,65 @@
+/** Finds jobs through their forwarding records, and deletes the records of jobs that no longer exist. */
+import type { NewQueueJob } from '../../ports/queue-store.ts';
+import { type ShardSet, sumOf } from './shard-set.ts';
+import type { Identity } from './shard-store.ts';
+
+/** The ids of one lookup that may be missing without a search. The API looks up a generated id in two forms. */
+export type Missing = 'none' | 'half';
+
+/** Returns the shard of each job. For a job that does not exist, it returns the home of its id. */
+export async function locate(shards: ShardSet, ids: readonly string[], missing: Missing): Promise<number[]> {
+  const homes = ids.map((id) => shards.ofId(id));
+  const found = await shards.map(ids, homes, (home, own) => shards.store.locate(home, own));
+  const unknown = ids.filter((_, at) => found[at] === undefined);
+  const isExpected = unknown.length <= (missing === 'half' ? ids.length / 2 : 0);
+  const recovered = isExpected ? undefined : await recover(shards, unknown);
+  return ids.map((id, at) => found[at] ?? recovered?.get(id) ?? homes[at]!);
+}
+
+/** A failover of the home shard can lose a record whose job survives on another server. This restores the record. */
+async function recover(shards: ShardSet, ids: readonly string[]): Promise<Map<string, number>> {
+  const pages = await shards.toAll((name) => shards.store.queues.get(name, ids, 0));
+  const found = new Map(pages.flatMap((jobs, shard) => jobs.map(({ id }) => [id, shard] as const)));
+  const writes = [...found]
+    .filter(([id, shard]) => shard !== shards.ofId(id))
+    .map(([id, shard]) => ({ identity: `id ${id}` as const, shard, token: '' }));
+  const homes = writes.map(({ identity }) => shards.homeOf(identity));
+  // A user that may only read leaves the repair to others.
+  await shards.toEach(writes, homes, (home, own) => shards.store.confirm(home, own)).catch(() => {});
+  return found;
+}
+
+/** Checks a page of each shard's records. Returns how many it has deleted. */
+export async function deleteUnusedForwards(shards: ShardSet, which: 'due' | 'all'): Promise<number> {
+  const { store } = shards;
+  const deleteIn = async (home: string, shard: number): Promise<number> => {
+    const forwards = (await store.forwardsToCheck(home, which)).filter(({ isPending }) => !isPending);
+    const probes = forwards.map(({ identity }) => probeOf(identity));
+    const targets = forwards.map((forward) => forward.shard);
+    const ids = await shards.map(probes, targets, (name, jobs) => store.probe(name, jobs));
+    const unused = forwards.filter((_, at) => ids[at] === probes[at]!.id);
+    const deletions = unused.map(({ identity, version }) => ({ identity, shard, token: '', replaces: version }));
+    if (deletions.length > 0) await store.reserve(home, deletions);
+    return deletions.length;
+  };
+  return sumOf(await shards.toAll(deleteIn));
+}
+
+/** A job that is a duplicate of the one with this identity, and would not change it. */
+function probeOf(identity: Identity): NewQueueJob {
+  const isNamed = identity.startsWith('id ');
+  const value = identity.slice(identity.indexOf(' ') + 1);
+  return {
+    id: isNamed ? value : identity,
+    isNamed,
+    dedupeKey: isNamed ? undefined : value,
+    replaces: false,
+    data: 'null',
+    options: undefined,
+    priority: 0,
+    delayMs: 0,
+    runAtMs: undefined,
+    key: undefined,
+    keyConcurrentMax: 1,
+  };
+}

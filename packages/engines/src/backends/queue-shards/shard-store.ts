@@ -1,0 +1,94 @@
+/** What a backend provides so that its queues can have shards. See docs/decisions/0060-sharded-queues.md. */
+import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
+import type { JournalStore } from '../../ports/journal-store.ts';
+import type { FinishedJobState, NewQueueJob, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
+
+/** One shard of a queue. */
+export interface Shard {
+  readonly queue: string;
+  /** From 0. */
+  readonly index: number;
+  readonly count: number;
+}
+
+/** A shard is stored as a queue of its own. Names of the application contain no NUL character. */
+export const shardName = ({ queue, index, count }: Shard): string => `${queue}\0${index}\0${count}`;
+
+/** Returns undefined for the name of a whole queue. */
+export function shardNamed(name: string): Shard | undefined {
+  if (!name.includes('\0')) return undefined;
+  const [queue, index, count] = name.split('\0');
+  return { queue: queue!, index: Number(index), count: Number(count) };
+}
+
+/** What makes two jobs the same: a chosen id, or a dedupe key. */
+export type Identity = `id ${string}` | `dedupe ${string}`;
+
+/** A forwarding record: the job with an identity is in another shard than the identity's home. */
+export interface Forward {
+  readonly identity: Identity;
+  /** The index of the job's shard. */
+  readonly shard: number;
+}
+
+export interface StoredForward extends Forward {
+  /** Changes with every write. Undefined if there is no record, because the job is in the home shard. */
+  readonly version?: string | undefined;
+  /** True while the job may still be on its way. That ends with `confirm`, or after a few seconds. */
+  readonly isPending?: boolean | undefined;
+}
+
+export interface ForwardWrite extends Forward {
+  /** The same for a `reserve` and its `confirm`. */
+  readonly token: string;
+  /** The version of a record that is out of date. */
+  readonly replaces?: string | undefined;
+}
+
+/** The position of a finished job in the listing of its shard. */
+export interface FinishedPosition {
+  readonly timeMs: number;
+  /** Orders the jobs that finished in the same millisecond. */
+  readonly seq: number;
+}
+
+/** The store of the shards themselves. It takes names from {@link shardName} too. */
+export type ShardQueues = QueueStore & JournalStore & Required<Pick<QueueStore, 'update' | 'delete' | 'waitingMs'>>;
+
+/** In each method, `home` and `shard` are the name of a shard. */
+export interface ShardStore {
+  readonly queues: ShardQueues;
+  due(queries: readonly DueQuery[]): Promise<readonly (DueAnswer | undefined)[]>;
+  /**
+   * Permanently stores the number of shards of a queue, unless it has one or is in use without shards. Returns the
+   * number that it has. From then on, `queues` rejects all calls for the whole queue.
+   */
+  fixCount(queue: string, count: number): Promise<number>;
+  /** If that is why `queues` has rejected a call, returns the number of shards. */
+  countIn(error: unknown): number | undefined;
+  /** Subscribes to the wake-ups of a shard on its own server, if the backend can. */
+  listen(shard: string): void;
+  /** Whether `queues.add` has stored nothing, because the shard has a forwarding record for one of the jobs. */
+  isForwarded(error: unknown): boolean;
+  /** Treats the duplicates among `jobs` as `queues.add` does, and returns what it would. It stores no new job. */
+  probe(shard: string, jobs: readonly NewQueueJob[]): Promise<readonly (string | undefined)[]>;
+  /**
+   * Stores pending records. If an identity already belongs to another shard, it returns where it is instead. A write
+   * that names the home shard itself only deletes the record that it `replaces`.
+   */
+  reserve(home: string, writes: readonly ForwardWrite[]): Promise<readonly (StoredForward | undefined)[]>;
+  /** Reports that the jobs are stored. It restores missing records, and returns false for those of other shards. */
+  confirm(home: string, writes: readonly ForwardWrite[]): Promise<readonly boolean[]>;
+  /** Returns the shard of each job, or undefined if neither the job nor a record is there. */
+  locate(home: string, ids: readonly string[]): Promise<readonly (number | undefined)[]>;
+  /** Returns a page of records whose jobs may have been deleted. Those that stay are returned less and less often. */
+  forwardsToCheck(home: string, which: 'due' | 'all'): Promise<readonly StoredForward[]>;
+  /** Like `queues.list`, for the jobs before a position. */
+  listFinished(
+    shard: string,
+    state: FinishedJobState,
+    limit: number,
+    before: FinishedPosition | undefined,
+    valueMaxBytes: number | undefined,
+  ): Promise<{ readonly jobs: readonly (StoredQueueJob & FinishedPosition)[]; readonly hasMore: boolean }>;
+}

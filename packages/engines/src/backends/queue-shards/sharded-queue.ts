@@ -1,0 +1,144 @@
+/** The queue port for one queue with shards. Each method passes the call on to the shards that it concerns. */
+import type { JournalPage, JournalRead } from '../../ports/journal-store.ts';
+import type { QueueCounts, QueueJobState, QueueRetention } from '../../ports/queue-store.ts';
+import { MAINTAIN_MAX } from '../support/queue-limits.ts';
+import { isFinished } from '../support/queue-stages.ts';
+import { ShardedAdd } from './adding.ts';
+import { ShardedClaims } from './claims.ts';
+import { deleteUnusedForwards, locate, type Missing } from './forwards.ts';
+import { listFinished, listUnfinished } from './listing.ts';
+import { type ShardSet, sumOf } from './shard-set.ts';
+import type { ShardQueues } from './shard-store.ts';
+
+/** Wake-ups carry the name of the whole queue, and a backend with shards has no transactions. */
+type Unrouted = 'names' | 'wakeups' | 'endings' | 'outputs' | 'limitsRunning' | 'declareShards';
+type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey';
+
+/** The requests of the port that concern one queue, without their first parameter. */
+export type ShardedQueue = {
+  readonly [Method in keyof Omit<ShardQueues, Unrouted | Transactional>]: ShardQueues[Method] extends (
+    queue: string,
+    ...parameters: infer Rest
+  ) => infer Result
+    ? (...parameters: Rest) => Result
+    : never;
+};
+
+const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'];
+
+export function shardedQueue(shards: ShardSet): ShardedQueue {
+  const { queues } = shards.store;
+  const claims = new ShardedClaims(shards);
+  const byId = async <T>(ids: readonly string[], send: (name: string, ids: string[]) => Promise<T>): Promise<T[]> =>
+    shards.toEach(ids, await locate(shards, ids, 'half'), send);
+  const shardsOf = (jobs: readonly { readonly id: string }[], missing: Missing = 'none'): Promise<number[]> =>
+    locate(
+      shards,
+      jobs.map(({ id }) => id),
+      missing,
+    );
+  return {
+    add: (jobs) => new ShardedAdd(shards, jobs).run(),
+    exchange: (settlements, claim) => claims.exchange(settlements, claim),
+    async extend(held, ttlMs) {
+      const send = (name: string, own: typeof held) => queues.extend(name, own, ttlMs);
+      const results = await shards.toEach(held, await claims.shardsOf(held), send);
+      const lost = results.flatMap((result) => result.lost);
+      for (const id of lost) claims.forget(id);
+      return { lost, cancelled: results.flatMap((result) => result.cancelled) };
+    },
+    maintain(retention) {
+      claims.forgetDue();
+      return maintain(shards, retention);
+    },
+    cancel: async (ids, ...rest) => sumOf(await byId(ids, (name, own) => queues.cancel(name, own, ...rest))),
+    update: async (ids, ...rest) => sumOf(await byId(ids, (name, own) => queues.update(name, own, ...rest))),
+    delete: async (ids, ...rest) => sumOf(await byId(ids, (name, own) => queues.delete(name, own, ...rest))),
+    get: async (ids, ...rest) => (await byId(ids, (name, own) => queues.get(name, own, ...rest))).flat(),
+    async redrive(which) {
+      if (typeof which === 'number') return inTurn(shards, which, (name, limit) => queues.redrive(name, limit));
+      return sumOf(await byId(which, (name, own) => queues.redrive(name, own)));
+    },
+    async purge(state, limit) {
+      const count = await inTurn(shards, limit, (name, left) => queues.purge(name, state, left));
+      // Like an expired job, a forwarding record outlives its job, and no worker may be left to delete it.
+      if (state !== 'expired' || count === limit) return count;
+      return (await deleteUnusedForwards(shards, 'all')) >= MAINTAIN_MAX ? limit : count;
+    },
+    setPaused: async (isPaused) => void (await shards.toAll((name) => queues.setPaused(name, isPaused))),
+    list: (state, limit, cursor, valueMaxBytes) =>
+      isFinished(state)
+        ? listFinished(shards, { state, limit, cursor, valueMaxBytes })
+        : listUnfinished(shards, { state, limit, cursor, valueMaxBytes }),
+    counts: async (limit) => totalOf(await shards.toAll((name) => queues.counts(name, limit)), limit),
+    waitingMs: async () => Math.max(...(await shards.toAll((name) => queues.waitingMs(name)))),
+
+    append: async (writes, ttlMs) =>
+      shards.map(writes, await claims.shardsOf(writes), (name, own) => queues.append(name, own, ttlMs)),
+    appendOutput: async (writes, ...rest) =>
+      shards.map(writes, await claims.shardsOf(writes), (name, own) => queues.appendOutput(name, own, ...rest)),
+    post: async (writes) => shards.map(writes, await shardsOf(writes), (name, own) => queues.post(name, own)),
+    load: async (reads) => load(shards, reads, await claims.shardsOf(reads)),
+    async reopen(reopening) {
+      const [shard] = await shardsOf([reopening]);
+      return queues.reopen(shards.names[shard!]!, reopening);
+    },
+
+    async search(search, limit) {
+      const positions = (await shards.toAll((name) => queues.search(name, search, limit))).flat().sort();
+      return ('isReversed' in search && search.isReversed ? positions.reverse() : positions).slice(0, limit);
+    },
+    countPhase: async (phase, limit) =>
+      Math.min(limit, sumOf(await shards.toAll((name) => queues.countPhase(name, phase, limit)))),
+    addToIndex: async (jobs) =>
+      void (await shards.toEach(jobs, await shardsOf(jobs), (name, own) => queues.addToIndex(name, own))),
+  };
+}
+
+/** A limit on the number of finished jobs is divided in proportion to the jobs that each shard has. */
+async function maintain(shards: ShardSet, retention: QueueRetention): Promise<boolean> {
+  const { queues } = shards.store;
+  const { keepMax, keepDeadMax } = retention;
+  const isLimited = (keepMax ?? keepDeadMax) !== undefined;
+  const counts = isLimited ? await shards.toAll((name) => queues.counts(name, Number.MAX_SAFE_INTEGER)) : [];
+  const shareOf = (max: number, shard: number, state: QueueJobState): number => {
+    const total = sumOf(counts.map((each) => each[state]));
+    return total <= max ? max : Math.ceil((max * counts[shard]![state]) / total);
+  };
+  const haveMore = await shards.toAll((name, shard) =>
+    queues.maintain(name, {
+      ...retention,
+      keepMax: keepMax && shareOf(keepMax, shard, 'completed'),
+      keepDeadMax: keepDeadMax && shareOf(keepDeadMax, shard, 'dead'),
+    }),
+  );
+  return (await deleteUnusedForwards(shards, 'due')) >= MAINTAIN_MAX || haveMore.includes(true);
+}
+
+/** Changes up to `limit` jobs, in one shard after another. */
+async function inTurn(
+  shards: ShardSet,
+  limit: number,
+  change: (name: string, limit: number) => Promise<number>,
+): Promise<number> {
+  let count = 0;
+  for (const name of shards.names) if (count < limit) count += await change(name, limit - count);
+  return count;
+}
+
+/** A queue counts as paused while any shard is, so that an interrupted `pause()` or `resume()` shows. */
+function totalOf(counts: readonly QueueCounts[], limit: number): QueueCounts {
+  const totals = STATES.map((state) => [state, Math.min(limit, sumOf(counts.map((each) => each[state])))]);
+  return { ...Object.fromEntries(totals), isPaused: counts.some(({ isPaused }) => isPaused) };
+}
+
+/** The page ends with the first read that its shard has not completed. */
+async function load(shards: ShardSet, reads: readonly JournalRead[], targets: readonly number[]): Promise<JournalPage> {
+  const results = await shards.map(reads, targets, async (name, own) => {
+    const { records, complete } = await shards.store.queues.load(name, own);
+    return own.map((_, at) => ({ records: records[at] ?? [], isComplete: at < complete }));
+  });
+  const open = results.findIndex(({ isComplete }) => !isComplete);
+  if (open < 0) return { records: results.map(({ records }) => records), complete: reads.length };
+  return { records: results.map(({ records }, at) => (at <= open ? records : [])), complete: open };
+}

@@ -1,0 +1,83 @@
+/** Converts between the types of the queue port and the JSON of the scripts. */
+import type { ClaimedQueueJob, NewQueueJob, QueueSettlement, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { timeKey } from '../../queue-model/job.ts';
+import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
+import { isBareCompletion } from '../../support/queue-short-paths.ts';
+import { isFinished, publicState } from '../../support/queue-stages.ts';
+import { type JobRecord, SEQ_DIGITS, versionText } from './layout.ts';
+
+export interface Found {
+  readonly now: number;
+  readonly found?: readonly {
+    readonly job: JobRecord;
+    readonly data: string;
+    readonly result?: string;
+    readonly isAbridged?: true;
+  }[];
+  readonly next?: string;
+}
+
+export const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
+  found.map(({ job, data, result, isAbridged }) => {
+    const state = publicState(job.stage === 'versioned' ? 'ready' : job.stage, job.due <= now);
+    return {
+      id: job.ref.slice(SEQ_DIGITS),
+      data,
+      options: job.options,
+      key: job.key,
+      attempt: job.attempt ?? 0,
+      crashes: job.crashes ?? 0,
+      state,
+      priority: job.priority ?? 0,
+      addedAtMs: job.added,
+      runAtMs: state === 'delayed' ? job.due : undefined,
+      startedAtMs: job.started,
+      finishedAtMs: isFinished(state) ? job.due : undefined,
+      progress: job.progress,
+      result,
+      error: job.error === undefined ? undefined : JSON.parse(job.error),
+      ...(isAbridged && { isAbridged }),
+      ...(job.terms !== undefined && { index: entryOf(job.terms, job.phase!, timeKey(job.added) + job.ref) }),
+    };
+  });
+
+export const inputOfJob = (job: NewQueueJob): object => ({
+  id: job.id,
+  data: job.data,
+  options: job.options,
+  priority: job.priority || undefined,
+  delay: Math.ceil(job.delayMs) || undefined,
+  runAt: job.runAtMs,
+  key: job.key,
+  limit: job.key === undefined ? undefined : job.keyConcurrentMax,
+  dedupe: job.dedupeKey,
+  replaces: job.replaces || undefined,
+  version: job.version && versionText(job.version),
+  named: job.isNamed || undefined,
+  replacesCancelled: job.replacesCancelled,
+  terms: termsText(job.terms),
+});
+
+/** Returns false if it would repeat the previous settlement, as most do in a batch. */
+export function inputOfSettlement(settlement: QueueSettlement, previous: QueueSettlement | undefined): object | false {
+  if (previous?.claimId === settlement.claimId && isBareCompletion(previous) && isBareCompletion(settlement))
+    return false;
+  if (settlement.kind === 'complete') return { ...settlement, id: undefined, ending: endingOf(settlement) };
+  return {
+    ...settlement,
+    id: undefined,
+    delayMs: 'delayMs' in settlement ? Math.ceil(settlement.delayMs) : undefined,
+    error: 'error' in settlement ? JSON.stringify(settlement.error) : undefined,
+    version: 'version' in settlement ? settlement.version && versionText(settlement.version) : undefined,
+  };
+}
+
+/** Reads the `jobs` that `EXCHANGE` returns. */
+export function claimedIn(entries: readonly unknown[]): ClaimedQueueJob[] {
+  const jobs: ClaimedQueueJob[] = [];
+  for (let at = 0; at < entries.length; at += 3) {
+    const { options, key, attempt = 1, crashes = 0 } = (entries[at + 2] || {}) as Partial<ClaimedQueueJob>;
+    jobs.push({ id: entries[at] as string, data: entries[at + 1] as string, options, key, attempt, crashes });
+  }
+  return jobs;
+}
