@@ -233,6 +233,7 @@ export type {
   QueueStore,
   StoredQueueJob,
 } from './ports/queue-store.ts';
+export type { RecordBatches, RecordReplacement } from './ports/record-store.ts';
 export type {
   ExpiryOptions,
   SessionOption,

@@ -5,19 +5,41 @@ import { type EngineCase, hasOneWriter, withClients } from './subject.ts';
 import { workflowCase } from './workflow-case.ts';
 
 const QUICK = { pollMs: 50 };
-const YEARLY = { cron: '0 7 1 1 *', timeZone: 'Europe/Berlin' };
+/** The cron library reads the real clock, which a simulation forbids. */
+const RARELY = { everyMs: 1e12 };
 const timeOf = (id: string): number => Date.parse(id.slice(id.lastIndexOf('@') + 1));
 
 const queues: readonly EngineCase[] = [
+  queueCase('the records of schedules are read and replaced in batches', async ({ client, queue }) => {
+    const { records } = client.shared.backend;
+    if (records.getEach === undefined || records.replaceEach === undefined) return;
+    const [first, second, none] = ['"é"', 'b', 'c'].map((key) => `${queue.name}/${key}`) as [string, string, string];
+    const { revision } = await records.put(first, Uint8Array.of(1), 0n);
+    const stale = (await records.put(second, Uint8Array.of(2), 0n)).revision - 1n;
+    const value = Uint8Array.of(3);
+    const written = await records.replaceEach([
+      { key: second, value, ifRevision: stale },
+      { key: first, value, ifRevision: revision },
+      { key: none, value, ifRevision: revision },
+    ]);
+    const found = await records.getEach([none, first, second, first]);
+    expectEqual(
+      found.map((record) => record?.value[0]),
+      [undefined, 3, 2, 3],
+      'the values',
+    );
+    expectEqual(written.map(String), [undefined, found[1]?.revision, undefined].map(String), 'the revisions');
+  }),
+
   queueCase('schedules are stored, listed in order, paused and deleted without a worker', async ({ client, queue }) => {
     const { schedules } = queue;
-    for (const id of ['b/2', 'a', 'b/1', 'b/é', 'c']) await schedules.put(id, { ...YEARLY, input: id });
+    for (const id of ['b/2', 'a', 'b/1', 'b/é', 'c']) await schedules.put(id, { ...RARELY, input: id });
     const first = await schedules.list({ prefix: 'b/', limit: 2 });
     const second = await schedules.list({ prefix: 'b/', limit: 2, cursor: first.next });
     const inputs = [first, second].map((page) => page.schedules.map(({ input }) => input));
     expectEqual([inputs, second.next], [[['b/1', 'b/2'], ['b/é']], undefined], 'the pages');
-    const next = (await schedules.get('a'))?.nextAt.map((at) => at.toISOString().slice(4));
-    expectEqual(next, Array(5).fill('-01-01T06:00:00.000Z'), 'the next times');
+    const next = (await schedules.get('a'))?.nextAt.map((at) => at.getTime() % RARELY.everyMs);
+    expectEqual(next, [0, 0, 0, 0, 0], 'the next times');
     expectEqual([await schedules.pause('a'), await schedules.pause('x')], [true, false], 'pause()');
     await schedules.put('a', { everyMs: 86_400_000, input: 'changed' });
     const changed = await schedules.get('a');
@@ -60,7 +82,7 @@ const queues: readonly EngineCase[] = [
     const { shared, transaction } = client;
     if (transaction === undefined || shared.backend.queues!.completeWithin === undefined) return;
     const { schedules } = queue;
-    await schedules.put('old', YEARLY);
+    await schedules.put('old', RARELY);
     const change = async (tx: unknown): Promise<void> => {
       await schedules.put('new', { everyMs: 50, input: 'x' }, { tx });
       if (hasOneWriter(client)) shared.within(tx).schedules(queue).delete('old');

@@ -16,8 +16,27 @@ export interface StoredRecord {
   readonly revision: bigint;
 }
 
+/** One write of {@link RecordBatches.replaceEach}. */
+export interface RecordReplacement {
+  readonly key: string;
+  readonly value: Uint8Array;
+  /** The revision that the record must have. */
+  readonly ifRevision: bigint;
+}
+
+/** Reads and writes many records in one request. The results are in the order of the arguments. */
+export interface RecordBatches {
+  /** Like `get`, for each key. */
+  getEach(keys: readonly string[]): Promise<readonly (StoredRecord | undefined)[]>;
+  /**
+   * Like `put`, for existing records without an expiry. Returns the new revisions, and undefined for a write that was
+   * not made. It may leave out any, such as that of a locked record.
+   */
+  replaceEach(writes: readonly RecordReplacement[]): Promise<readonly (bigint | undefined)[]>;
+}
+
 /** A key-value store with compare-and-set. */
-export interface RecordStore {
+export interface RecordStore extends Partial<RecordBatches> {
   /** True if common server configurations evict records or lose them on restart. */
   readonly isVolatile?: boolean;
   /** Reads a record. `after` is a lease that the caller holds: the read must not be served from an older state. */

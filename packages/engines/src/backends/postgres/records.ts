@@ -2,6 +2,7 @@
 
 import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
+import type { RecordReplacement } from '../../ports/record-store.ts';
 import { inProgress } from '../../runtime/errors/engine-error.ts';
 import type { Query } from './client.ts';
 import { bytesOf, hexOf } from './driver/rows.ts';
@@ -153,6 +154,28 @@ select exists (select from removed) as done, not exists (select from due)
   async get(key: string): Promise<StoredRecord | undefined> {
     const [row] = await this.#query(`select value, rev::text as rev from ${this.#record} where key = $1`, [key]);
     return row && { value: bytesOf(row['value']), revision: BigInt(row['rev'] as string) };
+  }
+
+  async getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
+    const statement = `select n::text as n, value, rev::text as rev from json_array_elements_text($1::text::json) with ordinality given (wanted, n),
+  lateral (select value, rev from ${this.#record} where key = wanted offset 0) found`;
+    const found = keys.map((): StoredRecord | undefined => undefined);
+    for (const { n, value, rev } of await this.#query(statement, [JSON.stringify(keys)]))
+      found[Number(n) - 1] = { value: bytesOf(value), revision: BigInt(rev as string) };
+    return found;
+  }
+
+  /** `$1` has the position, the value and the revision for each key. A join could be planned as a quadratic loop. */
+  async replaceEach(writes: readonly RecordReplacement[]): Promise<(bigint | undefined)[]> {
+    const given = (index: number): string => `((select $1::text::jsonb) -> key ->> ${index})`;
+    const statement = `update ${this.#record} set value = decode(${given(1)}, 'hex'), rev = ${NEXT_VERSION('rev')}
+where key = any (array(select key from ${this.#record} where key = any (array(select jsonb_object_keys($1::text::jsonb))) for update skip locked))
+  and rev = ${given(2)}::bigint returning ${given(0)} as n, rev::text as rev`;
+    const entries = writes.map(({ key, value, ifRevision }, n) => [key, [n, hexOf(value), String(ifRevision)]]);
+    const revisions = writes.map((): bigint | undefined => undefined);
+    for (const { n, rev } of await this.#query(statement, [JSON.stringify(Object.fromEntries(entries))]))
+      revisions[Number(n)] = BigInt(rev as string);
+    return revisions;
   }
 
   async put(

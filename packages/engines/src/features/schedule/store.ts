@@ -2,8 +2,9 @@
  * Stores the schedules of one queue. Each is a record, which is changed by compare-and-set, and has a timer: a delayed
  * job in an internal queue. A timer is added before the record that names it, so no crash leaves a schedule without one.
  */
+
 import type { NewQueueJob, QueueStore } from '../../ports/queue-store.ts';
-import type { RecordStore, StoredRecord } from '../../ports/record-store.ts';
+import type { StoredRecord } from '../../ports/record-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -13,6 +14,7 @@ import { Companions, companionQueueOf } from '../queue/companions.ts';
 import { newJob } from '../queue/new-jobs.ts';
 import { noTransactions, queueStoreOf } from '../queue/store.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
+import type { Records } from './batched-records.ts';
 import { FORMAT, type ScheduleRecord } from './record.ts';
 
 export const TIMER_QUEUE_PREFIX = 'quorate/schedules/';
@@ -54,14 +56,17 @@ export class ScheduleStore<Tx> {
   readonly #port: QueueStore<Tx>;
   readonly #prefix: string;
   readonly #timeoutMs: number;
+  readonly #batched: Records | undefined;
 
-  constructor(context: Context<Tx>, queue: string, timeoutMs: number) {
+  /** @param batched Replaces the backend's records, with a limit of its own on the requests in flight. */
+  constructor(context: Context<Tx>, queue: string, timeoutMs: number, batched?: Records) {
     this.context = context;
     this.queue = queue;
     this.#timerQueue = companionQueueOf(TIMER_QUEUE_PREFIX, queue);
     this.#port = queueStoreOf(context);
     this.#prefix = prefixOf(queue);
     this.#timeoutMs = timeoutMs;
+    this.#batched = batched;
   }
 
   async read(id: string, tx?: Tx): Promise<Found> {
@@ -167,9 +172,9 @@ export class ScheduleStore<Tx> {
       .catch(() => {});
   }
 
-  #records(tx: Tx | undefined): RecordStore {
+  #records(tx: Tx | undefined): Records {
     const { records, joined } = this.context.backend;
-    if (tx === undefined) return records;
+    if (tx === undefined) return this.#batched ?? records;
     if (joined === undefined || this.#port.completeWithin === undefined) throw noTransactions(this.context);
     return joined.records(tx);
   }
@@ -184,7 +189,8 @@ export class ScheduleStore<Tx> {
     if (tx !== undefined) return send();
     const { env, limiters } = this.context;
     const what = `request for the schedules of ${this.queue}`;
-    return limiters.calls('queue').run(() => withTimeout(env, this.#timeoutMs, what, send));
+    const timed = (): Promise<T> => withTimeout(env, this.#timeoutMs, what, send);
+    return this.#batched === undefined ? limiters.calls('queue').run(timed) : timed();
   }
 }
 

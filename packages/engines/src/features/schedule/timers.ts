@@ -4,6 +4,7 @@
  * A time is started first and recorded afterwards. A crash in between repeats the start, which the id of the run or job
  * makes harmless. Only the record's `nextAt` is ever started, so the next worker knows what may have been started.
  */
+
 import { Batcher } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueJobState, QueueOutcome } from '../../ports/queue-store.ts';
@@ -20,6 +21,7 @@ import { type Companion, companionQueueOf } from '../queue/companions.ts';
 import { storedIdOf } from '../queue/job-ids.ts';
 import type { QueueJobOptions } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
+import { batchedRecords } from './batched-records.ts';
 import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredOutcome, startedIdOf } from './record.ts';
 import { type Change, type Found, ScheduleStore, TIMER_QUEUE_PREFIX, type Timer, UNNAMED_MAX_MS } from './store.ts';
 
@@ -89,7 +91,7 @@ class Timers {
   constructor(context: Context<unknown>, target: ScheduleTarget) {
     this.#context = context;
     this.#target = target;
-    this.#store = new ScheduleStore(context, target.queue, WRITE_TIMEOUT_MS);
+    this.#store = new ScheduleStore(context, target.queue, WRITE_TIMEOUT_MS, batchedRecords(context));
     this.#rules = context.state(ScheduleRules);
     this.#states = new Batcher({ concurrentMax: 1, itemsMax: TIMERS_AT_ONCE, send: (ids) => this.#readStates(ids) });
   }
