@@ -127,6 +127,7 @@ export type {
   WorkflowStartOptions,
   WorkflowWorkOptions,
 } from './features/workflow/options.ts';
+export type { WorkflowChunk, WorkflowOutputOptions } from './features/workflow/output/reader.ts';
 export type { WorkflowHistory, WorkflowReplayReport } from './features/workflow/replay.ts';
 export type {
   WorkflowRunInfo,
@@ -145,6 +146,7 @@ export type {
   WorkflowReceiveOptions,
   WorkflowReference,
   WorkflowScope,
+  WorkflowStepAttempt,
   WorkflowStepOptions,
   WorkflowTransactionOptions,
   WorkflowUndo,

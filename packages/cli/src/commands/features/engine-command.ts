@@ -21,6 +21,7 @@ export interface ListingFlags {
   readonly priority?: number;
   readonly delay?: number;
   readonly follow?: boolean;
+  readonly after?: string;
   readonly unencoded?: boolean;
   readonly id?: string;
   readonly idPrefix?: string;

@@ -1,9 +1,17 @@
-import type { Coordinator, ListOptions, WorkflowRunInfo, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
+import { once } from 'node:events';
+import type {
+  Coordinator,
+  ListOptions,
+  WorkflowChunk,
+  WorkflowRunInfo,
+  WorkflowRunSummary,
+  WorkflowRuns,
+} from '@quorate/engines';
 import { formatErrorDetails, toJsonText, wouldExposeSignal } from '@quorate/engines/internal';
 import { Option } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
-import { writeError } from '../support/output.ts';
+import { withoutControls, writeError, writeOutput } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { type Action, type Listing, type ListingFlags, listed, parsedJson, tableOf } from './engine-command.ts';
 
@@ -112,6 +120,26 @@ const stopping = (how: 'cancel' | 'terminate', outcome: string): Action['run'] =
     return { message: `run ${id} of workflow ${workflow.name}: ${outcome}`, object: { id, state } };
   });
 
+function lineOf({ position, step, attempt, value }: WorkflowChunk): string {
+  return [position, step, `attempt ${attempt}`, toJsonText(value) ?? 'undefined'].map(withoutControls).join('  ');
+}
+
+const output: Action = {
+  name: 'output',
+  arguments: ['<name>', '<id>'],
+  description: "print what a run's steps have emitted, and with --follow what they emit until it ends",
+  isLong: true,
+  flags: ['follow', 'after'],
+  async run(shared, [name, id], time, { follow = false, after, json }) {
+    const interrupted = new AbortController();
+    process.once('SIGINT', () => interrupted.abort());
+    const chunks = shared.admin.workflow(name!, time).output(id!, { after, follow, signal: interrupted.signal });
+    for await (const chunk of chunks)
+      if (!writeOutput(`${json ? toJsonText(chunk) : lineOf(chunk)}\n`)) await once(process.stdout, 'drain');
+    return { message: '', object: {}, objects: [] };
+  },
+};
+
 const actions: readonly Action[] = [
   {
     name: 'show',
@@ -122,6 +150,7 @@ const actions: readonly Action[] = [
       return { message: describe(run), object: run };
     }),
   },
+  output,
   {
     name: 'signal',
     arguments: ['<name>', '<id>', '<signal>', '<json>'],
@@ -174,6 +203,7 @@ export const workflows: Listing = {
     'quorate workflows orders --state stuck',
     'quorate workflows show orders order-7',
     `quorate workflows signal orders order-7 payment '{"amount":20}'`,
+    'quorate workflows output chats chat-7 --follow',
     'quorate workflows redrive orders --all',
   ],
   options: () => [
@@ -181,6 +211,8 @@ export const workflows: Listing = {
     new Option('--limit <count>', `the most runs to list per state (default: ${LIMIT_DEFAULT})`).argParser(
       wholeNumber(1),
     ),
+    new Option('-f, --follow', 'make output wait for new chunks'),
+    new Option('--after <position>', 'make output begin behind this chunk'),
     new Option('--unencoded', 'store the value of a signal in plain text, although the run is stored with a codec'),
   ],
   allFlag: 'redrive every stuck run of the workflow',

@@ -22,6 +22,8 @@ export interface WorkflowOptions<Tx = never> extends WorkflowAttemptOptions {
   readonly sizeMaxBytes?: number | undefined;
   /** Spreads the runs over the nodes of a Redis Cluster, like the option of a queue. */
   readonly shards?: number | undefined;
+  /** How much output a run keeps, in bytes. Beyond that, the oldest is dropped. At least 1,024. Default 16 MiB. */
+  readonly outputMaxBytes?: number | undefined;
   /** The timeout of each request of `start()`, `signal()` and the other calls, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number | undefined;
 }
@@ -61,11 +63,13 @@ const OPTIONS: Names<WorkflowOptions> = {
   entriesMax: true,
   sizeMaxBytes: true,
   shards: true,
+  outputMaxBytes: true,
   timeoutMs: true,
 };
 
 /** Leaves room for the prefix of its queue. */
 const NAME_MAX_LENGTH = 100;
+const OUTPUT_MAX_BYTES = 16 * 2 ** 20;
 
 /** The validated arguments of `shared.workflow()`. */
 export interface Definition {
@@ -76,6 +80,7 @@ export interface Definition {
   readonly attempts: WorkflowAttemptOptions;
   readonly entriesMax: number;
   readonly sizeMaxBytes: number;
+  readonly outputMaxBytes: number;
 }
 
 export function definitionOf(
@@ -101,6 +106,7 @@ export function definitionOf(
     attempts: checkAttempts(options),
     entriesMax: checkInteger('entriesMax', options.entriesMax ?? DEFAULT_LIMITS.entriesMax, 1),
     sizeMaxBytes: checkInteger('sizeMaxBytes', options.sizeMaxBytes ?? DEFAULT_LIMITS.sizeMaxBytes, 1),
+    outputMaxBytes: checkInteger('outputMaxBytes', options.outputMaxBytes ?? OUTPUT_MAX_BYTES, 1024),
   };
 }
 

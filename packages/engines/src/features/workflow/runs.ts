@@ -10,6 +10,7 @@ import { checkInteger, type QueueListOptions, type QueueResultOptions } from '..
 import { Schedules } from '../schedule/schedules.ts';
 import { MissingVersions } from './missing-versions.ts';
 import { checkWorkflowName, type WorkflowSignalOptions } from './options.ts';
+import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
 import {
   abridged,
   JOB_STATES,
@@ -193,6 +194,18 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     ]);
     const isTruncated = !journal.isComplete || !inbox.isComplete;
     return { ...summary, ...timelineOf(this.name, summary, journal.items, inbox.items), isTruncated };
+  }
+
+  /**
+   * Iterates over the values that the steps of a run pass to `emit()`, and ends when the run has finished. It throws
+   * with the reason `not-found` if there is no such run, and `trimmed` if chunks that it needs are no longer kept.
+   *
+   * @example
+   * for await (const { position, value } of chats.output('chat-7', { after, signal })) send(position, value);
+   */
+  output<T = unknown>(id: string, options: WorkflowOutputOptions = {}): AsyncGenerator<WorkflowChunk<T>, void> {
+    this.jobId(id);
+    return readOutput(this.store, id, this.#limits === undefined ? 'inspect' : 'decode', options);
   }
 
   /**

@@ -14,6 +14,15 @@ export interface WorkflowAttempt {
   readonly signal: AbortSignal;
 }
 
+/** What the callback of {@link WorkflowScope.step} receives. */
+export interface WorkflowStepAttempt extends WorkflowAttempt {
+  /**
+   * Appends a value of up to 512 KiB to the run's output, which `workflow.output()` reads. It is stored in the
+   * background, and before the step's result. After the attempt has ended, a call has no effect.
+   */
+  readonly emit: (value: unknown) => void;
+}
+
 /** One attempt of a compensation. `T` is the result type of the call that it undoes. */
 export interface WorkflowUndo<T = unknown> extends WorkflowAttempt {
   /** The `key` of the step to undo, or the id of the child's run. */
@@ -112,7 +121,7 @@ export interface WorkflowScope<Tx = never> {
   /** Runs `work` at least once, and records its result. If it throws, it is retried unless `retryable` is false. */
   step<T>(
     name: string,
-    work: (attempt: WorkflowAttempt) => T | PromiseLike<T>,
+    work: (attempt: WorkflowStepAttempt) => T | PromiseLike<T>,
     options?: WorkflowStepOptions<StoredValue<T>>,
   ): Promise<StoredValue<T>>;
   /**

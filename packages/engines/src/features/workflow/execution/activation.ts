@@ -20,6 +20,7 @@ import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { isCodecFailure } from '../../../runtime/values/values.ts';
 import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
 import type { Definition } from '../options.ts';
+import { OutputWriter } from '../output/writer.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
@@ -91,6 +92,7 @@ export class Activation implements StepRun, ParentRun {
   /** Set once the function has seen the journal that earlier claims have written. */
   #hasCaughtUp = false;
   #gate: StepGate | undefined;
+  #output: OutputWriter | undefined;
 
   constructor(worker: WorkerState, claim: HeldJob, data: RunData) {
     this.definition = worker.definition;
@@ -116,6 +118,11 @@ export class Activation implements StepRun, ParentRun {
 
   get progress(): RunProgress {
     return this.#host.progress;
+  }
+
+  get output(): OutputWriter {
+    this.#output ??= new OutputWriter(this, (work) => this.#track(work));
+    return this.#output;
   }
 
   get gate(): StepGate {
@@ -175,6 +182,7 @@ export class Activation implements StepRun, ParentRun {
     const written = this.journal.append(entry);
     this.#writes++;
     this.#track(written, () => this.#writes--);
+    if (entry.kind === 'done') this.#output?.confirm(entry.call, written);
     return written;
   }
 

@@ -11,6 +11,7 @@ import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slo
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { callSynchronously } from '../../transactions/sync-stores.ts';
+import type { OutputWriter } from '../output/writer.ts';
 import { type CallEntry, keyOf, type RunData, stepKeyOf, storable } from '../storage/format.ts';
 import type { StepRequest, Task } from './function-host.ts';
 import { claimLost, type Journal, type Reservation } from './journal.ts';
@@ -31,6 +32,7 @@ export interface StepRun extends GatedRun {
   readonly data: RunData;
   readonly journal: Pick<Journal, 'records'>;
   readonly gate: StepGate;
+  readonly output: OutputWriter;
   readonly progress: RunProgress;
   /** Writes the outcome of an attempt, after those of earlier events. */
   attempted(entry: CallEntry): void;
@@ -63,6 +65,7 @@ export class StepAttempt implements HandlerRun {
   #hasEnded = false;
   #isAnnounced = false;
   #hasLostPermit = false;
+  #hasEmitted = false;
 
   constructor(run: StepRun, task: Task, request: StepRequest) {
     this.#run = run;
@@ -115,6 +118,7 @@ export class StepAttempt implements HandlerRun {
       );
       this.#hasEnded = true;
       if (admission !== undefined) await admission[Symbol.asyncDispose]();
+      if (this.#hasEmitted) await this.#run.output.written;
       const reservation = this.#reservation;
       if ('value' in ending)
         await (reservation ? reservation.confirm() : this.#run.attempted(this.#done(ending.value)));
@@ -219,13 +223,25 @@ export class StepAttempt implements HandlerRun {
     const { call, attempt, result } = this.#request;
     const { data } = this.#run;
     const signal = (): AbortSignal => this.#signal;
+    const key = stepKeyOf(this.name, data, call);
     return {
       attempt,
-      key: stepKeyOf(this.name, data, call),
+      key,
+      emit: call.type === 'step' ? this.#emitter(key) : undefined,
       ...(this.#isCompensation && { undoes: this.#undone, result: storable('the result', result) }),
       get signal() {
         return signal();
       },
+    };
+  }
+
+  #emitter(key: string): (value: unknown) => void {
+    let emit: ((value: unknown) => void) | undefined;
+    return (value) => {
+      if (this.#hasEnded || this.#run.isOver) return;
+      this.#hasEmitted = true;
+      emit ??= this.#run.output.open({ call: this.#request.call, key, attempt: this.#request.attempt });
+      emit(value);
     };
   }
 

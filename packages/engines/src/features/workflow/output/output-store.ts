@@ -1,0 +1,134 @@
+/** The requests for the outputs of one workflow. All its writers and readers in a coordinator share them. */
+import { Batcher } from '@quorate/env/async';
+import type { OutputWrite } from '../../../ports/journal-store.ts';
+import type { QueueJobState } from '../../../ports/queue-store.ts';
+import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
+import { followWakeups } from '../../../runtime/async/wakeups.ts';
+import { isTransient } from '../../../runtime/errors/classify.ts';
+import { BATCH } from '../storage/records.ts';
+import type { Records, RunStore } from '../storage/run-store.ts';
+
+const JOBS_PER_READ = 100;
+const RESUBSCRIBE_MS = 1000;
+/** An announcement does not name its run, so all readers read. Each adds this much to the pause between two rounds. */
+const GAP_PER_READER_MS = 0.05;
+
+type TimedWrite = OutputWrite & { readonly ttlMs: number };
+
+const stores = new WeakMap<RunStore, OutputStore>();
+
+export function outputStoreOf(runs: RunStore): OutputStore {
+  if (!stores.has(runs)) stores.set(runs, new OutputStore(runs));
+  return stores.get(runs)!;
+}
+
+export class OutputStore {
+  readonly #runs: RunStore;
+  readonly #appends: Batcher<TimedWrite, boolean>;
+  readonly #reads: Batcher<{ readonly id: string; readonly from: number }, Records>;
+  readonly #states: Batcher<string, QueueJobState | undefined>;
+  /** The readers' callbacks, with the ids of their jobs. */
+  readonly #readers = new Map<() => void, string>();
+  #subscription: AbortController | undefined;
+  #isListening = false;
+  #isAnnounced = false;
+  #isWaking = false;
+
+  constructor(runs: RunStore) {
+    this.#runs = runs;
+    const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
+    this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
+    this.#states = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readStates(ids) });
+    // This only merges equal reads. The store of the runs batches the others, and limits its requests.
+    this.#reads = new Batcher({ defer: BATCH.defer, send: async (reads) => this.#readOnce(reads) });
+  }
+
+  /** Whether the store announces new output. Readers poll less often then. */
+  get isListening(): boolean {
+    return this.#isListening;
+  }
+
+  /** Returns false if the claim has ended, or the record before it is missing. */
+  append(write: OutputWrite, ttlMs: number): Promise<boolean> {
+    return this.#appends.add({ ...write, ttlMs }, write.record.length);
+  }
+
+  /** Reads the records that are kept from a position on. -1 asks for the last one. */
+  read(id: string, from: number): Promise<Records> {
+    return this.#reads.add({ id, from });
+  }
+
+  /** Resolves with undefined if the job does not exist. */
+  stateOf(id: string): Promise<QueueJobState | undefined> {
+    return this.#states.add(id);
+  }
+
+  /** Calls `onChange` when the output of a job may have grown. */
+  watch(id: string, onChange: () => void): Disposable {
+    this.#readers.set(onChange, id);
+    this.#subscription ??= this.#subscribe();
+    return {
+      [Symbol.dispose]: () => {
+        if (!this.#readers.delete(onChange) || this.#readers.size > 0) return;
+        this.#subscription?.abort();
+        this.#subscription = undefined;
+        this.#isListening = false;
+      },
+    };
+  }
+
+  #subscribe(): AbortController {
+    const { context, port, queue } = this.#runs;
+    const subscription = new AbortController();
+    const { signal } = subscription;
+    const open = (): AsyncIterable<void> | undefined => {
+      this.#isListening = false;
+      return port.outputs?.(queue, signal);
+    };
+    void followWakeups(context.env, { open, onWakeup: () => void this.#wakeAll(), retryMs: RESUBSCRIBE_MS, signal });
+    return subscription;
+  }
+
+  async #wakeAll(): Promise<void> {
+    const { env, shutdown } = this.#runs.context;
+    this.#isListening = this.#readers.size > 0;
+    this.#isAnnounced = true;
+    if (this.#isWaking) return;
+    this.#isWaking = true;
+    while (this.#isAnnounced) {
+      this.#isAnnounced = false;
+      for (const onChange of this.#readers.keys()) onChange();
+      const gapMs = Math.floor(GAP_PER_READER_MS * this.#readers.size);
+      if (gapMs > 0) await sleepUnlessAborted(env, gapMs, shutdown.closing);
+    }
+    this.#isWaking = false;
+  }
+
+  async #append(writes: readonly TimedWrite[]): Promise<boolean[]> {
+    const runs = this.#runs;
+    // A run that this process has lost and claimed again may have two writes here, which must not share a request.
+    const ids = new Set<string>();
+    const count = writes.findIndex(({ id }) => ids.size === ids.add(id).size);
+    const first = count < 0 ? writes : writes.slice(0, count);
+    const ttlMs = Math.max(...first.map((write) => write.ttlMs));
+    const results = await runs.request(() => runs.port.appendOutput(runs.queue, first, ttlMs));
+    if (!this.#isListening) for (const [onChange, id] of this.#readers) if (ids.has(id)) onChange();
+    return count < 0 ? [...results] : [...results, ...(await this.#append(writes.slice(count)))];
+  }
+
+  #readOnce(reads: readonly { readonly id: string; readonly from: number }[]): Promise<Records>[] {
+    const distinct = new Map<string, Promise<Records>>();
+    return reads.map(({ id, from }) => {
+      const key = `${id} ${from}`;
+      if (!distinct.has(key)) distinct.set(key, this.#runs.read({ id, list: 'output', from }));
+      return distinct.get(key)!;
+    });
+  }
+
+  async #readStates(ids: readonly string[]): Promise<(QueueJobState | undefined)[]> {
+    const runs = this.#runs;
+    const jobs = await runs.request(() => runs.port.get(runs.queue, [...new Set(ids)], 0));
+    const states = new Map(jobs.map(({ id, state }) => [id, state]));
+    return ids.map((id) => states.get(id));
+  }
+}

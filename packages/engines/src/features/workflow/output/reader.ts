@@ -1,0 +1,230 @@
+/** `workflow.output()`: follows the output of one run until the run ends. */
+import { WakeableWait } from '@quorate/env/async';
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { orAborted } from '../../../runtime/async/or-aborted.ts';
+import { backoff, retry } from '../../../runtime/async/retry.ts';
+import { isTransient } from '../../../runtime/errors/classify.ts';
+import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
+import type { Reading } from '../../../runtime/values/values.ts';
+import { jobIdOf } from '../storage/format.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { type OutputPlace, type OutputRecord, placeOf, placeText } from './format.ts';
+import { type OutputStore, outputStoreOf } from './output-store.ts';
+
+/** Options of {@link WorkflowRuns.output}. */
+export interface WorkflowOutputOptions {
+  /** The `position` of the last chunk that the caller has. By default, it reads from the oldest chunk that is kept. */
+  readonly after?: string | undefined;
+  /** Whether to wait for new chunks until the run has finished. Default true. */
+  readonly follow?: boolean | undefined;
+  /** Ends the iteration, without an error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** One value that a step has passed to `emit()`. */
+export interface WorkflowChunk<T = unknown> {
+  /** Pass it as `after` to continue behind this chunk, in any process. It is short ASCII text. */
+  readonly position: string;
+  /** The value. */
+  readonly value: T;
+  /** The name of the step. */
+  readonly step: string;
+  /** The `key` of the step, which tells it from others with its name. */
+  readonly key: string;
+  /** The number of the step's attempt. Unlike the step's own `attempt`, it also rises after a crash or a shutdown. */
+  readonly attempt: number;
+  /** The number of chunks that the attempt has emitted before. At 0, discard those of the step's earlier attempts. */
+  readonly index: number;
+}
+
+const OPTIONS: Names<WorkflowOutputOptions> = { after: true, follow: true, signal: true };
+
+/**
+ * A reader polls after this fraction of the time since its last chunk, within the bounds. Intervals are powers of two,
+ * and polls happen at their multiples, so that the readers of a process share them.
+ */
+const POLLING = { fraction: 1 / 8, minMs: 16, maxMs: 256 };
+/** With announcements, polls only find the end of the run, and what a lost announcement has hidden. */
+const LISTENING = { fraction: 1 / 2, minMs: 32, maxMs: 1024 };
+
+export function readOutput<T>(
+  runs: RunStore,
+  id: string,
+  reading: Reading,
+  options: WorkflowOutputOptions,
+): AsyncGenerator<WorkflowChunk<T>, void> {
+  checkKnown('workflow.output', options, OPTIONS);
+  const { after, follow = true, signal } = options;
+  if (typeof follow !== 'boolean') throw invalid(`follow must be true or false, not ${shown(follow)}`);
+  const reader = new Reader<T>(runs, id, reading, after === undefined ? undefined : placeOf(after));
+  const chunks = reader.chunks(follow, signal);
+  // A generator's own `return()` would wait behind a pending `next()`, and so until the next chunk.
+  const end = chunks.return.bind(chunks);
+  chunks.return = (value) => {
+    reader.stop();
+    return end(value);
+  };
+  return chunks;
+}
+
+class Reader<T> {
+  readonly #runs: RunStore;
+  readonly #store: OutputStore;
+  readonly #id: string;
+  readonly #jobId: string;
+  readonly #reading: Reading;
+  readonly #stopped = new AbortController();
+  readonly #pause: WakeableWait;
+  /** The place after the last chunk that the caller has. */
+  #place: OutputPlace | undefined;
+  /** Whether the next read includes the record of that place, to check that the store has it. */
+  #overlaps = true;
+  /** Set if the output was empty at first. The caller must then get it from its beginning. */
+  #hasSeenEmpty = false;
+  #isWoken = false;
+
+  constructor(runs: RunStore, id: string, reading: Reading, after: OutputPlace | undefined) {
+    this.#runs = runs;
+    this.#store = outputStoreOf(runs);
+    this.#id = id;
+    this.#jobId = jobIdOf(runs.workflow, id);
+    this.#reading = reading;
+    this.#place = after;
+    this.#pause = new WakeableWait(runs.context.env);
+  }
+
+  stop(): void {
+    this.#stopped.abort();
+    this.#wake();
+  }
+
+  async *chunks(follow: boolean, signal: AbortSignal | undefined): AsyncGenerator<WorkflowChunk<T>, void> {
+    if (signal?.aborted === true) return;
+    const { closing } = this.#runs.context.shutdown;
+    const stopped = this.#stopped.signal;
+    const onStop = { handleEvent: () => this.stop() };
+    const onClose = { handleEvent: this.#wake };
+    onAbort(signal, onStop);
+    onAbort(closing, onClose);
+    try {
+      for await (const record of this.#records(follow))
+        for (const chunk of this.#chunksOf(record)) {
+          if (stopped.aborted) return;
+          yield chunk;
+        }
+    } catch (error) {
+      if (!stopped.aborted) throw error;
+    } finally {
+      offAbort(signal, onStop);
+      offAbort(closing, onClose);
+    }
+  }
+
+  readonly #wake = (): void => {
+    this.#isWoken = true;
+    this.#pause.wake();
+  };
+
+  async *#records(follow: boolean): AsyncGenerator<OutputRecord> {
+    const { env, shutdown } = this.#runs.context;
+    using _ = follow ? this.#store.watch(this.#jobId, this.#wake) : undefined;
+    let activeAt = env.clock.monotonic();
+    let pollAt = Number.NEGATIVE_INFINITY;
+    let isLast = !follow;
+    if (!follow) await this.#hasFinished(false);
+    for (;;) {
+      this.#isWoken = false;
+      const { records, isComplete } = await this.#read(follow);
+      yield* records;
+      if (!isComplete) continue;
+      if (isLast) return;
+      if (records.length > 0) {
+        activeAt = env.clock.monotonic();
+        pollAt = this.#nextPoll(activeAt);
+      } else if (env.clock.monotonic() >= pollAt) {
+        // The last chunks may have been stored between the read and the end of the run.
+        isLast = await this.#hasFinished(follow);
+        this.#overlaps = isLast;
+        pollAt = this.#nextPoll(activeAt);
+      }
+      if (isLast) continue;
+      // Ending quietly would tell the caller that the run has finished.
+      shutdown.closing.throwIfAborted();
+      if (!this.#isWoken) await this.#pause.until(pollAt);
+      this.#stopped.signal.throwIfAborted();
+    }
+  }
+
+  #nextPoll(activeAt: number): number {
+    const now = this.#runs.context.env.clock.monotonic();
+    const { fraction, minMs, maxMs } = this.#store.isListening ? LISTENING : POLLING;
+    const intervalMs = 2 ** Math.floor(Math.log2(Math.min(maxMs, Math.max(minMs, fraction * (now - activeAt)))));
+    return (Math.floor(now / intervalMs) + 1) * intervalMs;
+  }
+
+  /** Returns the records that have chunks for the caller. */
+  async #read(persists: boolean): Promise<{ readonly records: OutputRecord[]; readonly isComplete: boolean }> {
+    const place = this.#place;
+    const overlaps = this.#overlaps && place !== undefined;
+    const from = place === undefined ? 0 : place.position + (overlaps ? 0 : 1);
+    const page = await this.#request(persists, () => this.#store.read(this.#jobId, from));
+    const records = page.records.map((text) => JSON.parse(text) as OutputRecord);
+    this.#overlaps = false;
+    this.#hasSeenEmpty ||= place === undefined && records.length === 0;
+    if (overlaps && records.length === 0) {
+      await this.#hasFinished(persists);
+      throw this.#missed();
+    }
+    const isKnown = overlaps && records[0]!.id === place.id && place.count === undefined;
+    return { records: isKnown ? records.slice(1) : records, isComplete: page.isComplete };
+  }
+
+  async #hasFinished(persists: boolean): Promise<boolean> {
+    const state = await this.#request(persists, () => this.#store.stateOf(this.#jobId));
+    if (state !== undefined) return state === 'completed' || state === 'cancelled';
+    throw new EngineError('refused', `${this.#run} does not exist`, { reason: 'not-found' });
+  }
+
+  /** @param persists Whether to wait for the end of an outage. */
+  #request<Result>(persists: boolean, send: () => Promise<Result>): Promise<Result> {
+    const { env, shutdown } = this.#runs.context;
+    const { signal } = this.#stopped;
+    return retry(env, () => orAborted(send(), signal), {
+      delayMs: (failures) => backoff(env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } })(failures),
+      retryIf: (error) => persists && isTransient(error) && !shutdown.closing.aborted,
+      signals: [signal],
+    });
+  }
+
+  *#chunksOf({ position, id, follows, parts }: OutputRecord): Generator<WorkflowChunk<T>> {
+    const place = this.#place;
+    const isNext = (place?.count === undefined ? follows : id) === place?.id;
+    if (!isNext && (place !== undefined || this.#hasSeenEmpty)) throw this.#missed();
+    this.#place = { position, id };
+    const { values } = this.#runs.context;
+    const total = parts.reduce((sum, { chunks }) => sum + chunks.length, 0);
+    let count = 0;
+    for (const { call, key, attempt, index, chunks } of parts)
+      for (const [offset, packed] of chunks.entries()) {
+        if (++count <= (place?.count ?? 0)) continue;
+        yield {
+          position: placeText({ position, id, count: count === total ? undefined : count }),
+          value: values.unpack(packed, ['value'], this.#reading).value as T,
+          step: call.name,
+          key,
+          attempt,
+          index: index + offset,
+        };
+      }
+  }
+
+  #missed(): EngineError {
+    const message = `the output of ${this.#run} lacks chunks that this reader has not seen, because it has exceeded outputMaxBytes, or the backend has lost them: read it again without after`;
+    return new EngineError('refused', message, { reason: 'trimmed' });
+  }
+
+  get #run(): string {
+    return `run ${this.#id} of workflow ${this.#runs.workflow}`;
+  }
+}

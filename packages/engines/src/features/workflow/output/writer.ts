@@ -1,0 +1,237 @@
+/**
+ * Stores what the steps of a claimed run emit. One write is in flight at a time, and the chunks that arrive meanwhile
+ * form the next record. See docs/decisions/0055-step-limits-and-output.md.
+ */
+import { type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
+import type { OutputWrite } from '../../../ports/journal-store.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import { Operation } from '../../../runtime/tracing/operation.ts';
+import { byteLength, checkSize } from '../../../runtime/values/size.ts';
+import { type ClaimedRun, claimLost, type Journal } from '../execution/journal.ts';
+import { storable } from '../storage/format.ts';
+import type { OutputMark, OutputRecord, OutputSource } from './format.ts';
+import { type OutputStore, outputStoreOf } from './output-store.ts';
+
+const WRITE = new Operation('workflow.output');
+
+/** The limit of a chunk once it is encoded. */
+const CHUNK_MAX_BYTES = 720 * 1024;
+/** Chunks share a record up to this size. Each change of the source counts as `PART_BYTES` and the name of its step. */
+const RECORD_BYTES = 2 ** 17;
+const PART_BYTES = 150;
+/** The output is cut in steps of this fraction of its limit. */
+const MARKS = 8;
+/** The most sources that a record lists as open. Each may have a name of 512 bytes. */
+const OPEN_MAX = 100;
+/** Chunks that wait to be written may exceed `outputMaxBytes` by this much. */
+const BACKLOG_BYTES = 32 * 2 ** 20;
+/** This much of what has been written is kept, in case a failover loses it. */
+const RECENT_MAX_LENGTH = 4 * 2 ** 20;
+
+/** What a writer needs of its run. */
+export interface WritingRun extends ClaimedRun {
+  readonly journal: Pick<Journal, 'persist'>;
+  readonly kernel: { isOpen(call: WorkflowCallId): boolean };
+}
+
+interface Emitter extends OutputSource {
+  /** Final once `isNumbered` is set. */
+  attempt: number;
+  isNumbered: boolean;
+  count: number;
+}
+
+interface PendingPart {
+  readonly emitter: Emitter;
+  readonly index: number;
+  readonly texts: string[];
+}
+
+/** A record that has not been sent yet. */
+interface Pending {
+  readonly parts: PendingPart[];
+  sizeBytes: number;
+}
+
+/** The end of the output. */
+interface Tail {
+  readonly position: number;
+  readonly id: string | undefined;
+  readonly sizeBytes: number;
+  readonly marks: readonly OutputMark[];
+}
+
+export class OutputWriter {
+  readonly #run: WritingRun;
+  readonly #store: OutputStore;
+  readonly #track: (work: Promise<unknown>) => void;
+  /** By call, the latest source of each step that has not ended. */
+  readonly #sources = new Map<string, OutputSource>();
+  /** The calls that have emitted chunks under this claim, and whose result has not been recorded. */
+  readonly #unconfirmed = new Set<string>();
+  readonly #recent: OutputWrite[] = [];
+  #recentLength = 0;
+  #tail: Tail | undefined;
+  #pending: Pending | undefined;
+  #backlogBytes = 0;
+  /** Settles when all writes so far have. After a failure, all later ones fail too. */
+  #written: Promise<void> = Promise.resolve();
+
+  /** @param track Keeps the claim until a write has ended, and ends it if that fails. */
+  constructor(run: WritingRun, track: (work: Promise<unknown>) => void) {
+    this.#run = run;
+    this.#store = outputStoreOf(run.store);
+    this.#track = track;
+  }
+
+  /** Resolves when all chunks so far are durable. */
+  get written(): Promise<void> {
+    return this.#written;
+  }
+
+  /** Returns the `emit` for one execution of a step's callback. */
+  open(source: OutputSource): (value: unknown) => void {
+    const emitter: Emitter = { ...source, isNumbered: false, count: 0 };
+    this.#unconfirmed.add(workflowCallKey(source.call));
+    return (value) => this.#emit(emitter, value);
+  }
+
+  /**
+   * Call this for the entry of a step's result. If a failover has lost its last chunks but kept the claim, the journal
+   * accepts that entry, and the step never runs again. So they are looked for afterwards, and written again.
+   */
+  confirm(call: WorkflowCallId, recorded: Promise<void>): void {
+    const mayForget = this.#run.definition.context.backend.guarantees.afterFailover !== 'kept';
+    if (this.#unconfirmed.delete(workflowCallKey(call)) && mayForget)
+      this.#track(recorded.then(() => this.#enqueue(() => this.#restore())));
+  }
+
+  #emit(emitter: Emitter, value: unknown): void {
+    const { context, outputMaxBytes } = this.#run.definition;
+    const packed = context.values.pack({ value: storable('the chunk', value) }, ['value']);
+    const text = checkSize('the chunk, once encoded,', JSON.stringify(packed), CHUNK_MAX_BYTES);
+    if (this.#backlogBytes > outputMaxBytes + BACKLOG_BYTES)
+      throw new EngineError('rate-limited', 'emit() was called faster than the backend can store the chunks');
+    let sizeBytes = byteLength(text) + 1;
+    const pending = this.#pendingFor(sizeBytes);
+    if (pending.parts.at(-1)?.emitter !== emitter) {
+      pending.parts.push({ emitter, index: emitter.count, texts: [] });
+      sizeBytes += PART_BYTES + byteLength(emitter.call.name);
+    }
+    pending.parts.at(-1)!.texts.push(text);
+    emitter.count++;
+    pending.sizeBytes += sizeBytes;
+    this.#backlogBytes += sizeBytes;
+  }
+
+  #pendingFor(sizeBytes: number): Pending {
+    // A smaller output needs smaller records, because only whole ones are dropped.
+    const maxBytes = Math.min(RECORD_BYTES, this.#run.definition.outputMaxBytes / MARKS);
+    if (this.#pending !== undefined && this.#pending.sizeBytes + sizeBytes <= maxBytes) return this.#pending;
+    const pending: Pending = { parts: [], sizeBytes: 0 };
+    this.#pending = pending;
+    this.#track(this.#enqueue(() => this.#write(pending)));
+    return pending;
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    this.#written = this.#written.then(work);
+    return this.#written;
+  }
+
+  async #write(pending: Pending): Promise<void> {
+    await microtasksDrained();
+    this.#tail ??= await this.#readTail();
+    if (this.#pending === pending) this.#pending = undefined;
+    const write = this.#writeOf(this.#tail, pending.parts);
+    this.#remember(write);
+    const store = async (): Promise<void> => void ((await this.#send(write)) || (await this.#restore()));
+    const { definition, id } = this.#run;
+    const count = pending.parts.reduce((sum, { texts }) => sum + texts.length, 0);
+    const call = { engine: definition.context.backend.name, name: definition.name, id, count };
+    await (WRITE.isObserved ? WRITE.trace(call, store) : store());
+    this.#backlogBytes -= pending.sizeBytes;
+  }
+
+  async #readTail(): Promise<Tail> {
+    const text = await this.#readLast();
+    if (text === undefined) return { position: 0, id: undefined, sizeBytes: 0, marks: [[0, 0]] };
+    const { position, id, marks, bytesBefore, open, parts } = JSON.parse(text) as OutputRecord;
+    for (const source of [...open, ...parts]) this.#setSource(source);
+    return { position: position + 1, id, marks, sizeBytes: bytesBefore + byteLength(text) };
+  }
+
+  async #readLast(): Promise<string | undefined> {
+    const { journal, jobId } = this.#run;
+    return (await journal.persist(() => this.#store.read(jobId, -1))).records[0];
+  }
+
+  /** Returns the next write, and moves the tail past it. */
+  #writeOf(tail: Tail, parts: readonly PendingPart[]): OutputWrite {
+    const { definition, jobId, claimId } = this.#run;
+    const { position, sizeBytes: bytesBefore } = tail;
+    const partsText = parts.map((part) => this.#textOf(part)).join();
+    const marks = marksFor(tail, byteLength(partsText), definition.outputMaxBytes);
+    const id = randomId(definition.context.env).slice(-8);
+    const head = { position, id, follows: tail.id, marks, bytesBefore, open: this.#openBeside(parts) };
+    const record = `${JSON.stringify(head satisfies Omit<OutputRecord, 'parts'>).slice(0, -1)},"parts":[${partsText}]}`;
+    this.#tail = { position: position + 1, id, marks, sizeBytes: bytesBefore + byteLength(record) };
+    const dropBefore = marks[0] === tail.marks[0] ? undefined : marks[0]![0];
+    return { id: jobId, claimId, position, record, dropBefore };
+  }
+
+  #textOf({ emitter, index, texts }: PendingPart): string {
+    const { call, key } = emitter;
+    if (!emitter.isNumbered) {
+      // An attempt that a crash has ended does not count for the step, but readers must tell it from the next.
+      const earlier = this.#sources.get(workflowCallKey(call));
+      if (earlier?.key === key) emitter.attempt = Math.max(emitter.attempt, earlier.attempt + 1);
+      emitter.isNumbered = true;
+      this.#setSource(emitter);
+    }
+    return `${JSON.stringify({ call, key, attempt: emitter.attempt, index }).slice(0, -1)},"chunks":[${texts}]}`;
+  }
+
+  #setSource({ call, key, attempt }: OutputSource): void {
+    this.#sources.set(workflowCallKey(call), { call, key, attempt });
+  }
+
+  #openBeside(parts: readonly PendingPart[]): OutputSource[] {
+    for (const [name, { call }] of this.#sources) if (!this.#run.kernel.isOpen(call)) this.#sources.delete(name);
+    const present = new Set(parts.map(({ emitter }) => emitter.key));
+    return [...this.#sources.values()].filter(({ key }) => !present.has(key)).slice(-OPEN_MAX);
+  }
+
+  #remember(write: OutputWrite): void {
+    this.#recent.push(write);
+    this.#recentLength += write.record.length;
+    while (this.#recentLength > RECENT_MAX_LENGTH) this.#recentLength -= this.#recent.shift()!.record.length;
+  }
+
+  #send(write: OutputWrite): Promise<boolean> {
+    if (this.#run.isOver) return Promise.reject(claimLost());
+    return this.#run.journal.persist(() => this.#store.append(write, this.#run.ttlMs), write.record.length);
+  }
+
+  /** Repeats the writes that the store lacks. Throws if that is impossible. */
+  async #restore(): Promise<void> {
+    const text = await this.#readLast();
+    const last = text === undefined ? undefined : (JSON.parse(text) as OutputRecord);
+    if (last?.id === this.#tail?.id) return;
+    const missing = this.#recent.filter(({ position }) => position > (last?.position ?? -1));
+    if (missing.length === 0) throw claimLost();
+    for (const write of missing) if (!(await this.#send(write))) throw claimLost();
+  }
+}
+
+/** Returns the marks for a new record, without those before which the output must be dropped. */
+function marksFor({ position, sizeBytes, marks }: Tail, newBytes: number, maxBytes: number): OutputMark[] {
+  const endBytes = sizeBytes + newBytes;
+  const [lastPosition, lastBytes] = marks.at(-1)!;
+  const isMarked = position > lastPosition && endBytes - lastBytes > maxBytes / MARKS;
+  const all: OutputMark[] = isMarked ? [...marks, [position, sizeBytes]] : [...marks];
+  while (all.length > 1 && endBytes - all[0]![1] > maxBytes) all.shift();
+  return all;
+}
