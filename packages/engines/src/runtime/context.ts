@@ -15,6 +15,7 @@ import { BurstLimit } from './process/burst-limit.ts';
 import { type Abortable, eventLoop, type Scheduler } from './process/event-loop.ts';
 import { isProcessEnv } from './process/real-env.ts';
 import { sigint, sigterm } from './process/signals.ts';
+import type { SandboxMode } from './sandbox-mode.ts';
 import { ServerClock } from './server-clock.ts';
 import { Shutdown } from './shutdown.ts';
 import { Values } from './values/values.ts';
@@ -40,6 +41,7 @@ export class Context<Tx> {
   readonly holdings: Holdings;
   /** Set only by `quorate/testing`. */
   crashDetector: CrashDetector | undefined;
+  sandbox: SandboxMode | undefined;
   readonly #states = new Map<unknown, unknown>();
   readonly #scheduler: Scheduler;
 

@@ -9,6 +9,7 @@ import type { HandlerWrapper } from '../runtime/handlers/handlers.ts';
 import { intercept, viewOf } from '../runtime/intercept.ts';
 import type { CoordinatorOptions } from '../runtime/options.ts';
 import type { LocalNetwork } from './local-network.ts';
+import type { SandboxSql } from './sql/sandbox-sql.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Long enough that renewals cost nothing when a test skips months. */
@@ -22,6 +23,7 @@ export interface InstanceParts {
   readonly backend: MemoryBackend;
   /** The environment of the backend, which never crashes. */
   readonly env: Pick<Env, 'clock' | 'timers' | 'tasks' | 'random'>;
+  readonly sql: SandboxSql | undefined;
   readonly repeat: boolean;
   readonly ioMaxMs: number;
 }
@@ -45,6 +47,12 @@ export class SandboxInstance implements CrashDetector {
       }
     })(this.#backend(), this.#env(), undefined, options);
     this.coordinator.context.crashDetector = this;
+    this.coordinator.context.sandbox = {
+      repeats: parts.repeat,
+      get isSkipping() {
+        return parts.timeline.isSkipping;
+      },
+    };
     this.coordinator.context.handlers.wrapper = this.#runHandler;
   }
 
@@ -92,16 +100,21 @@ export class SandboxInstance implements CrashDetector {
 
   /** After a crash, the code that is still running gets no further than its next request. */
   #backend(): Backend {
-    const { backend, env } = this.#parts;
+    const { backend, env, sql } = this.#parts;
     const { signal: crashed } = this.#crashed;
     const members = new Map<PropertyKey, unknown>();
     for (const [name, port] of Object.entries(backend)) {
       if (typeof port !== 'object' || name === 'guarantees') continue;
-      const target = name === 'leases' ? this.#longLeases() : port;
-      members.set(
-        name,
-        intercept(target, (_method, _subject, send) => (crashed.aborted ? never() : send())),
-      );
+      const request = (method: string, subject: unknown, send: () => Promise<unknown>): Promise<unknown> => {
+        const unlessCrashed = (): Promise<unknown> => (crashed.aborted ? never() : send());
+        return sql === undefined ? unlessCrashed() : sql.send(name, method, subject, unlessCrashed);
+      };
+      members.set(name, intercept(this.#port(name, port), request));
+    }
+    if (sql !== undefined) {
+      members.set('guarantees', { ...backend.guarantees, guard: 'caller-transaction' });
+      members.set('joined', sql.stores);
+      members.set('transactions', sql.transactions(crashed));
     }
     members.set('kv', ({ signal }: { signal: AbortSignal }) =>
       backend.kv({ env, signal: AbortSignal.any([signal, crashed]) }),
@@ -110,6 +123,13 @@ export class SandboxInstance implements CrashDetector {
       const member: unknown = members.get(name) ?? Reflect.get(backend, name);
       return typeof member === 'function' ? member.bind(backend) : member;
     });
+  }
+
+  #port(name: string, port: object): object {
+    if (name === 'leases') return this.#longLeases();
+    const isJoined = name === 'queues' || name === 'outboxes' || name === 'streams';
+    const joined = isJoined ? this.#parts.sql?.stores[name] : undefined;
+    return joined === undefined ? port : overriding(port, joined);
   }
 
   /** A lease that its holder would keep renewing lasts until it is released, or until its TTL after a crash. */
@@ -135,6 +155,13 @@ export class SandboxInstance implements CrashDetector {
         return leases.release(name, attempt);
       },
     };
-    return viewOf(leases, (name) => Reflect.get(overrides, name) ?? Reflect.get(leases, name)?.bind(leases));
+    return overriding(leases, overrides);
   }
+}
+
+function overriding(port: object, overrides: object): object {
+  return viewOf(port, (name) => {
+    const member: unknown = Reflect.get(overrides, name) ?? Reflect.get(port, name);
+    return typeof member === 'function' ? member.bind(port) : member;
+  });
 }

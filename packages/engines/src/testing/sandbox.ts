@@ -1,18 +1,26 @@
+import type { TypedCoordinator } from '../api/typed-coordinator.ts';
 import { MemoryBackend } from '../backends/memory/memory-engine.ts';
+import type { PgliteClient } from '../backends/postgres/driver/pglite.ts';
 import type { Coordinator } from '../coordinator.ts';
+import { orAborted } from '../runtime/async/or-aborted.ts';
 import { EngineError, invalid, shown } from '../runtime/errors/engine-error.ts';
 import { COORDINATOR_OPTIONS, type CoordinatorOptions } from '../runtime/options.ts';
 import { processEnv } from '../runtime/process/process-env.ts';
 import { checkFrom, checkKnown, type Names } from '../runtime/validation/arguments.ts';
 import { type InstanceParts, SandboxInstance } from './instance.ts';
 import { LocalNetwork } from './local-network.ts';
+import type { SandboxDatabase } from './sql/commit-log.ts';
+import { checkDatabase, SandboxSql } from './sql/sandbox-sql.ts';
 import { Timeline } from './timeline.ts';
 
 /** Options of {@link sandbox}. */
 export interface SandboxOptions {
   /** The time at which the clock starts. Default: the current time. */
   readonly now?: Date | number | undefined;
-  /** Runs every at-least-once handler again after it has succeeded, as a crash can. Default false. */
+  /**
+   * Runs every at-least-once handler again after it has succeeded, as a crash can, and replays each workflow from the
+   * start after every record. Default false.
+   */
   readonly repeat?: boolean | undefined;
   /**
    * How long `advance()` waits for a running handler, in milliseconds of real time. After that, the handler is assumed
@@ -22,9 +30,9 @@ export interface SandboxOptions {
 }
 
 /** An in-memory backend with its own clock, for an application's tests. Create it with {@link sandbox}. */
-export interface Sandbox extends AsyncDisposable {
+export interface Sandbox<Instance = Coordinator> extends AsyncDisposable {
   /** Returns a new coordinator, which stands for one process of the application. All of them share the backend. */
-  instance(options?: CoordinatorOptions): Coordinator;
+  instance(options?: CoordinatorOptions): Instance;
   /** Returns the time on the sandbox's clock. `Date.now()` is not affected by the sandbox. */
   now(): Date;
   /**
@@ -33,15 +41,25 @@ export interface Sandbox extends AsyncDisposable {
    */
   advance(ms: number): Promise<void>;
   /**
+   * Moves the clock forward like `advance()` until the promise settles, and then settles like it. Meanwhile, the default
+   * `waitMaxMs` of `result()` and `request()` does not apply.
+   *
+   * @example
+   * const parcels = await box.result(orders.result('order-7'));
+   */
+  result<T>(promise: PromiseLike<T>): Promise<T>;
+  /**
    * Ends an instance as `kill -9` would. Its pending calls never settle, and it stores and starts nothing more. Advance
    * the clock by `ttlMs` for its leases to expire and its work to run again elsewhere.
    */
-  crash(instance: Coordinator): Promise<void>;
+  crash(instance: Instance): Promise<void>;
   /** Closes all instances, without waiting for their timeouts in real time, and stops the clock. Idempotent. */
   close(): Promise<void>;
 }
 
-const OPTIONS: Names<SandboxOptions> = { now: true, repeat: true, ioMaxMs: true };
+type AllOptions = SandboxOptions & { readonly sql?: unknown };
+
+const OPTIONS: Names<AllOptions> = { now: true, repeat: true, ioMaxMs: true, sql: true };
 const CLOSE_STEP_MS = 100;
 
 /**
@@ -55,10 +73,22 @@ const CLOSE_STEP_MS = 100;
  * await box.advance(86_400_000);
  * await box.close();
  */
-export function sandbox(options: SandboxOptions = {}): Sandbox {
+export function sandbox(options?: SandboxOptions & { readonly sql?: undefined }): Sandbox;
+/**
+ * Creates a sandbox whose handlers get a real `tx` of the PGlite database `sql`. Quorate's own writes commit and roll
+ * back with it. You close the database, after the sandbox.
+ *
+ * @example
+ * const box = sandbox({ sql: new PGlite() });
+ */
+export function sandbox<Own extends PgliteClient>(
+  options: SandboxOptions & { readonly sql: SandboxDatabase<Own> },
+): Sandbox<TypedCoordinator<PgliteClient, Own>>;
+export function sandbox(options: AllOptions = {}): Sandbox<unknown> {
   const parts = partsOf(options);
   const { timeline } = parts;
-  const instances = new Map<Coordinator, SandboxInstance>();
+  const instances = new Map<unknown, SandboxInstance>();
+  const stopped = new AbortController();
   let closing: Promise<void> | undefined;
 
   const checkOpen = (): void => {
@@ -66,12 +96,14 @@ export function sandbox(options: SandboxOptions = {}): Sandbox {
   };
   const close = async (): Promise<void> => {
     let isClosed = false;
-    const closed = Promise.allSettled([...instances.keys()].map((instance) => instance.close()));
+    const closed = Promise.allSettled([...instances.values()].map(({ coordinator }) => coordinator.close()));
     void closed.then(() => {
       isClosed = true;
     });
     for (await timeline.advance(0); !isClosed; ) await timeline.advance(CLOSE_STEP_MS);
     timeline.stop();
+    parts.sql?.close();
+    stopped.abort(new EngineError('closed', 'the sandbox was closed before the promise settled'));
   };
   const closeOnce = (): Promise<void> => (closing ??= close());
 
@@ -88,6 +120,11 @@ export function sandbox(options: SandboxOptions = {}): Sandbox {
       checkOpen();
       await timeline.advance(checkFrom('ms', ms, 0));
     },
+    async result(promise) {
+      checkOpen();
+      if (typeof promise?.then !== 'function') throw invalid(`result() needs a promise, not ${shown(promise)}`);
+      return timeline.skip(orAborted(Promise.resolve(promise), stopped.signal));
+    },
     async crash(coordinator) {
       checkOpen();
       const instance = instances.get(coordinator);
@@ -99,12 +136,15 @@ export function sandbox(options: SandboxOptions = {}): Sandbox {
   };
 }
 
-function partsOf(options: SandboxOptions): InstanceParts {
+function partsOf(options: AllOptions): InstanceParts {
   checkKnown('sandbox', options, OPTIONS);
   const { now = Date.now(), repeat = false, ioMaxMs = 2000 } = options;
   if (typeof repeat !== 'boolean') throw invalid(`repeat must be true or false, not ${shown(repeat)}`);
   checkFrom('ioMaxMs', ioMaxMs, 0);
+  const db = options.sql === undefined ? undefined : checkDatabase(options.sql);
   const timeline = new Timeline(checkFrom('now', now instanceof Date ? now.getTime() : now, 0));
   const env = { clock: timeline.clock, timers: timeline, tasks: timeline, random: processEnv().random };
-  return { timeline, env, repeat, ioMaxMs, backend: new MemoryBackend(env), network: new LocalNetwork(timeline) };
+  const backend = new MemoryBackend(env);
+  const sql = db && new SandboxSql(db, env, backend, timeline, ioMaxMs);
+  return { timeline, env, repeat, ioMaxMs, backend, sql, network: new LocalNetwork(timeline) };
 }

@@ -1,7 +1,7 @@
 /**
  * The clock of a sandbox. It jumps from one timer to the next, in two ways:
  *
- * - During `advance`, it jumps as soon as nothing is running.
+ * - During `advance` and `skip`, it jumps as soon as nothing is running.
  * - At other times, and while a handler may be waiting for real I/O, a timer first waits out its delay in real time.
  *   A call that needs a timer therefore never hangs, and a quick test never sees the clock move by itself.
  */
@@ -34,6 +34,8 @@ export class Timeline {
   readonly #holds = new Set<{ readonly until: number }>();
   readonly #pause = new WakeableWait(realTime);
   #now = 0;
+  /** The number of calls of `skip` whose promise has not settled. */
+  #skips = 0;
   /** When the clock last moved, in real time. */
   #movedAt: number = realNow();
   /** Whether the last move was in step with real time, because the test was waiting. */
@@ -64,6 +66,22 @@ export class Timeline {
       this.#advances.push({ until: (this.#advances.at(-1)?.until ?? this.#now) + ms, resolve });
       this.#pause.wake();
     });
+  }
+
+  /** Whether the clock is being moved until a promise settles. */
+  get isSkipping(): boolean {
+    return this.#skips > 0;
+  }
+
+  /** Jumps from timer to timer, like `advance`, until the promise has settled. */
+  async skip<T>(promise: PromiseLike<T>): Promise<T> {
+    this.#skips++;
+    this.#pause.wake();
+    try {
+      return await promise;
+    } finally {
+      this.#skips--;
+    }
   }
 
   /** Keeps `advance` from skipping time for up to `maxMs` of real time, or until the result is disposed. */
@@ -101,7 +119,8 @@ export class Timeline {
     }
     const [advance, earliest, now] = [this.#advances[0], this.#timers.earliest, realNow()];
     const timer = earliest !== undefined && earliest.dueAt <= (advance?.until ?? Infinity) ? earliest : undefined;
-    const skipsAt = advance === undefined ? Infinity : this.#heldUntil(now);
+    const isHurried = advance !== undefined || (this.isSkipping && timer !== undefined);
+    const skipsAt = isHurried ? this.#heldUntil(now) : Infinity;
     const firesAt = timer === undefined ? Infinity : this.#realTimeOf(timer);
     if (Math.min(skipsAt, firesAt) > now) return Math.min(skipsAt, firesAt);
     const time = timer?.dueAt ?? advance!.until;

@@ -26,6 +26,11 @@ export class MemoryQueues extends ModelQueues {
     return result;
   }
 
+  /** Calls `read` with the model of a queue, which it must not change. */
+  inspect<T>(queue: string, read: (model: QueueModel) => T): T {
+    return this.transact(queue, 'read', read);
+  }
+
   due(query: DueQuery & { readonly kind: 'queue' | 'retention' }): number {
     return this.transact(query.name, 'read', (model) => model.answer(query));
   }

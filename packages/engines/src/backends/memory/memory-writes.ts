@@ -3,7 +3,7 @@
 /** The methods that cannot make work due sooner. Any other counts as a write, so a new method is safe by default. */
 const HARMLESS: ReadonlySet<string> = new Set([
   ...['constructor', 'get', 'list', 'counts', 'names', 'read', 'readOf', 'parked', 'load', 'keys', 'held', 'due'],
-  ...['wakeups', 'endings', 'watch', 'released', 'renew', 'extend', 'check', 'transact', 'write'],
+  ...['wakeups', 'endings', 'watch', 'released', 'renew', 'extend', 'check', 'inspect', 'transact', 'write'],
 ]);
 
 type Methods = Record<string, (...args: unknown[]) => unknown>;

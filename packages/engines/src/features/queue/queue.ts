@@ -323,6 +323,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       id,
       storedIds: storedIdsOf(this.name, id),
       waitMaxMs: checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0),
+      isDefaultWait: options.waitMaxMs === undefined,
       signal: options.signal,
       read: (ids, valueMaxBytes) => this.#request(() => this.#store.get(this.name, ids, valueMaxBytes)),
     });

@@ -38,6 +38,8 @@ export interface ResultRequest {
   /** The ids under which the job may be stored. Default: `id`. */
   readonly storedIds?: readonly string[];
   readonly waitMaxMs: number;
+  /** Whether the caller has not set `waitMaxMs`. */
+  readonly isDefaultWait?: boolean;
   readonly signal: AbortSignal | undefined;
   readonly read: (ids: readonly string[], valueMaxBytes?: number) => Promise<readonly StoredQueueJob[]>;
 }
@@ -113,11 +115,14 @@ export class Results {
         if (status.state === 'cancelled') throw cancellation(queue, id);
         if (status.state === 'dead') throw failure(this.#context.values, job, status);
       }
-      const leftMs = waitMaxMs - waitedMs();
+      const isSkipping = this.#context.sandbox?.isSkipping === true;
+      const leftMs = isSkipping && request.isDefaultWait === true ? Infinity : waitMaxMs - waitedMs();
       if (leftMs <= 0) throw new EngineError('timed-out', `${job} has not finished within ${waitMaxMs} ms`);
       let pollMs = Math.min(POLL_MAX_MS, Math.max(POLL_MIN_MS, POLL_FRACTION * waitedMs()));
       if (waitedMs() >= LISTEN_AFTER_MS && this.#listen(queue) && status !== 'unknown')
         pollMs = Math.max(LISTENING_POLL_MIN_MS, LISTENING_SLOWDOWN * pollMs);
+      // A sandbox loses no announcement, and may be skipping months.
+      if (isSkipping) pollMs = Math.max(pollMs, POLL_FRACTION * waitedMs());
       await sleepUnlessAborted(env, Math.min(Math.ceil(leftMs), pollMs), waiter.waker.signal, signal, shutdown.closing);
       if (waiter.status?.state !== 'completed') shutdown.closing.throwIfAborted();
     }

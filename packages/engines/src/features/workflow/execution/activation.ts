@@ -203,6 +203,11 @@ export class Activation implements StepRun, ParentRun {
 
   readonly #wake = (): void => this.#pause.wake();
 
+  /** Whether the function is dropped after every record, so that a test exercises its replay. */
+  get #repeats(): boolean {
+    return this.definition.context.sandbox?.repeats === true;
+  }
+
   get #nowMs(): number {
     return Math.floor(this.definition.context.serverClock.now());
   }
@@ -262,6 +267,7 @@ export class Activation implements StepRun, ParentRun {
     isIdle: boolean,
   ): QueueOutcome | Promise<QueueOutcome | undefined> | undefined {
     if (progress.kind === 'stuck') return this.#stuck(progress);
+    if (this.#repeats && isIdle && this.journal.hasWritten) return RELEASE;
     const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
     this.#hasCaughtUp ||= deliveries.length === 0;
     if (this.#hasCaughtUp) this.#saveProgress();
@@ -389,7 +395,7 @@ export class Activation implements StepRun, ParentRun {
     const all = journal.hasWritten || journal.seen > this.#seenBefore ? undefined : host.kernel.children;
     await this.#children.reconcile((call) => host.kernel.isOpen(call), all);
     const follows = await journal.suspend();
-    cache.add(jobId, { data: this.#claim.job.data, host, journal });
+    if (!this.#repeats) cache.add(jobId, { data: this.#claim.job.data, host, journal });
     const leftMs = Math.max(0, Math.ceil(untilMs - definition.context.serverClock.now()));
     const delayMs = clampDuration(Math.min(leftMs, host.kernel.hasChildren ? CHILD_CHECK_MS : Infinity));
     return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows };

@@ -23,6 +23,8 @@ export function outputStoreOf(runs: RunStore): OutputStore {
 }
 
 export class OutputStore {
+  /** Rises when runs may have finished. Only a backend in this process is asked, because that costs it nothing. */
+  endings = 0;
   readonly #runs: RunStore;
   readonly #appends: Batcher<TimedWrite, boolean>;
   readonly #reads: Batcher<{ readonly id: string; readonly from: number }, Records>;
@@ -86,6 +88,18 @@ export class OutputStore {
       return port.outputs?.(queue, signal);
     };
     void followWakeups(context.env, { open, onWakeup: () => void this.#wakeAll(), retryMs: RESUBSCRIBE_MS, signal });
+    if (context.backend.isInProcess === true) {
+      const onWakeup = (): void => {
+        this.endings++;
+        void this.#wakeAll();
+      };
+      void followWakeups(context.env, {
+        open: () => port.endings?.(queue, signal),
+        onWakeup,
+        retryMs: RESUBSCRIBE_MS,
+        signal,
+      });
+    }
     return subscription;
   }
 

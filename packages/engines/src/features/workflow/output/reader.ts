@@ -47,6 +47,8 @@ const OPTIONS: Names<WorkflowOutputOptions> = { after: true, follow: true, signa
 const POLLING = { fraction: 1 / 8, minMs: 16, maxMs: 256 };
 /** With announcements, polls only find the end of the run, and what a lost announcement has hidden. */
 const LISTENING = { fraction: 1 / 2, minMs: 32, maxMs: 1024 };
+/** A backend in this process also announces the end, and a test may be skipping days. */
+const IN_PROCESS = { fraction: 1 / 2, minMs: 1024, maxMs: 2 ** 26 };
 
 export function readOutput<T>(
   runs: RunStore,
@@ -130,7 +132,8 @@ class Reader<T> {
     const { env, shutdown } = this.#runs.context;
     using _ = follow ? this.#store.watch(this.#jobId, this.#wake) : undefined;
     let activeAt = env.clock.monotonic();
-    let pollAt = Number.NEGATIVE_INFINITY;
+    let pollAt: number | undefined;
+    let { endings } = this.#store;
     let isLast = !follow;
     if (!follow) await this.#hasFinished(false);
     for (;;) {
@@ -139,10 +142,11 @@ class Reader<T> {
       yield* records;
       if (!isComplete) continue;
       if (isLast) return;
-      if (records.length > 0) {
-        activeAt = env.clock.monotonic();
-        pollAt = this.#nextPoll(activeAt);
-      } else if (env.clock.monotonic() >= pollAt) {
+      if (records.length > 0) activeAt = env.clock.monotonic();
+      // While chunks keep coming, the run has not finished.
+      if (records.length > 0 && pollAt !== undefined) pollAt = this.#nextPoll(activeAt);
+      if (pollAt === undefined || env.clock.monotonic() >= pollAt || endings !== this.#store.endings) {
+        endings = this.#store.endings;
         // The last chunks may have been stored between the read and the end of the run.
         isLast = await this.#hasFinished(follow);
         this.#overlaps = isLast;
@@ -158,7 +162,8 @@ class Reader<T> {
 
   #nextPoll(activeAt: number): number {
     const now = this.#runs.context.env.clock.monotonic();
-    const { fraction, minMs, maxMs } = this.#store.isListening ? LISTENING : POLLING;
+    const listening = this.#runs.context.backend.isInProcess === true ? IN_PROCESS : LISTENING;
+    const { fraction, minMs, maxMs } = this.#store.isListening ? listening : POLLING;
     const intervalMs = 2 ** Math.floor(Math.log2(Math.min(maxMs, Math.max(minMs, fraction * (now - activeAt)))));
     return (Math.floor(now / intervalMs) + 1) * intervalMs;
   }
