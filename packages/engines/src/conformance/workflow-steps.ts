@@ -1,10 +1,19 @@
 /** Cases for the limits of steps, and for the progress and the output of runs. */
+import type { WorkflowChunk } from '../features/workflow/output/reader.ts';
+import type { WorkflowScope } from '../features/workflow/scope.ts';
 import { sleep } from '../runtime/async/time.ts';
+import type { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 import { workflowCase } from './workflow-case.ts';
 
 const QUICK = { pollMs: 50 };
+
+async function read<T>(output: AsyncIterable<T>): Promise<T[]> {
+  const chunks = [];
+  for await (const chunk of output) chunks.push(chunk);
+  return chunks;
+}
 
 export const workflowStepCases: readonly EngineCase[] = [
   workflowCase('concurrentMax holds across workers, and waiting uses no attempt', ({ client, queue, subject }) =>
@@ -70,4 +79,57 @@ export const workflowStepCases: readonly EngineCase[] = [
     await imports.result('a');
     expectEqual(await progress(), 3, 'the progress of the completed run');
   }),
+
+  workflowCase(
+    'another client reads the output while a step runs, and until the run ends',
+    ({ client, queue, subject, until }) =>
+      withClients(subject, 1, async (other) => {
+        const chunks: WorkflowChunk[] = [];
+        const values = [1n, 'a\u0000\ud800"', { at: new Date(0) }];
+        const chats = client.shared.workflow(queue.name, (wf) =>
+          wf.step('model', async ({ emit }) => {
+            emit(values[0]);
+            await until('the first chunk', () => chunks.length > 0);
+            for (const value of values.slice(1)) emit(value);
+          }),
+        );
+        chats.work(QUICK);
+        await chats.start('a', undefined);
+        const reader = other.shared.admin.workflow(queue.name);
+        for await (const chunk of reader.output('a')) chunks.push(chunk);
+        const last = chunks.filter(({ attempt }) => attempt === chunks.at(-1)!.attempt);
+        expectEqual(
+          last.map(({ value }) => value),
+          values,
+          'the values',
+        );
+        expectEqual(await read(reader.output('a', { after: last[1]!.position })), [last[2]], 'the rest of the output');
+      }),
+  ),
+
+  workflowCase(
+    'the oldest output is dropped, and a reader that needs it gets an error',
+    async ({ client, queue, until }) => {
+      const code = async (wf: WorkflowScope<unknown>): Promise<void> => {
+        await wf.step('first', ({ emit }) => emit('first'));
+        await wf.receive('go');
+        await wf.step('more', ({ emit }) => ['a', 'b', 'c', 'd'].forEach((letter) => void emit(letter.repeat(1000))));
+      };
+      const chats = client.shared.workflow(queue.name, code, { outputMaxBytes: 3000 });
+      chats.work(QUICK);
+      await chats.start('a', undefined);
+      await until('the wait', async () => (await chats.get('a'))?.state === 'waiting');
+      const [first] = await read(chats.output('a', { follow: false }));
+      await chats.signal('a', 'go');
+      await chats.result('a');
+      const kept = await read(chats.output<string>('a'));
+      expectEqual(
+        kept.map(({ value }) => value[0]),
+        ['c', 'd'],
+        'the chunks that are kept',
+      );
+      const error = await read(chats.output('a', { after: first!.position })).catch((thrown: unknown) => thrown);
+      expectEqual((error as EngineError).reason, 'trimmed', 'the reason of the error');
+    },
+  ),
 ];

@@ -48,3 +48,49 @@ test('repeat runs each step twice under one key', async () => {
   await box.advance(DAY);
   expect(keys).toEqual([expect.any(String), keys[0]]);
 });
+
+test('result() skips time until its promise settles, and no further', async () => {
+  await using box = sandbox({ now: 0 });
+  const orders = define(box.instance(), () => setImmediate());
+  orders.work();
+  await orders.start('7');
+  await expect(box.result(orders.result('7', { waitMaxMs: DAY }))).rejects.toMatchObject({ code: 'timed-out' });
+  expect(await box.result(orders.result('7'))).toBeUndefined();
+  expect(+box.now() - 10 * DAY).toBeGreaterThanOrEqual(0);
+  expect(+box.now() - 10 * DAY).toBeLessThan(1000);
+});
+
+test('result() rejects if the sandbox is closed first', async () => {
+  const box = sandbox();
+  const pending = expect(box.result(new Promise(() => {}))).rejects.toMatchObject({ code: 'closed' });
+  await box.close();
+  await pending;
+});
+
+test.each([
+  { repeat: false, expected: 1 },
+  { repeat: true, expected: 0 },
+])('repeat: $repeat, and a function that depends on what a step has changed', async ({ repeat, expected }) => {
+  await using box = sandbox({ repeat });
+  const faulty = box.instance().workflow('faulty', async (wf) => {
+    let total = 0;
+    await wf.step('add', () => void total++);
+    return total;
+  });
+  faulty.work();
+  await faulty.start('7');
+  expect(await box.result(faulty.result('7'))).toBe(expected);
+});
+
+test('repeat makes a function that is not deterministic stuck', async () => {
+  await using box = sandbox({ repeat: true });
+  let executions = 0;
+  const faulty = box.instance({ onWarning() {} }).workflow('faulty', (wf) => wf.step(`${++executions}`, () => {}));
+  faulty.work();
+  await faulty.start('7');
+  await expect(box.result(faulty.result('7'))).rejects.toMatchObject({ reason: 'run-stuck' });
+});
+
+test('sql must be a PGlite database', () => {
+  expect(() => sandbox({ sql: 'postgres://localhost' as never })).toThrow('sql must be a PGlite database');
+});

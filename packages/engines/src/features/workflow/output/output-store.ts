@@ -1,5 +1,6 @@
 /** The requests for the outputs of one workflow. All its writers and readers in a coordinator share them. */
 import { Batcher } from '@quorate/env/async';
+import { Instant } from '@quorate/patterns/base';
 import type { OutputWrite } from '../../../ports/journal-store.ts';
 import type { QueueJobState } from '../../../ports/queue-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
@@ -31,6 +32,8 @@ export class OutputStore {
   readonly #states: Batcher<string, QueueJobState | undefined>;
   /** The readers' callbacks, with the ids of their jobs. */
   readonly #readers = new Map<() => void, string>();
+  /** By their time. With a timer each, the readers would not poll in the same tick. */
+  readonly #alarms = new Map<number, { readonly callbacks: Set<() => void>; readonly timer: Disposable }>();
   #subscription: AbortController | undefined;
   #isListening = false;
   #isAnnounced = false;
@@ -75,6 +78,26 @@ export class OutputStore {
         this.#subscription?.abort();
         this.#subscription = undefined;
         this.#isListening = false;
+      },
+    };
+  }
+
+  /** Calls `callback` at a monotonic time, together with the others that have that time. */
+  alarm(at: number, callback: () => void): Disposable {
+    const ring = (): void => {
+      this.#alarms.delete(at);
+      for (const each of alarm.callbacks) each();
+    };
+    const { timers } = this.#runs.context.env;
+    const alarm = this.#alarms.get(at) ?? { callbacks: new Set<() => void>(), timer: timers.at(Instant.of(at), ring) };
+    this.#alarms.set(at, alarm);
+    alarm.callbacks.add(callback);
+    return {
+      [Symbol.dispose]: () => {
+        alarm.callbacks.delete(callback);
+        if (alarm.callbacks.size > 0 || this.#alarms.get(at) !== alarm) return;
+        this.#alarms.delete(at);
+        alarm.timer[Symbol.dispose]();
       },
     };
   }

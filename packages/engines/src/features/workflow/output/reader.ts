@@ -155,9 +155,14 @@ class Reader<T> {
       if (isLast) continue;
       // Ending quietly would tell the caller that the run has finished.
       shutdown.closing.throwIfAborted();
-      if (!this.#isWoken) await this.#pause.until(pollAt);
+      if (!this.#isWoken) await this.#waitUntil(pollAt);
       this.#stopped.signal.throwIfAborted();
     }
+  }
+
+  async #waitUntil(at: number): Promise<void> {
+    using _ = this.#store.alarm(at, this.#wake);
+    await this.#pause.until(Number.POSITIVE_INFINITY);
   }
 
   #nextPoll(activeAt: number): number {
