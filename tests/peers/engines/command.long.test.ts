@@ -302,7 +302,11 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     const shared = postgres(pool, { schema: 'flows' });
     await shared.prepare();
     const orders = shared.workflow('orders', async (wf, _: string) => {
-      await wf.step('reserve', () => 'shelf 3');
+      await wf.step('reserve', ({ emit }) => {
+        emit({ shelf: 3 });
+        return 'shelf 3';
+      });
+      wf.progress('reserved');
       return wf.receive('payment');
     });
     orders.work();
@@ -313,11 +317,15 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(all.out).toMatch(/\norders +0 +0 +2 +0 +0 +0\n$/);
     expect([objects(listed).length, listed.out.includes('confidential')]).toEqual([2, false]);
     expect(shown.out).toMatch(/step +reserve +done +0 +\S+ +"shelf 3"\n\S+ +receive +payment +waiting/);
+    expect(shown.out).toMatch(/\nprogress +"reserved"\n/);
+    const following = run('output', 'orders', '8', '--follow', '--json');
+    expect((await run('output', 'orders', '7')).out).toMatch(/^0-\w{8} {2}reserve {2}attempt 1 {2}\{"shelf":3\}\n$/);
     const acted = await Promise.all([
       run('signal', 'orders', '7', 'payment', '{"amount":20}'),
       run('terminate', 'orders', '8'),
     ]);
     expect(acted).toMatchObject([{ status: 0 }, { status: 0 }]);
+    expect(objects(await following)).toMatchObject([{ step: 'reserve', value: { shelf: 3 } }]);
     expect(await orders.result('7')).toEqual({ amount: 20 });
     expect(await run('cancel', 'orders', '8')).toMatchObject({
       status: 1,

@@ -63,7 +63,7 @@ test("jobs, runs, signals, events and messages follow the application's commits,
   const runs = shared.workflow('runs', async (wf) => wf.receive<string>('go'));
   const write = async (tx: Transaction, name: string): Promise<void> => {
     await queue.add(`job ${name}`, { tx });
-    await stream.append({ key: 'k', body: `event ${name}` }, { tx });
+    await stream.append([{ key: 'k', body: `event ${name}` }], { tx });
     await outbox.send(tx, { key: 'k', body: `message ${name}` });
     await runs.start(name, undefined, { tx });
     await runs.signal(name, 'go', `signal ${name}`, { tx });
@@ -111,8 +111,8 @@ test('jobs, consumers, sagas and once() write exactly once, even with repeat', a
   queue.work(({ data, transaction }) => transaction((tx) => insert(tx, data)));
   await box.result(queue.add('job').then((id) => queue.result(id)));
   const stream = shared.stream<string>('events');
-  stream.consume('group', ({ body, transaction }) => transaction((tx) => insert(tx, body)));
-  await stream.append({ key: 'k', body: 'event' });
+  stream.consumeBatches('group', (events, batch) => batch.transaction((tx) => insert(tx, events[0]!.body)));
+  await stream.append([{ key: 'k', body: 'event' }]);
   await box.advance(DAY);
   const sagas = shared.sagas('sagas', [{ name: 'book', run: (_scope, { once }) => once((tx) => insert(tx, 'saga')) }]);
   await sagas.run('7', undefined);

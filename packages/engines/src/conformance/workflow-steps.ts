@@ -26,12 +26,12 @@ export const workflowStepCases: readonly EngineCase[] = [
         running--;
         return attempt;
       };
-      const [calls] = [client, other].map(({ shared }) => {
-        const limits = { concurrencyKey: queue.name, concurrentMax: 2 };
-        const workflow = shared.workflow(queue.name, (wf) => wf.step('call', work, limits));
-        workflow.work(QUICK);
-        return workflow;
-      });
+      const limits = { concurrencyKey: queue.name, concurrentMax: 2 };
+      const [calls, same] = [client, other].map(({ shared }) =>
+        shared.workflow(queue.name, (wf) => wf.step('call', work, limits)),
+      );
+      calls!.work(QUICK);
+      await using _ = same!.work(QUICK);
       const ids = ['a', 'b', 'c', 'd', 'e', 'f'];
       await Promise.all(ids.map((id) => calls!.start(id, undefined)));
       expectEqual(await Promise.all(ids.map((id) => calls!.result(id))), [1, 1, 1, 1, 1, 1], 'the attempts');

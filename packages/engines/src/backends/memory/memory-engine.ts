@@ -4,6 +4,7 @@ import type { ActorStore } from '../../ports/actor-store.ts';
 import type { Backend, Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
+import type { QueueStore } from '../../ports/queue-store.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
 import { dueThroughStores } from '../support/due-through-stores.ts';
 import { MemoryActors } from './memory-actors.ts';
@@ -60,7 +61,8 @@ export class MemoryBackend implements Backend {
   readonly meters: RateLimitStore;
   readonly actors: ActorStore;
   readonly outboxes: OutboxStore<never>;
-  readonly queues: MemoryQueues;
+  readonly queues: QueueStore;
+  readonly #queues: MemoryQueues;
   readonly streams: StreamStore;
 
   readonly #clock: Clock;
@@ -74,7 +76,8 @@ export class MemoryBackend implements Backend {
     this.logs = new MemoryLogs(this.leases);
     this.actors = this.#writes.observe(new MemoryActors());
     this.meters = new MemoryMeters(env.clock);
-    this.queues = this.#writes.observe(new MemoryQueues(env.clock));
+    this.#queues = this.#writes.observe(new MemoryQueues(env.clock));
+    this.queues = this.#queues;
     this.streams = this.#writes.observe(new MemoryStreams(env.clock));
     this.outboxes = this.#writes.observe(new MemoryOutboxes(this.leases));
   }
@@ -86,7 +89,7 @@ export class MemoryBackend implements Backend {
   }
 
   due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
-    return this.#writes.reading(() => dueThroughStores(this, this.queues, this.#clock.wall(), queries));
+    return this.#writes.reading(() => dueThroughStores(this, this.#queues, this.#clock.wall(), queries));
   }
 
   onWrite(listener: () => void): Disposable {

@@ -50,7 +50,7 @@ export type EngineErrorCode =
  * - `run-failed`, `run-cancelled`, `run-stuck`: the workflow's run has no result. Terminated runs count as cancelled.
  * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
  * - `job-postponed`: thrown by `job.postpone()`, to end the handler.
- * - `trimmed`: retention has deleted the events of a stream that the reader needs next.
+ * - `trimmed`: the events of a stream, or the chunks of a run's output, that the reader needs next are gone.
  * - `no-instances`: the service has no healthy instance.
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `call-cycle`: an actor call would wait for itself, or its chain of calls is too long.

@@ -88,7 +88,7 @@ export class CommitLog<Note> {
     const settled = Promise.allSettled([applied]).then(([result]) => {
       if (this.#applying === settled) this.#applying = undefined;
       if (result.status === 'fulfilled') return;
-      this.#warnings.emit('QUORATE_SANDBOX', 'a write of a committed transaction was lost', result.reason);
+      this.#warnings.emit('QUORATE_DURABILITY', 'a write of a committed transaction was lost', result.reason);
     });
     this.#applying = settled;
   }

@@ -1,6 +1,7 @@
 /** The methods that let the stores of a memory backend join a transaction of PGlite. */
 import type { MemoryBackend } from '../../backends/memory/memory-engine.ts';
 import { MemoryJobTable } from '../../backends/memory/memory-job-table.ts';
+import type { MemoryQueues } from '../../backends/memory/memory-queues.ts';
 import type { PostgresClient } from '../../backends/postgres/client.ts';
 import { dedupePrefix, rangeOf } from '../../backends/queue-model/job-table.ts';
 import { appended, payload } from '../../backends/queue-model/journals.ts';
@@ -28,10 +29,12 @@ export const lockName = (port: string, subject: string): string => `${port} ${su
 
 export class JoinedStores implements TransactionalStore<Tx> {
   readonly #backend: MemoryBackend;
+  readonly #queues: MemoryQueues;
   readonly #log: CommitLog<Note>;
 
   constructor(backend: MemoryBackend, log: CommitLog<Note>) {
     this.#backend = backend;
+    this.#queues = backend.queues as MemoryQueues;
     this.#log = log;
   }
 
@@ -85,7 +88,7 @@ export class JoinedStores implements TransactionalStore<Tx> {
   }
 
   get queues(): Partial<QueueStore<Tx>> {
-    const { queues } = this.#backend;
+    const queues = this.#queues;
     const jobOf = (queue: string, id: string) => queues.inspect(queue, ({ table }) => table.get(id));
     return {
       add: async (queue, jobs, tx) => {
@@ -159,7 +162,7 @@ export class JoinedStores implements TransactionalStore<Tx> {
     jobs: readonly Pick<Partial<NewQueueJob>, 'id' | 'dedupeKey'>[],
   ): Promise<QueueModel> {
     const added = (await this.#notes(tx, 'jobs', queue)).map((note) => note.jobs);
-    return this.#backend.queues.inspect(queue, ({ table, now, wallMs }) => {
+    return this.#queues.inspect(queue, ({ table, now, wallMs }) => {
       const copy = new MemoryJobTable();
       for (const { id, dedupeKey } of [...added.flat(), ...jobs]) {
         const twins = dedupeKey === undefined ? [] : table.scan(rangeOf('dedupe', dedupePrefix(dedupeKey)), 1);

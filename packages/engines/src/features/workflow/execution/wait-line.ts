@@ -15,6 +15,8 @@ export interface WaitingStep {
   readonly sinceMs: number;
   /** When it tries again by itself, possibly on another worker. */
   readonly untilMs: number;
+  /** How often its run was not waiting when it was to be woken. */
+  readonly misses?: number;
 }
 
 export class WaitLine {
@@ -39,7 +41,7 @@ export class WaitLine {
   }
 
   add(step: WaitingStep): void {
-    if (this.length >= LENGTH_MAX) return;
+    if (this.length >= LENGTH_MAX || this.#byKey.has(step.key)) return;
     this.#steps.splice(this.countAhead(step.sinceMs), 0, step);
     this.#byKey.set(step.key, step);
   }

@@ -11,6 +11,8 @@ const SWEEP_MS = 100;
 const SWEEP_PER_STEP_MS = 0.01;
 /** A free permit is offered to at most this many steps whose runs turn out not to be waiting. */
 const WAKE_TRIES_MAX = 20;
+/** A step leaves its line when that has happened this often. */
+const MISSES_MAX = 3;
 /** The interval between probes is this fraction of the time since a permit was last found, within these bounds. */
 const PROBE_FRACTION = 0.25;
 const PROBE_MIN_MS = 50;
@@ -43,14 +45,23 @@ export class WaitLines {
 
   /** Ends the delay of the longest-waiting step. Never rejects, because the step also tries again by itself. */
   async wakeFirst(name: string): Promise<void> {
-    for (let tries = 0; tries < WAKE_TRIES_MAX && !this.#context.shutdown.closed.aborted; tries++) {
-      const step = this.find(name)?.shift();
-      if (step === undefined || this.gates.get(step.jobId)?.wake(step.call) === true) return;
-      const { store, jobId } = step;
-      const due = { delayMs: 0, runAtMs: undefined };
-      const wake = async (): Promise<number | undefined> => store.port.update?.(store.queue, [jobId], { due });
-      if ((await store.request(wake).catch(() => undefined)) !== 0) return;
+    const line = this.find(name);
+    const missed: WaitingStep[] = [];
+    while (missed.length < WAKE_TRIES_MAX && !this.#context.shutdown.closed.aborted) {
+      const step = line?.shift();
+      if (step === undefined || (await this.#wake(step))) break;
+      missed.push({ ...step, misses: (step.misses ?? 0) + 1 });
     }
+    // The release of a run that has just been refused may still be on its way to the store.
+    for (const step of missed) if (step.misses! < MISSES_MAX) line!.add(step);
+  }
+
+  /** Returns false if the run is known not to be waiting. */
+  async #wake({ store, jobId, call }: WaitingStep): Promise<boolean> {
+    if (this.gates.get(jobId)?.wake(call) === true) return true;
+    const due = { delayMs: 0, runAtMs: undefined };
+    const wake = async (): Promise<number | undefined> => store.port.update?.(store.queue, [jobId], { due });
+    return (await store.request(wake).catch(() => undefined)) !== 0;
   }
 
   /**

@@ -2,7 +2,8 @@ import { expect, test, vi } from 'vitest';
 import { Coordinator } from '../../../coordinator.ts';
 import { EncodedValue } from '../../../runtime/values/codec.ts';
 import type { WorkflowStepAttempt } from '../scope.ts';
-import { DAY, simulated, untilAborted } from '../workflow.fixture.ts';
+import type { Port } from '../storage/run-store.ts';
+import { DAY, type Setting, simulated, untilAborted } from '../workflow.fixture.ts';
 import type { WorkflowChunk } from './reader.ts';
 
 async function all<T>(chunks: AsyncIterable<WorkflowChunk<T>>): Promise<WorkflowChunk<T>[]> {
@@ -13,6 +14,8 @@ async function all<T>(chunks: AsyncIterable<WorkflowChunk<T>>): Promise<Workflow
 
 const valuesOf = async (chunks: AsyncIterable<WorkflowChunk>): Promise<unknown[]> =>
   (await all(chunks)).map(({ value }) => value);
+
+const portOf = ({ queues }: Setting['backend']): Port => queues as Port;
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 
@@ -49,7 +52,7 @@ test('a reader continues after any position, in another instance', () =>
 
 test('a burst is written in one request, and takes no journal entry', () =>
   simulated(async ({ shared, backend }) => {
-    const appends = vi.spyOn(backend.queues, 'appendOutput');
+    const appends = vi.spyOn(portOf(backend), 'appendOutput');
     const chats = shared.workflow('chats', (wf) => wf.step('model', ({ emit }) => numbers(5000).forEach(emit)), {
       entriesMax: 4,
     });
@@ -62,8 +65,8 @@ test('a burst is written in one request, and takes no journal entry', () =>
 
 test('the result of a step waits for its chunks', () =>
   simulated(async ({ shared, backend, pass }) => {
-    const { appendOutput } = backend.queues;
-    backend.queues.appendOutput = (...parameters) => pass(3000).then(() => appendOutput(...parameters));
+    const { appendOutput } = portOf(backend);
+    portOf(backend).appendOutput = (...parameters) => pass(3000).then(() => appendOutput(...parameters));
     const chats = shared.workflow('chats', (wf) => wf.step('model', ({ emit }) => emit('hello')));
     chats.work();
     await chats.start('a', undefined);
@@ -158,9 +161,9 @@ test('a reader that was waiting for the first chunk gets an error if that has be
 
 test('chunks that a failover loses behind a claim are written again', () =>
   simulated(async ({ shared, backend, pass }) => {
-    const { appendOutput } = backend.queues;
+    const { appendOutput } = portOf(backend);
     let losses = 0;
-    backend.queues.appendOutput = async (...parameters) => (losses-- > 0 ? [true] : appendOutput(...parameters));
+    portOf(backend).appendOutput = async (...parameters) => (losses-- > 0 ? [true] : appendOutput(...parameters));
     const work = vi.fn(async ({ emit }: WorkflowStepAttempt) => {
       for (const n of numbers(4)) {
         losses = n % 2;
@@ -181,7 +184,7 @@ test('the readers of an instance share their requests, and idle ones cost almost
     chats.work();
     for (const n of numbers(10)) await chats.start(`${n}`, undefined);
     await pass(100);
-    const loads = vi.spyOn(backend.queues, 'load');
+    const loads = vi.spyOn(portOf(backend), 'load');
     const other = open().shared.admin.workflow('chats');
     const firsts = numbers(200).map((n) => other.output(`${n % 10}`).next());
     await pass(DAY);
@@ -203,7 +206,7 @@ test('return() and a signal end a waiting reader, and close() rejects it', () =>
     controller.abort();
     await Promise.all([returned.return(), closing.close(), closed]);
     expect(await Promise.all(waits)).toMatchObject([{ done: true }, { done: true }]);
-    const loads = vi.spyOn(backend.queues, 'load');
+    const loads = vi.spyOn(portOf(backend), 'load');
     await pass(DAY);
     expect(loads).not.toHaveBeenCalled();
   }));
@@ -225,7 +228,7 @@ test('a reader ends when its run is terminated, and refuses unknown runs and for
 test('chunks and progress are stored copies, and go through the codec', () =>
   simulated(async ({ env, backend, shared: plain }) => {
     const codec = { encode: btoa, decode: atob };
-    const appends = vi.spyOn(backend.queues, 'appendOutput');
+    const appends = vi.spyOn(portOf(backend), 'appendOutput');
     const chats = new Coordinator(backend, env, undefined, { codec }).workflow('chats', async (wf) => {
       wf.progress('secret');
       await wf.step('model', ({ emit }) => {

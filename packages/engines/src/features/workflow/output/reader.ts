@@ -103,12 +103,12 @@ class Reader<T> {
 
   async *chunks(follow: boolean, signal: AbortSignal | undefined): AsyncGenerator<WorkflowChunk<T>, void> {
     if (signal?.aborted === true) return;
-    const { closing } = this.#runs.context.shutdown;
+    const { draining } = this.#runs.context.shutdown;
     const stopped = this.#stopped.signal;
     const onStop = { handleEvent: () => this.stop() };
     const onClose = { handleEvent: this.#wake };
     onAbort(signal, onStop);
-    onAbort(closing, onClose);
+    onAbort(draining, onClose);
     try {
       for await (const record of this.#records(follow))
         for (const chunk of this.#chunksOf(record)) {
@@ -119,7 +119,7 @@ class Reader<T> {
       if (!stopped.aborted) throw error;
     } finally {
       offAbort(signal, onStop);
-      offAbort(closing, onClose);
+      offAbort(draining, onClose);
     }
   }
 
@@ -153,8 +153,8 @@ class Reader<T> {
         pollAt = this.#nextPoll(activeAt);
       }
       if (isLast) continue;
-      // Ending quietly would tell the caller that the run has finished.
-      shutdown.closing.throwIfAborted();
+      // An endless response would hold up the shutdown. Ending quietly would say that the run has finished.
+      shutdown.draining.throwIfAborted();
       if (!this.#isWoken) await this.#waitUntil(pollAt);
       this.#stopped.signal.throwIfAborted();
     }
@@ -202,7 +202,7 @@ class Reader<T> {
     const { signal } = this.#stopped;
     return retry(env, () => orAborted(send(), signal), {
       delayMs: (failures) => backoff(env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } })(failures),
-      retryIf: (error) => persists && isTransient(error) && !shutdown.closing.aborted,
+      retryIf: (error) => persists && isTransient(error) && !shutdown.draining.aborted,
       signals: [signal],
     });
   }
