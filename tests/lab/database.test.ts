@@ -84,8 +84,6 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     const { dead } = await shared.queue('emails').counts();
     await open('');
     await page.getByRole('link', { name: `Dead letters ${dead + 2}` }).click();
-    await page.getByRole('heading', { name: 'All queues' }).waitFor();
-    await page.getByRole('link', { name: 'emails' }).click();
     await page.getByRole('img', { name: /^Throughput.* The peak is [1-9]\d\d\./ }).waitFor();
     await page.getByRole('img', { name: /^Wait time.* The peak is [\d.]+ s\./ }).waitFor();
     await page.getByRole('link', { name: `Dead ${dead}` }).click();
@@ -166,7 +164,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     expect(await shared.openSagas()).toMatchObject([{ state: 'running' }]);
 
     await open('outboxes?outbox=webhooks');
-    await button(row(page, 'order-7'), 'Retry').click();
+    await confirm(page, row(page, 'order-7'), 'Retry');
     await reported(page, 'Requeued 1 dead letter');
     await row(page, 'order-8').getByRole('link').click();
     await page.getByRole('region', { name: 'Body' }).waitFor();

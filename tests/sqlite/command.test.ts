@@ -18,6 +18,13 @@ describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
     await shared.kv().set(['greeting'], 'hello');
     expect(JSON.parse(await quorate('queues', '--json', '--engine', url))).toMatchObject({ name: 'emails' });
     expect(await quorate('kv', 'get', 'greeting', '--engine', url)).toContain('hello');
+    expect(await quorate('problems', '--json', '--engine', url)).toBe('');
+    await shared.queue('emails').pause();
+    await expect(quorate('problems', '--engine', url)).rejects.toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/warning +queue +emails +1 job waiting while paused/),
+    });
+    expect(await quorate('problems', 'error', '--json', '--engine', url)).toBe('');
     const running = start('dashboard', '--port', '0', '--engine', url);
     onTestFinished(() => void running.child.kill('SIGKILL'));
     const address = await new Promise<string>((resolve) => running.child.stdout!.once('data', resolve));

@@ -86,6 +86,9 @@ export class ActorSystem {
     try {
       await system.#join(context.shutdown.closing);
       warnOfHotReload(scope, membership.directory.secret, types.values());
+      if (!settings.clientOnly)
+        for (const [type, version] of Object.entries(versionsOf(types)))
+          scope.failing.publish(settings.group, type, version, scope.stopped);
       return system;
     } catch (error) {
       await system.close(0);

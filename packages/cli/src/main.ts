@@ -88,7 +88,18 @@ export const GROUPS: readonly Group[] = [
   },
   {
     heading: 'Locks, jobs and workflows in your database:',
-    names: ['locks', 'cron', 'schedules', 'queues', 'streams', 'workflows', 'outbox', 'sagas', 'idempotency'],
+    names: [
+      'problems',
+      'locks',
+      'cron',
+      'schedules',
+      'queues',
+      'streams',
+      'workflows',
+      'outbox',
+      'sagas',
+      'idempotency',
+    ],
     load: async () => (await import('./commands/features/engines.ts')).engineCommands(),
   },
   {

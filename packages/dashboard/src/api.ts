@@ -4,8 +4,9 @@ import type { ClusterStatus } from './cluster/status.ts';
 import { abridged, fullText } from './excerpts.ts';
 import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
 import { allSections } from './sections/all.ts';
-import { FEATURE_CHECKS, membersCheck } from './sections/overview/checks.ts';
+import { featureChecks, membersCheck } from './sections/overview/checks.ts';
 import { overviewSection } from './sections/overview/section.ts';
+import { searchSection } from './sections/search.ts';
 import type { Params, Preview, Session, View } from './views.ts';
 
 /** Bounds the load that the dashboard puts on a pool that it shares with the application. */
@@ -39,8 +40,9 @@ export class DashboardApi {
     this.#title = title;
     this.#cluster = cluster;
     const features = allSections().filter((section) => section.isSupported?.(shared) ?? true);
-    const checks = FEATURE_CHECKS.filter(({ section }) => features.some(({ id }) => id === section));
-    this.#sections = [overviewSection(cluster ? [...checks, membersCheck(cluster.read)] : checks), ...features];
+    const checks = featureChecks(shared);
+    const overview = overviewSection(cluster ? [...checks, membersCheck(cluster.read)] : checks);
+    this.#sections = [overview, ...features, searchSection(features)];
   }
 
   session(isReadOnly: boolean): Session {

@@ -101,7 +101,7 @@ test.each<[Params, number]>([
   [{ ...PAUSE, action: 'redrive', job: 'gone', seen: 'dead.1.0' }, 409],
   [{ ...PAUSE, action: 'redrive', job: 'gone' }, 400],
   [{ ...PAUSE, queue: 'workflow/orders' }, 404],
-  [{ api: 'action', section: 'cron', action: 'run', job: 'gone' }, 404],
+  [{ api: 'action', section: 'cron', action: 'run', job: 'gone', seen: '0' }, 404],
 ])('bad request %# is refused with a message', async (params, status) => {
   const response = await send(params);
   expect([response.status, await response.json()]).toMatchObject([status, { message: expect.any(String) }]);
@@ -210,9 +210,9 @@ test('an actor is found through its type, shows its failing message, and can be 
   const act = async (action: string, params: Params): Promise<number> =>
     (await send({ api: 'action', section: 'actors', action, ...params })).status;
   const drop = messages.rows[0]!.actions![0]!;
-  expect([await act(drop.name, drop.params), await act('delete', actor), await act('delete', actor)]).toEqual([
-    200, 200, 409,
-  ]);
+  expect(await act(drop.name, drop.params)).toBe(200);
+  const { params } = (await viewOf('actors', actor)).actions![0]!;
+  expect([await act('delete', params), await act('delete', params)]).toEqual([200, 409]);
   expect((await send({ api: 'view', section: 'actors', ...actor })).status).toBe(404);
 }, 60_000);
 

@@ -64,7 +64,8 @@ export function required(params: Params, name: string): string {
 
 /** Refuses an action unless its target is in the state that the parameter `seen` names. */
 export function expectSeen(params: Params, current: string | undefined, subject: string): void {
-  if (required(params, 'seen') === current) return;
-  const what = current === undefined ? 'no longer exists' : 'has changed since the page showed it';
-  throw conflict(`${subject} ${what}, so nothing was done.`);
+  if (required(params, 'seen') !== current) throw changedSince(subject, current !== undefined);
 }
+
+export const changedSince = (subject: string, exists: boolean): HttpError =>
+  conflict(`${subject} ${exists ? 'has changed since the page showed it' : 'no longer exists'}, so nothing was done.`);

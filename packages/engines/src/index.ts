@@ -33,6 +33,7 @@ export type {
   RelayOptions,
   TxOf,
 } from './features/outbox/outbox.ts';
+export type { Problem } from './features/problems/check.ts';
 export type {
   QueueAttemptError,
   QueueBatchHandler,

@@ -1,12 +1,25 @@
 /** The runtime of a coordinator, for the workspace packages that build on it. Not a subpath of `quorate`. */
-export { isInternalQueue } from './features/inspection/internal-names.ts';
+
+export { featureOfLease, isIntakeQueue, isInternalQueue } from './features/inspection/internal-names.ts';
 export { timeOfList } from './features/inspection/options.ts';
+export {
+  listProcesses,
+  listsTasks,
+  ProcessDirectory,
+  type ProcessInfo,
+  type ProcessTask,
+} from './features/inspection/process-directory.ts';
+export { listSagaIds, readSagas } from './features/inspection/sagas.ts';
+export { type Check, Inspection, type Symptom } from './features/problems/check.ts';
+export { checksFor } from './features/problems/problems.ts';
 export { wouldExposeInput } from './features/queue/exposed-input.ts';
 export { storedIdsOf } from './features/queue/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
 export { wouldExposeSignal } from './features/workflow/exposed-signal.ts';
+export { queueOf as queueOfWorkflow, signalQueueOf } from './features/workflow/storage/format.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { OpenError, parseBackendUrl, withoutSecrets } from './open/url.ts';
+export { INTAKE_PREFIX } from './ports/queue-intake.ts';
 export { PendingSet } from './runtime/async/pending-set.ts';
 export { backoff, backoffSeconds, retry } from './runtime/async/retry.ts';
 export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts';

@@ -114,14 +114,35 @@ function nameOf(type: AnyActor | string): string {
 }
 
 async function* summaries(group: StoredGroup, prefix: string): AsyncGenerator<ActorSummary, void> {
+  // The rows of an actor may be spread over two chunks, so each chunk waits for the next.
+  let previous = new Map<string, number>();
   for await (const keys of group.keys(prefix, LIST_CHUNK_KEYS)) {
-    const remaining = keys.filter((key) => actorOfRow(key) === key);
-    while (remaining.length > 0) {
-      const actors = remaining.splice(0, ROWS_PER_LOAD);
-      for (const [index, row] of (await group.load(actors)).entries()) {
-        const record = decodeRecord(group.values, 'inspect', actors[index]!, row);
-        if (!isEmpty(record)) yield summaryOf(group, actors[index]!, record);
-      }
+    const current = new Map<string, number>();
+    for (const key of keys) {
+      const actor = actorOfRow(key);
+      const isDeferred = key.startsWith(deferredKey(actor, ''));
+      const counts = previous.has(actor) ? previous : current;
+      if (key === actor || isDeferred) counts.set(actor, (counts.get(actor) ?? 0) + Number(isDeferred));
+    }
+    yield* loadSummaries(group, previous);
+    previous = current;
+  }
+  yield* loadSummaries(group, previous);
+}
+
+/** @param deferredCounts The actors to load, each with the number of its deferred messages. */
+async function* loadSummaries(
+  group: StoredGroup,
+  deferredCounts: ReadonlyMap<string, number>,
+): AsyncGenerator<ActorSummary, void> {
+  const remaining = [...deferredCounts.keys()];
+  while (remaining.length > 0) {
+    const actors = remaining.splice(0, ROWS_PER_LOAD);
+    for (const [index, row] of (await group.load(actors)).entries()) {
+      const actor = actors[index]!;
+      const record = decodeRecord(group.values, 'inspect', actor, row);
+      const deferredCount = deferredCounts.get(actor)!;
+      if (!isEmpty(record) || deferredCount > 0) yield summaryOf(group, actor, record, deferredCount);
     }
   }
 }

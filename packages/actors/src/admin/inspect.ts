@@ -60,6 +60,8 @@ export interface HotActor {
 export interface ActorGroup {
   /** The `group` option of `startActors`. */
   readonly name: string;
+  /** The actor types that its processes have or have had, sorted. */
+  readonly types: readonly string[];
   /** Its hosts by address, and then its clients. */
   readonly processes: readonly ActorProcess[];
   /** All its shards, by number. */
@@ -96,7 +98,7 @@ export async function inspectGroup(
 ): Promise<ActorGroup[]> {
   const stored = await records.get(directoryKey(name));
   if (stored === undefined) return [];
-  const { members, shards } = decodeDirectory(stored.value);
+  const { members, shards, types: formerTypes = [] } = decodeDirectory(stored.value);
   const leases = await Promise.all(members.map(({ id }) => records.get(leaseKey(name, id))));
   const processes: ActorProcess[] = [];
   const hotActors: HotActor[] = [];
@@ -126,6 +128,7 @@ export async function inspectGroup(
   return [
     {
       name,
+      types: [...new Set([...formerTypes, ...members.flatMap((member) => Object.keys(member.types))])].sort(),
       processes: processes.sort((a, b) => isClient(a) - isClient(b) || (a.address < b.address ? -1 : 1)),
       shards: shards.map(({ owner, generation, wanted }, shard) => ({
         shard,

@@ -28,6 +28,8 @@ export interface ActorSummary extends ActorAddress {
   readonly alarmCount: number;
   /** The number of messages that it has sent and that are not delivered yet. */
   readonly outboxCount: number;
+  /** The number of messages that it has received and deferred, because their handler keeps failing. */
+  readonly deferredCount: number;
 }
 
 /** The failures of an alarm or a message that is being retried. */
@@ -93,13 +95,19 @@ const addressOf = (actor: string): ActorAddress => ({ type: typeOf(actor), id: i
 export const isEmpty = ({ state, alarms, outbox }: ActorRecord): boolean =>
   state === undefined && alarms.length === 0 && outbox.length === 0;
 
-export const summaryOf = (group: StoredGroup, actor: string, { state, alarms, outbox }: ActorRecord): ActorSummary => ({
+export const summaryOf = (
+  group: StoredGroup,
+  actor: string,
+  { state, alarms, outbox }: ActorRecord,
+  deferredCount: number,
+): ActorSummary => ({
   ...addressOf(actor),
   shard: group.shardOf(actor),
   version: state?.version,
   sizeBytes: sizeInBytes(state?.json ?? ''),
   alarmCount: alarms.length,
   outboxCount: outbox.length,
+  deferredCount,
 });
 
 export async function readDetails(group: StoredGroup, actor: string): Promise<ActorDetails | undefined> {
@@ -107,7 +115,13 @@ export async function readDetails(group: StoredGroup, actor: string): Promise<Ac
   const messages = (await Promise.all([outgoing(group, actor, record), deferred(group, actor)])).flat();
   if (isEmpty(record) && messages.length === 0) return undefined;
   const alarms = record.alarms.toSorted((a, b) => a.dueAt - b.dueAt).map(alarmOf);
-  return { ...summaryOf(group, actor, record), state: group.values.inspect(record.state?.json), alarms, messages };
+  const deferredCount = messages.filter(({ status }) => status === 'deferred').length;
+  return {
+    ...summaryOf(group, actor, record, deferredCount),
+    state: group.values.inspect(record.state?.json),
+    alarms,
+    messages,
+  };
 }
 
 /** Yields the keys of the messages that an actor has deferred. */

@@ -45,6 +45,8 @@ export interface Directory {
   readonly secret: string;
   readonly members: readonly Member[];
   readonly shards: readonly Shard[];
+  /** The types that its processes have had, so that operators can list the actors while none is running. */
+  readonly types?: readonly string[] | undefined;
   /** Set if a client has created it. The first host then chooses the number of shards. */
   readonly isProvisional?: true | undefined;
 }
@@ -57,6 +59,8 @@ export interface DirectoryChange {
   /** Shards that their owner has stopped serving. */
   readonly released: readonly ActorShardFence[];
 }
+
+const TYPES_MAX = 200;
 
 export const emptyDirectory = (shards: number, secret: string): Directory => ({
   secret,
@@ -94,7 +98,9 @@ export function applyChange(
     if (isKept || (owner === undefined && wanted === undefined)) return { owner, generation, wanted };
     return { owner: wanted, generation: Math.max(generation + 1, now), wanted };
   });
-  return { ...directory, members, shards };
+  const names = directory.members.concat(members).flatMap((member) => Object.keys(member.types));
+  const types = [...new Set([...names, ...(directory.types ?? [])])].slice(0, TYPES_MAX).sort();
+  return { ...directory, members, shards, types };
 }
 
 export const isHost = ({ status }: Member): boolean => status !== 'client';
@@ -131,13 +137,14 @@ interface StoredDirectory extends Omit<Directory, 'shards'> {
   readonly shards: readonly (readonly [owner: number, generation: number, wanted: number])[];
 }
 
-export function encodeDirectory({ secret, members, shards, isProvisional }: Directory): Uint8Array {
+export function encodeDirectory({ secret, members, shards, types, isProvisional }: Directory): Uint8Array {
   const indexes = new Map<string | undefined, number>(members.map(({ id }, index) => [id, index]));
   const stored: StoredDirectory = {
     format: FORMAT,
     isProvisional,
     secret,
     members,
+    types,
     shards: shards.map(({ owner, generation, wanted }) => [
       indexes.get(owner) ?? -1,
       generation,
@@ -148,7 +155,7 @@ export function encodeDirectory({ secret, members, shards, isProvisional }: Dire
 }
 
 export function decodeDirectory(bytes: Uint8Array): Directory {
-  const { format, secret, members, shards, isProvisional } = JSON.parse(
+  const { format, secret, members, shards, types, isProvisional } = JSON.parse(
     new TextDecoder().decode(bytes),
   ) as StoredDirectory;
   if (format !== FORMAT)
@@ -157,6 +164,7 @@ export function decodeDirectory(bytes: Uint8Array): Directory {
     isProvisional,
     secret,
     members,
+    types,
     shards: shards.map(([owner, generation, wanted]) => ({
       owner: members[owner]?.id,
       generation,

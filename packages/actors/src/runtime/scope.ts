@@ -10,6 +10,7 @@ import {
   withTimeout,
 } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
+import { FailingActors } from './failing-actors.ts';
 
 /** The options of `startActors`, with their defaults. */
 export interface Settings {
@@ -44,6 +45,7 @@ export interface Scope {
   /** Set in a test's sandbox, where `settings.leaseMs` is longer than the `ttlMs` that the application has set. */
   readonly afterCrash: ((expire: (records: RecordStore) => Promise<unknown>) => Disposable) | undefined;
   readonly handlers: Handlers;
+  readonly failing: FailingActors;
   /** Aborts when the hand-over has ended, and all background work must stop. */
   readonly stopped: AbortSignal;
   /** The server's time, in whole milliseconds since the Unix epoch. */
@@ -94,6 +96,7 @@ export function createScope(context: Context<unknown>, given: Settings, stopped:
     store,
     records: backend.records,
     handlers: context.handlers,
+    failing: new FailingActors(context),
     stopped,
     now: () => Math.floor(serverClock.now()),
     waitLoop: context.waitLoop,

@@ -11,6 +11,7 @@ import { ClusterPoll } from './cluster/status/cluster-poll.ts';
 import { UnreachableBanner } from './cluster/status/unreachable-banner.tsx';
 import { CLUSTER_PAGES, Navigation } from './navigation.tsx';
 import { fetchSession } from './requests.ts';
+import { GlobalSearch } from './search-box.tsx';
 import { usePolling } from './use-polling.ts';
 import { parseRoute } from './views/route.ts';
 import { Problem, SectionView } from './views/section-view.tsx';
@@ -34,6 +35,7 @@ export function App({ hash }: { readonly hash: Signal<string> }): JSX.Element {
         {session !== undefined && <span class="badge neutral">{session.backend}</span>}
         {node !== undefined && <span class="badge neutral">served by {nameOf(node)}</span>}
         {session?.isReadOnly === true && <span class="badge warning">Read-only</span>}
+        {session !== undefined && <GlobalSearch hash={hash.value} />}
         {session?.cluster === 'node' && <CopyLink hash={() => hash.value} />}
       </header>
       {session === undefined ? (

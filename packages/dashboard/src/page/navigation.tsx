@@ -33,7 +33,7 @@ export function Navigation({ session: { sections, cluster }, status, open }: Pro
   );
   return (
     <div class="sidebar">
-      <nav aria-label="Features">{sections.map(own)}</nav>
+      <nav aria-label="Features">{sections.filter(({ id }) => id !== 'search').map(own)}</nav>
       {cluster !== undefined && (
         <nav aria-label="Cluster">
           <span>Cluster</span>

@@ -2,10 +2,12 @@ import type { Section } from '../section.ts';
 import { actorsSection } from './actors/section.ts';
 import { cellsSection } from './cells.ts';
 import { cronSection } from './cron.ts';
+import { instancesSection } from './instances.ts';
 import { locksSection } from './locks.ts';
-import { outboxesSection } from './outboxes.ts';
+import { outboxesSection } from './outboxes/section.ts';
 import { queuesSection } from './queues/section.ts';
 import { sagasSection } from './sagas.ts';
+import { schedulesSection } from './schedules.ts';
 import { servicesSection } from './services.ts';
 import { streamsSection } from './streams.ts';
 import { workflowsSection } from './workflows/section.ts';
@@ -14,6 +16,7 @@ import { workflowsSection } from './workflows/section.ts';
 export const allSections = (): readonly Section[] => [
   queuesSection(),
   workflowsSection,
+  schedulesSection,
   cronSection,
   outboxesSection,
   streamsSection,
@@ -22,4 +25,5 @@ export const allSections = (): readonly Section[] => [
   servicesSection,
   cellsSection,
   actorsSection,
+  instancesSection,
 ];

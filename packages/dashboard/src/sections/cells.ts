@@ -1,7 +1,7 @@
 import { type CellMove, type CellSetStatus, listCells } from '@quorate/services/cells';
 import { notFound, type Section } from '../section.ts';
 import type { Block, Params, Table, Tone, View } from '../views.ts';
-import { pageOf } from './paging.ts';
+import { pageBy, pageOf } from './paging.ts';
 import { badge, count, group, link } from './values.ts';
 
 const TITLE = 'Cells';
@@ -72,7 +72,7 @@ function setView(set: CellSetStatus, params: Params): View {
       ...(set.isInterrupted ? [INTERRUPTED] : []),
       { kind: 'stats', stats },
       cellsTable(set),
-      movesTable(set),
+      movesTable(set, params),
       pinsTable(set, params),
     ],
   };
@@ -96,16 +96,14 @@ const cellsTable = ({ cells, buckets }: CellSetStatus): Table => ({
   empty: { title: 'No cells' },
 });
 
-/** Draining a cell queues a move for each of its buckets. */
-const MOVES_SHOWN = 25;
-
-function movesTable({ moves }: CellSetStatus): Table {
+function movesTable({ moves }: CellSetStatus, params: Params): Table {
   const activeFirst = moves.toSorted((a, b) => Number(a.step === 'waiting') - Number(b.step === 'waiting'));
+  const { items, footer } = pageBy('moves', activeFirst, params);
   return {
     kind: 'table',
     title: 'Unfinished moves',
     columns: ['Move', 'What', 'From', 'To', 'Step'],
-    rows: activeFirst.slice(0, MOVES_SHOWN).map(({ id, tenant, bucket, from, to, step }) => ({
+    rows: items.map(({ id, tenant, bucket, from, to, step }) => ({
       id: String(id),
       cells: [
         String(id),
@@ -115,7 +113,7 @@ function movesTable({ moves }: CellSetStatus): Table {
         badge(...STEPS[step]),
       ],
     })),
-    note: moves.length > MOVES_SHOWN ? `The first ${MOVES_SHOWN} of ${moves.length}` : undefined,
+    ...footer,
     empty: { title: 'Nothing is moving' },
   };
 }

@@ -1,11 +1,15 @@
 import type { JobOutcome, JobRun, JobStatus } from '@quorate/engines';
-import { conflict, notFound, required, type Section } from '../section.ts';
+import { conflict, expectSeen, notFound, required, type Section, type Shared } from '../section.ts';
 import type { Action, Badge, Params, Table, View } from '../views.ts';
-import { pageOf } from './paging.ts';
+import { processesRunning, processLink } from './instances.ts';
+import { pageBy, pageOf } from './paging.ts';
 import { scheduleText } from './schedule-text.ts';
-import { badge, count, elapsed, errorBlock, errorExcerpt, group, link, time } from './values.ts';
+import { findNames } from './search.ts';
+import { badge, count, elapsed, errorBlock, errorExcerpt, group, link, notice, time } from './values.ts';
 
 const TITLE = 'Cron jobs';
+const STARTS_SOON = 'An instance that declares the job starts it within a minute.';
+const UNDECLARED = 'No live instance declares this job, so it does not run until one does.';
 
 const OUTCOMES: Readonly<Record<JobOutcome, Badge>> = {
   running: badge('Running', 'neutral'),
@@ -19,28 +23,53 @@ export const cronSection: Section = {
   id: 'cron',
   title: TITLE,
   async view(shared, params) {
-    const [jobs, name] = [await shared.cronJobs(), params['job']];
-    if (name === undefined) return { title: TITLE, blocks: [jobsTable(jobs, params)] };
-    const job = jobs.find((each) => each.name === name);
-    if (job === undefined) throw notFound(`There is no cron job ${name}.`);
-    return jobView(job);
+    if (params['job'] === undefined) return { title: TITLE, blocks: [jobsTable(await shared.cronJobs(), params)] };
+    return jobView(shared, await jobOf(shared, params), params);
+  },
+  previews: {
+    async run(shared, params) {
+      const instances = await declaring(shared, required(params, 'job'));
+      return { message: instances?.length === 0 ? UNDECLARED : STARTS_SOON };
+    },
   },
   actions: {
-    async run({ admin }, params) {
-      const name = required(params, 'job');
-      if (!(await admin.runJob(name))) throw conflict(`${name} is running already.`);
-      return `Requested a run of ${name}. An instance starts it within a minute.`;
+    async run(shared, params) {
+      const job = await jobOf(shared, params);
+      expectSeen(params, seenOf(job), 'The last run');
+      const instances = await declaring(shared, job.name);
+      if (!(await shared.admin.runJob(job.name))) throw conflict(`${job.name} is running already.`);
+      return `Requested a run of ${job.name}. ${instances?.length === 0 ? UNDECLARED : STARTS_SOON}`;
     },
-    async pause({ admin }, params) {
-      await admin.pauseJob(required(params, 'job'));
-      return `Paused ${params['job']}. A run in progress continues.`;
+    async pause(shared, params) {
+      const { name, isPaused } = await jobOf(shared, params);
+      if (isPaused) throw conflict(`${name} has been paused already.`);
+      await shared.admin.pauseJob(name);
+      return `Paused ${name}. A run in progress continues.`;
     },
-    async resume({ admin }, params) {
-      await admin.resumeJob(required(params, 'job'));
-      return `Resumed ${params['job']}.`;
+    async resume(shared, params) {
+      const { name, isPaused } = await jobOf(shared, params);
+      if (!isPaused) throw conflict(`${name} has been resumed already.`);
+      await shared.admin.resumeJob(name);
+      return `Resumed ${name}.`;
     },
   },
+  async find(shared, term) {
+    const names = (await shared.cronJobs()).map(({ name }) => name);
+    return findNames(names, term, 'Cron job', (job) => ({ job }));
+  },
 };
+
+async function jobOf(shared: Shared, params: Params): Promise<JobStatus> {
+  const name = required(params, 'job');
+  const job = (await shared.cronJobs()).find((each) => each.name === name);
+  if (job === undefined) throw notFound(`There is no cron job ${name}.`);
+  return job;
+}
+
+const declaring = (shared: Shared, name: string) =>
+  processesRunning(shared, (task) => task.kind === 'cron' && task.name === name);
+
+const seenOf = ({ runs }: JobStatus): string => String(Number(runs[0]?.scheduledAt ?? 0));
 
 function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
   const { items, footer } = pageOf(jobs, params, ({ name, runs }) => [name, runs[0]?.error]);
@@ -71,12 +100,14 @@ function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
   };
 }
 
-function jobView(job: JobStatus): View {
+async function jobView(shared: Shared, job: JobStatus, params: Params): Promise<View> {
+  const instances = await declaring(shared, job.name);
+  const { items, footer } = pageBy('page', job.runs, params);
   const history: Table = {
     kind: 'table',
     title: 'Recent runs',
     columns: ['Scheduled', 'Outcome', 'Started', 'Duration', 'Attempts', 'Error'],
-    rows: job.runs.map((run, position) => ({
+    rows: items.map((run, position) => ({
       id: String(position),
       cells: [
         time(run.scheduledAt),
@@ -84,28 +115,34 @@ function jobView(job: JobStatus): View {
         time(run.startedAt),
         elapsed(run.startedAt, run.endedAt),
         count(run.attempts),
-        run.error ?? null,
+        errorExcerpt(run.error),
       ],
     })),
     empty: { title: 'This job has not run yet' },
+    ...footer,
   };
   const schedule = job.schedule === undefined ? null : scheduleText(job.schedule);
-  const failed = job.runs.find(({ errorDetails }) => errorDetails !== undefined);
+  const failed = job.runs.find(({ error }) => error !== undefined);
+  const isResolved =
+    job.runs.find(({ outcome, error }) => outcome === 'done' || error !== undefined)?.outcome === 'done';
   return {
     title: job.name,
     trail: [link(TITLE, {})],
     badges: badgesOf(job),
     actions: actionsOf(job),
     blocks: [
+      ...(instances?.length === 0 ? [notice(UNDECLARED, 'warning')] : []),
       {
         kind: 'facts',
         facts: [
           ['Schedule', schedule],
           ['Next run', time(job.nextRunAt)],
+          ['Last failure', time(failed && (failed.endedAt ?? failed.startedAt ?? failed.scheduledAt))],
+          ['Declared by', instances?.length ? group(...instances.map(processLink)) : null],
         ],
       },
       history,
-      ...errorBlock('Last error', failed?.error, failed?.errorDetails),
+      ...errorBlock('Last error', failed?.error, failed?.errorDetails, isResolved),
     ],
   };
 }
@@ -118,7 +155,13 @@ const badgesOf = ({ isPaused, isStalled }: JobStatus): Badge[] => [
   ...(isStalled ? [badge('Stalled', 'bad')] : []),
 ];
 
-const actionsOf = ({ name: job, isPaused }: JobStatus): Action[] => [
-  { label: 'Run now', name: 'run', params: { job }, confirm: `Run ${job} now, in addition to its schedule?` },
-  isPaused ? { label: 'Resume', name: 'resume', params: { job } } : { label: 'Pause', name: 'pause', params: { job } },
-];
+function actionsOf(status: JobStatus): Action[] {
+  const { name: job, isPaused } = status;
+  const confirm = `Run ${job} now, in addition to its schedule?`;
+  return [
+    { label: 'Run now', name: 'run', params: { job, seen: seenOf(status) }, confirm, hasPreview: true },
+    isPaused
+      ? { label: 'Resume', name: 'resume', params: { job } }
+      : { label: 'Pause', name: 'pause', params: { job } },
+  ];
+}

@@ -1,14 +1,13 @@
 import type { SagaEvent, SagaStatus } from '@quorate/engines';
+import { attach, listSagaIds, readSagas } from '@quorate/engines/internal';
 import { conflict, required, type Section, type Shared } from '../section.ts';
 import type { Action, Badge, Params, Table, View } from '../views.ts';
-import { pageOf } from './paging.ts';
+import { changeSelected } from './bulk.ts';
+import { pageBy, pageOf } from './paging.ts';
+import { MATCHES_MAX } from './search.ts';
 import { badge, count, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from './values.ts';
 
 const TITLE = 'Sagas';
-/** Each listed saga costs a read of its journal. */
-const SAGAS_MAX = 200;
-/** A step that keeps failing makes a long journal. */
-const EVENTS_MAX = 200;
 
 const EVENTS: Readonly<Record<SagaEvent['kind'], Badge>> = {
   started: badge('Started', 'neutral'),
@@ -26,7 +25,7 @@ export const sagasSection: Section = {
   title: TITLE,
   async view(shared, params) {
     if (params['id'] === undefined) return { title: TITLE, blocks: [await sagasTable(shared, params)] };
-    return sagaView(shared, required(params, 'saga'), params['id']);
+    return sagaView(shared, required(params, 'saga'), params['id'], params);
   },
   actions: {
     async retry({ admin }, params) {
@@ -34,19 +33,43 @@ export const sagasSection: Section = {
       if (!(await admin.retrySaga(name, id))) throw conflict(`${id} is no longer stuck.`);
       return `Resumed ${id}. An instance that defines the saga continues it.`;
     },
+    'retry-selected': async ({ admin }, params) =>
+      changeSelected(params, 'saga', async ({ id, seen }) => {
+        const slash = id.indexOf('/');
+        return seen === 'stuck' && admin.retrySaga(id.slice(0, slash), id.slice(slash + 1));
+      }),
+  },
+  async find(shared, term) {
+    const sagas = await shared.openSagas(undefined, { search: term, limit: MATCHES_MAX + 1 });
+    return {
+      matches: sagas.slice(0, MATCHES_MAX).map((saga) => ({
+        type: 'Saga',
+        name: saga.id,
+        to: { saga: saga.name, id: saga.id },
+        within: saga.name,
+        state: stateOf(saga),
+        at: saga.since,
+        detail: errorExcerpt(saga.why),
+      })),
+      more: sagas.length > MATCHES_MAX ? [{ text: 'All matching sagas', to: { search: term } }] : [],
+    };
   },
 };
 
 async function sagasTable(shared: Shared, params: Params): Promise<Table> {
-  const sagas = await shared.openSagas(undefined, { limit: SAGAS_MAX, search: params['search'] });
-  const { items, footer } = pageOf(sagas, params, ({ name, id }) => [name, id]);
+  const context = attach(shared, 'dashboard');
+  const only = params['saga'];
+  const ids = (await listSagaIds(context)).filter(({ name }) => name === (only ?? name));
+  ids.sort((a, b) => Number(a.isOpen) - Number(b.isOpen));
+  const { items, footer } = pageOf(ids, params, ({ name, id }) => [name, id]);
   return {
     kind: 'table',
-    title: sagas.length < SAGAS_MAX ? 'Unfinished sagas' : `The first ${SAGAS_MAX} unfinished sagas`,
+    title: only === undefined ? 'Unfinished sagas' : `Unfinished sagas of ${only}`,
     search: 'Search by name or id',
     columns: ['Id', 'Saga', 'State', 'Step', 'Attempts', 'Started', 'Error'],
-    rows: items.map((saga) => ({
+    rows: (await readSagas(context, items)).map((saga) => ({
       id: `${saga.name}/${saga.id}`,
+      seen: saga.state,
       cells: [
         link(saga.id, { saga: saga.name, id: saga.id }),
         saga.name,
@@ -59,24 +82,26 @@ async function sagasTable(shared: Shared, params: Params): Promise<Table> {
       actions: actionsOf(saga),
     })),
     empty: { title: 'No unfinished sagas', hint: 'A saga appears here while it is running or stuck.' },
+    selectionActions: [{ label: 'Retry', name: 'retry-selected', params: {} }],
     ...footer,
   };
 }
 
-async function sagaView(shared: Shared, name: string, id: string): Promise<View> {
+async function sagaView(shared: Shared, name: string, id: string, params: Params): Promise<View> {
   const heading = { title: `${name}: ${id}`, trail: [link(TITLE, {})] };
   const saga = await shared.admin.inspectSaga(name, id);
   if (saga === undefined)
     return { ...heading, blocks: [{ kind: 'notice', tone: 'neutral', text: 'This saga has ended, or never began.' }] };
+  const { items, footer } = pageBy('page', saga.events.toReversed(), params);
   const history: Table = {
     kind: 'table',
-    title: 'History',
+    title: 'History, latest first',
     columns: ['Time', 'Step', 'Event', 'Result or error'],
-    rows: saga.events.slice(-EVENTS_MAX).map((event, position) => ({
+    rows: items.map((event, position) => ({
       id: String(position),
       cells: [time(event.at), stepOf(event), EVENTS[event.kind], errorExcerpt(event.why) ?? jsonExcerpt(event.result)],
     })),
-    note: saga.events.length > EVENTS_MAX ? `The last ${EVENTS_MAX} of ${saga.events.length} events` : undefined,
+    ...footer,
     empty: { title: 'No step has started yet' },
   };
   const facts = [

@@ -7,7 +7,7 @@ const UNITS = [
   ['s', 1000],
 ] as const;
 
-export function scheduleText({ cron, timeZone, everyMs }: ScheduleOptions): string {
+export function scheduleText({ cron, timeZone = 'UTC', everyMs }: ScheduleOptions): string {
   if (everyMs === undefined) return `${cron} ${timeZone}`;
   const [unit, ms] = UNITS.find(([, ms]) => everyMs % ms === 0) ?? ['ms', 1];
   return `every ${everyMs / ms} ${unit}`;

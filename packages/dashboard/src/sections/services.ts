@@ -2,6 +2,7 @@ import { type InstanceStatus, type ListedInstance, listServices, type ServiceLis
 import type { Section } from '../section.ts';
 import type { Badge, Params, Table, View } from '../views.ts';
 import { pageOf } from './paging.ts';
+import { findNames } from './search.ts';
 import { badge, count, errorExcerpt, group, jsonExcerpt, link } from './values.ts';
 
 const TITLE = 'Services';
@@ -18,9 +19,15 @@ export const servicesSection: Section = {
   id: 'services',
   title: TITLE,
   async view(shared, params) {
-    const [services, name] = [await listServices(shared), params['service']];
+    const services = await listServices(shared);
+    // Names are stored in lower case, as in DNS.
+    const name = params['service']?.toLowerCase();
     if (name === undefined) return { title: TITLE, blocks: [servicesTable(services, params)] };
     return serviceView(services.find((each) => each.name === name) ?? { name, instances: [] }, params);
+  },
+  async find(shared, term) {
+    const names = (await listServices(shared)).map(({ name }) => name);
+    return findNames(names, term, 'Service', (service) => ({ service }));
   },
 };
 

@@ -38,9 +38,17 @@ export const errorExcerpt = (text: string | undefined): Value => (text === undef
 export const jsonExcerpt = (value: unknown): Value =>
   value === undefined ? null : { kind: 'code', text: toJsonText(value) };
 
-/** Shows the stack and the causes, if they were recorded. */
-export const errorBlock = (title: string, text: string | undefined, details?: ErrorDetails): Block[] =>
-  text === undefined ? [] : [{ kind: 'text', title, text: details ? formatErrorDetails(details) : text, tone: 'bad' }];
+/** Shows the stack and the causes, if they were recorded. An error that `isResolved` is not shown as an alarm. */
+export function errorBlock(
+  title: string,
+  text: string | undefined,
+  details?: ErrorDetails,
+  isResolved = false,
+): Block[] {
+  if (text === undefined) return [];
+  const block = { kind: 'text', text: details ? formatErrorDetails(details) : text } as const;
+  return [isResolved ? { ...block, title: `${title} (resolved)` } : { ...block, title, tone: 'bad' }];
+}
 
 export const jsonBlock = (title: string, value: unknown): Block[] =>
   value === undefined ? [] : [{ kind: 'text', title, text: indented(toJsonText(value)) }];

@@ -16,7 +16,9 @@ export async function execute(turn: Turn, { actor, id, action, messages }: Comma
     const row = await turn.readSideRow(deferredKey(actor, message));
     if (row !== undefined) turn.setSideRow(deferredKey(actor, message), undefined, row);
     hasChanged ||= row !== undefined;
+    turn.scope.failing.resolved(actor, message);
   }
+  if (action === 'delete') turn.scope.failing.resolved(actor);
   const { state, alarms, outbox } = record;
   const after =
     action === 'delete'

@@ -63,9 +63,16 @@ async function receive(
   const { sender, method, position } = message;
   const origin = (): Origin => ({ id: messageId(sender, position), attempt, until: turn.scope.now() + DAY_MS });
   const { outcome, effects } = await turn.run({ kind: 'calls', call: message, origin });
-  if (effects !== undefined) return { effects };
-  const what = `the message ${method}() from ${sender} to ${turn.activation.key}`;
-  return { failure: turn.reportFailure(method, what, outcome) };
+  const { failing } = turn.scope;
+  const { key } = turn.activation;
+  if (effects !== undefined) {
+    // The id is a digest, which a healthy actor need not compute.
+    if (failing.has(key)) failing.resolved(key, messageId(sender, position));
+    return { effects };
+  }
+  const failure = turn.reportFailure(method, `the message ${method}() from ${sender} to ${key}`, outcome);
+  failing.failed(key, messageId(sender, position), attempt, failure.error!);
+  return { failure };
 }
 
 /** Schedules the next attempt of a message in a row of its own. */

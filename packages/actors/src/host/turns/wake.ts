@@ -58,10 +58,14 @@ async function fire(turn: Turn, alarm: Alarm): Promise<void> {
     until: scope.now() + DAY_MS,
   });
   const { outcome, effects } = await turn.run({ kind: 'alarms', call, origin, before });
-  if (effects !== undefined) return turn.apply(effects);
+  if (effects !== undefined) {
+    scope.failing.resolved(key, alarm.position);
+    return turn.apply(effects);
+  }
   const failures = alarm.failures + 1;
   const dueAt = scope.now() + backoffSeconds(scope.env, failures, RETRY_MAX_MS);
   const { error, errorDetails } = turn.reportFailure(call.method, `the alarm ${alarm.name} of ${key}`, outcome);
+  scope.failing.failed(key, alarm.position, alarm.failures, error!);
   const isDetailed = others.filter((other) => other.errorDetails !== undefined).length < DETAILED_FAILURES_MAX;
   const failed = { ...alarm, dueAt, failures, error, errorDetails: isDetailed ? errorDetails : undefined };
   turn.apply({ ...before, alarms: [...others, failed] });

@@ -51,8 +51,8 @@ const actions: readonly Action[] = [
       const table = listed(
         head,
         actors.slice(0, limit),
-        ({ id, shard, version, sizeBytes, alarmCount, outboxCount }) => {
-          return [id, shard, version, sizeBytes, alarmCount, outboxCount];
+        ({ id, shard, version, sizeBytes, alarmCount, outboxCount, deferredCount }) => {
+          return [id, shard, version, sizeBytes, alarmCount, outboxCount + deferredCount];
         },
       );
       return { message: tableOf(table).trimEnd(), object: {}, objects: table.objects };

@@ -5,6 +5,7 @@ import { cron } from './cron.ts';
 import { engineCommand, type Listing, listed } from './engine-command.ts';
 import { idempotencyCommand } from './idempotency.ts';
 import { outbox } from './outbox.ts';
+import { problems } from './problems.ts';
 import { queues } from './queues.ts';
 import { sagas } from './sagas.ts';
 import { schedules } from './schedules.ts';
@@ -36,7 +37,7 @@ const locks: Listing = {
 
 export function engineCommands(): Command[] {
   return [
-    ...[locks, cron, schedules, queues, streams, workflows, outbox, sagas].map(engineCommand),
+    ...[problems, locks, cron, schedules, queues, streams, workflows, outbox, sagas].map(engineCommand),
     idempotencyCommand(),
   ];
 }

@@ -8,19 +8,21 @@ import { type SteadyRows, useSteadyRows } from './steady-rows.ts';
 import { Filters, Footer, SearchBox, Sorts } from './table-controls.tsx';
 import { ValueView } from './value-view.tsx';
 
-/** A row that changes its state loses its check mark, because the user has selected something else. */
-const selectionKey = ({ id, seen }: Row): string => JSON.stringify([id, seen]);
+/** The checked rows, as they were when they were checked. */
+type Checked = Signal<readonly Row[]>;
+
+const includes = (rows: readonly Row[], { id }: Row): boolean => rows.some((row) => row.id === id);
 
 export function TableView({ table }: { readonly table: Table }): JSX.Element {
   const { route } = useScope();
   const { title, rows, empty, search, sorts, filters, actions = [], selectionActions = [] } = table;
   const steady = useSteadyRows(table);
-  const checked = useSignal<readonly string[]>([]);
+  const checked: Checked = useSignal([]);
   useLayoutEffect(() => {
     checked.value = [];
   }, [JSON.stringify(route)]);
   // A row that has left the page must not be changed unseen.
-  const selected = rows.filter((row) => checked.value.includes(selectionKey(row)));
+  const selected = checked.value.filter((row) => includes(rows, row));
   const term = search === undefined ? undefined : route.params['search'];
   return (
     <div class="card">
@@ -57,20 +59,20 @@ export function TableView({ table }: { readonly table: Table }): JSX.Element {
 interface RowsProps {
   readonly table: Table;
   readonly steady: SteadyRows;
-  readonly checked: Signal<readonly string[]>;
+  readonly checked: Checked;
 }
 
 function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked }: RowsProps): JSX.Element {
   const { isReadOnly } = useScope();
   const hasActions = !isReadOnly && rows.some(({ actions = [] }) => actions.length > 0);
   const isSelectable = !isReadOnly && rows.some(({ seen }) => seen !== undefined);
-  const checkbox = (label: string, keys: readonly string[]): JSX.Element => (
+  const checkbox = (label: string, own: readonly Row[]): JSX.Element => (
     <input
       type="checkbox"
       aria-label={label}
-      checked={keys.every((key) => checked.value.includes(key))}
+      checked={own.every((row) => includes(checked.value, row))}
       onChange={({ currentTarget }) => {
-        checked.value = [...checked.value.filter((key) => !keys.includes(key)), ...(currentTarget.checked ? keys : [])];
+        checked.value = [...checked.value.filter((row) => !includes(own, row)), ...(currentTarget.checked ? own : [])];
       }}
     />
   );
@@ -79,7 +81,7 @@ function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked 
       <table class={hasActions ? 'list with-actions' : isSummary ? 'list summary' : 'list'}>
         <thead>
           <tr>
-            {isSelectable && <td>{checkbox('Select all on this page', rows.map(selectionKey))}</td>}
+            {isSelectable && <td>{checkbox('Select all on this page', rows)}</td>}
             {(hasActions ? [...columns, 'Actions'] : columns).map((column) => (
               <th key={column} scope="col">
                 {column}
@@ -90,7 +92,7 @@ function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked 
         <tbody>
           {rows.map((row) => (
             <tr key={row.id} inert={row.isGone === true}>
-              {isSelectable && <td>{checkbox(`Select ${row.id}`, [selectionKey(row)])}</td>}
+              {isSelectable && <td>{checkbox(`Select ${row.id}`, [row])}</td>}
               {row.cells.map((cell, position) => (
                 <td key={position}>
                   {position === 0 && row.depth !== undefined && row.depth > 0 && (

@@ -1,9 +1,9 @@
 import { type ActorGroup, type ActorProcess, inspectActors } from '@quorate/actors';
 import { notFound, type Section } from '../../section.ts';
 import type { Badge, Params, Table, View } from '../../views.ts';
-import { PAGE_ROWS, pageOf } from '../paging.ts';
+import { pageBy, pageOf } from '../paging.ts';
 import { badge, count, link, time } from '../values.ts';
-import { actorActions, actorView, typeView } from './stored-actors.ts';
+import { actorActions, actorView, findActors, typeView } from './stored-actors.ts';
 
 const TITLE = 'Actors';
 
@@ -33,6 +33,7 @@ export const actorsSection: Section = {
     return { ...groupView(group, params), title: name, trail: [link(TITLE, {})] };
   },
   actions: actorActions,
+  find: async (shared, term) => findActors(shared, await inspectActors(shared), term),
 };
 
 function totalsOf({ processes, shards }: ActorGroup) {
@@ -72,11 +73,12 @@ function groupsTable(groups: readonly ActorGroup[], params: Params): Table {
 function groupView(group: ActorGroup, params: Params): View {
   const addresses = new Map(group.processes.map(({ id, address }) => [id, address]));
   const addressOf = (id: string | undefined): string | undefined => id && (addresses.get(id) ?? id);
+  const hot = pageBy('hot', group.hotActors, params);
   const hotActors: Table = {
     kind: 'table',
     title: 'Hot actors',
     columns: ['Type', 'Id', 'Calls per second', 'Queued calls', 'Shard', 'Process'],
-    rows: group.hotActors.slice(0, PAGE_ROWS).map(({ type, id, callsPerSecond, queued, shard, process }) => ({
+    rows: hot.items.map(({ type, id, callsPerSecond, queued, shard, process }) => ({
       id: JSON.stringify([process, type, id]),
       cells: [
         type,
@@ -88,6 +90,7 @@ function groupView(group: ActorGroup, params: Params): View {
       ],
     })),
     empty: { title: 'No recent calls', hint: 'Each process reports its busiest actors when it renews its lease.' },
+    ...hot.footer,
   };
   const { items, footer } = pageOf(group.shards, params, ({ shard, owner }) => [String(shard), addressOf(owner)]);
   const shards: Table = {
@@ -114,8 +117,7 @@ function groupView(group: ActorGroup, params: Params): View {
   };
 }
 
-function typesTable({ name: group, processes }: ActorGroup): Table {
-  const names = [...new Set(processes.flatMap(({ types }) => Object.keys(types)))].sort();
+function typesTable({ name: group, types: names, processes }: ActorGroup): Table {
   return {
     kind: 'table',
     title: 'Types',
@@ -124,7 +126,7 @@ function typesTable({ name: group, processes }: ActorGroup): Table {
       id: type,
       cells: [link(type, { group, type }), count(processes.filter(({ types }) => Object.hasOwn(types, type)).length)],
     })),
-    empty: { title: 'No types', hint: 'While no process is running, list the actors with quorate actors list.' },
+    empty: { title: 'No types', hint: 'A type appears here once a process has started it.' },
   };
 }
 

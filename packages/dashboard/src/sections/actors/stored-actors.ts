@@ -1,17 +1,31 @@
 /** The views of the stored actors of a type, and of one actor. */
+
+import { createHash } from 'node:crypto';
 import {
   type ActorAddress,
   type ActorAdmin,
   type ActorDetails,
+  type ActorGroup,
   type ActorMessage,
   type ActorSummary,
   actorAdmin,
 } from '@quorate/actors';
-import { formatErrorDetails } from '@quorate/engines/internal';
-import { conflict, HttpError, notFound, required, type Section, type Shared } from '../../section.ts';
-import type { Action, Badge, Link, Params, Table, View } from '../../views.ts';
-import { PAGE_ROWS, pageOf } from '../paging.ts';
-import { badge, count, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
+import { formatErrorDetails, type ProcessTask, toJsonText } from '@quorate/engines/internal';
+import {
+  conflict,
+  expectSeen,
+  HttpError,
+  type Matches,
+  notFound,
+  required,
+  type Section,
+  type Shared,
+} from '../../section.ts';
+import type { Action, Badge, Block, Link, Params, Table, View } from '../../views.ts';
+import { processesRunning } from '../instances.ts';
+import { numberedFooter, PAGE_ROWS, pageBy } from '../paging.ts';
+import { findInEach } from '../search.ts';
+import { badge, count, counted, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
 
 /** The listing has no cursor, so each page reads those before it. */
 const PAGES_MAX = 40;
@@ -25,9 +39,32 @@ const STATUSES: Readonly<Record<ActorMessage['status'], Badge>> = {
 const adminOf = (shared: Shared, params: Params): ActorAdmin =>
   actorAdmin(shared, { group: required(params, 'group') });
 
+/** Retries change failures and due times, which do not matter for a deletion. */
+const seenOf = ({ state, alarms, messages }: ActorDetails): string =>
+  createHash('sha256')
+    .update(
+      toJsonText([state, alarms.map(({ name, id }) => `${name} ${id}`).sort(), messages.map(({ id }) => id).sort()]),
+    )
+    .digest('hex')
+    .slice(0, 16);
+
+/** An id has at most this many bytes. */
+const ID_MAX_BYTES = 256;
+
+export function findActors(shared: Shared, groups: readonly ActorGroup[], id: string): Promise<Matches> {
+  const types = groups.flatMap(({ name: group, types }) => types.map((type) => ({ group, type })));
+  return findInEach(Buffer.byteLength(id) > ID_MAX_BYTES ? [] : types, 'actor types', async ({ group, type }) => {
+    const actor = await actorAdmin(shared, { group }).get(type, id);
+    const match = { type: 'Actor', name: id, to: { group, type, id }, within: type, detail: jsonExcerpt(actor?.state) };
+    return { matches: actor === undefined ? [] : [match] };
+  });
+}
+
 export const actorActions: NonNullable<Section['actions']> = {
   async delete(shared, params) {
     const [type, id] = [required(params, 'type'), required(params, 'id')];
+    const actor = await adminOf(shared, params).get(type, id);
+    expectSeen(params, actor && seenOf(actor), 'The actor');
     if (!(await adminOf(shared, params).delete(type, id))) throw conflict('This actor no longer has anything stored.');
     return `Deleted ${type} ${id}.`;
   },
@@ -60,14 +97,35 @@ export async function typeView(shared: Shared, params: Params): Promise<View> {
         count(actor.version),
         count(actor.sizeBytes),
         count(actor.alarmCount),
-        count(actor.outboxCount, 'warning'),
+        count(actor.outboxCount + actor.deferredCount, actor.deferredCount > 0 ? 'bad' : 'warning'),
       ],
     })),
     empty: { title: 'No stored actors', hint: 'An actor appears here once a call has used its state.' },
     note: hasMore && page === PAGES_MAX ? 'Search to find the others.' : undefined,
-    next: hasMore && page < PAGES_MAX ? String(page + 1) : undefined,
+    ...numberedFooter(page, hasMore && page < PAGES_MAX),
   };
-  return { title: type, trail: [link('Actors', { group })], blocks: [table] };
+  return { title: type, trail: [link('Actors', { group })], blocks: [...(await failing(shared, group, type)), table] };
+}
+
+/** Shows one failing actor of each host. */
+async function failing(shared: Shared, group: string, type: string): Promise<Block[]> {
+  const isHost = (task: ProcessTask): boolean => task.kind === 'actors' && task.name === group && task.part === type;
+  const tasks = ((await processesRunning(shared, isHost)) ?? []).flatMap(({ tasks }) => tasks.filter(isHost));
+  const failures = tasks.flatMap(({ failure }) => failure ?? []);
+  if (failures.length === 0) return [];
+  const total = failures.reduce((sum, failure) => sum + failure.count, 0);
+  return [
+    {
+      kind: 'table',
+      title: `${counted(total, 'actor')} with failing messages or alarms, such as`,
+      columns: ['Id', 'Error'],
+      rows: failures.map(({ example: id = '', error }) => ({
+        id,
+        cells: [link(id, { group, type, id }), errorExcerpt(error)],
+      })),
+      empty: { title: 'None' },
+    },
+  ];
 }
 
 export async function actorView(shared: Shared, params: Params): Promise<View> {
@@ -77,8 +135,13 @@ export async function actorView(shared: Shared, params: Params): Promise<View> {
   const remove: Action = {
     label: 'Delete',
     name: 'delete',
-    params: { group, type, id },
+    params: { group, type, id, seen: seenOf(actor) },
     confirm: `Delete the state, alarms and undelivered messages of ${type} ${id}? This cannot be undone.`,
+    facts: [
+      ['State bytes', count(actor.sizeBytes)],
+      ['Alarms', count(actor.alarms.length)],
+      ['Messages', count(actor.messages.length)],
+    ],
     goTo: { group, type },
   };
   const { errorDetails } = [...actor.messages, ...actor.alarms].find((each) => each.errorDetails !== undefined) ?? {};
@@ -96,27 +159,30 @@ export async function actorView(shared: Shared, params: Params): Promise<View> {
         ],
       },
       ...jsonBlock('State', actor.state),
-      alarmsTable(actor),
+      alarmsTable(actor, params),
       messagesTable(group, actor, params),
       ...errorBlock('Details of the first error', errorDetails && formatErrorDetails(errorDetails)),
     ],
   };
 }
 
-const alarmsTable = ({ alarms }: ActorDetails): Table => ({
-  kind: 'table',
-  title: 'Alarms',
-  columns: ['Alarm', 'Id', 'Runs', 'Argument', 'Failures', 'Error'],
-  rows: alarms.slice(0, PAGE_ROWS).map(({ name, id, runAt, argument, failures, error }) => ({
-    id: JSON.stringify([name, id]),
-    cells: [name, id ?? null, time(runAt), jsonExcerpt(argument), count(failures, 'bad'), errorExcerpt(error)],
-  })),
-  empty: { title: 'No alarms' },
-  note: alarms.length > PAGE_ROWS ? `The next ${PAGE_ROWS} of ${alarms.length}` : undefined,
-});
+function alarmsTable({ alarms }: ActorDetails, params: Params): Table {
+  const { items, footer } = pageBy('alarms', alarms, params);
+  return {
+    kind: 'table',
+    title: 'Alarms',
+    columns: ['Alarm', 'Id', 'Runs', 'Argument', 'Failures', 'Error'],
+    rows: items.map(({ name, id, runAt, argument, failures, error }) => ({
+      id: JSON.stringify([name, id]),
+      cells: [name, id ?? null, time(runAt), jsonExcerpt(argument), count(failures, 'bad'), errorExcerpt(error)],
+    })),
+    empty: { title: 'No alarms' },
+    ...footer,
+  };
+}
 
 function messagesTable(group: string, { type, id, messages }: ActorDetails, params: Params): Table {
-  const { items, footer } = pageOf(messages, params, () => []);
+  const { items, footer } = pageBy('page', messages, params);
   const linkTo = (actor: ActorAddress): Link => link(`${actor.type} ${actor.id}`, { group, ...actor });
   return {
     kind: 'table',

@@ -40,24 +40,10 @@ test('dead letters, stuck runs, stopped consumers and failing cron jobs each lin
     .poll(async () => (await overview(shared)).problems, { timeout: 30_000 })
     .toEqual([
       ['1 dead letter', { section: 'queues', queue: 'emails', state: 'dead' }],
-      ['Stuck', { section: 'sagas', saga: 'refunds', id: 'r1' }],
       [expect.stringContaining('stopped partition'), { section: 'streams', stream: 'events', group: 'sales' }],
+      ['1 stuck saga', { section: 'sagas', saga: 'refunds' }],
       ['The last run failed', { section: 'cron', job: 'report' }],
     ]);
-});
-
-test('stuck workflow runs are listed before consumer lag, which is only a warning', async () => {
-  await using shared = open();
-  vi.spyOn(shared, 'workflows').mockResolvedValue([
-    { name: 'orders', queued: 0, running: 0, waiting: 0, stuck: 1001, completed: 0, unsuccessful: 0 },
-  ]);
-  const group = (name: string, lagMs: number) => ({ name, position: 1, lag: 9, lagMs, stopped: 0 });
-  const groups = [group('slow', 600_000), group('busy', 2000)];
-  vi.spyOn(shared, 'streams').mockResolvedValue([{ name: 'events', groups }] as never);
-  expect((await overview(shared)).problems).toEqual([
-    ['1,000+ stuck runs', { section: 'workflows', workflow: 'orders' }],
-    ['An event has waited for over 5 minutes', { section: 'streams', stream: 'events', group: 'slow' }],
-  ]);
 });
 
 test('an unreachable member and an alarm are problems, and a member that has not responded yet is none', async () => {
@@ -72,9 +58,17 @@ test('an unreachable member and an alarm are problems, and a member that has not
 
 test('a check that fails is reported without its message, and does not hide the others', async () => {
   await using shared = open();
-  vi.spyOn(shared, 'queues').mockRejectedValue(new Error('cannot reach postgres://app:secret@db'));
+  vi.spyOn(shared.backend.queues!, 'names').mockRejectedValue(new Error('cannot reach postgres://app:secret@db'));
   expect(await overview(shared, clusterOf([member('n1')], { leaderId: null }))).toEqual({
-    notices: ['1 problem needs attention.', 'Not checked: queues (the request failed).'],
+    notices: ['1 problem needs attention.', 'Not checked: queues, workflows (the request failed).'],
     problems: [['No leader', { section: 'members' }]],
   });
+});
+
+test('during an outage, the overview does not say that there is nothing to show', async () => {
+  await using shared = open();
+  await shared.queue('emails').add('hello');
+  vi.spyOn(shared.backend.queues!, 'names').mockRejectedValue(new Error('connection reset'));
+  const { blocks } = await new DashboardApi(shared).view({ section: 'overview' });
+  expect(JSON.stringify(blocks)).not.toMatch(/Nothing|"count":0/);
 });

@@ -1,15 +1,24 @@
 /** The first page, which answers whether anything is wrong. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Section, Shared } from '../../section.ts';
-import type { Block, Params, Row, Stat, Value } from '../../views.ts';
-import { pageOf } from '../paging.ts';
-import { badge, counted, link } from '../values.ts';
-import { type Check, COUNT_MAX, type Finding } from './checks.ts';
+import { attach, Inspection } from '@quorate/engines/internal';
+import type { Section } from '../../section.ts';
+import type { Block, Params, Row, Stat, Table } from '../../views.ts';
+import { pageBy } from '../paging.ts';
+import { badge, counted, errorExcerpt, link, notice } from '../values.ts';
+import type { Check, Finding, Symptom } from './checks.ts';
 
 /** A request waits this long for the checks. Slower ones continue, and a later request shows their result. */
 const WAIT_MS = 4000;
-/** How many findings without a problem are listed for each check. */
-const HEALTHY_MAX = 5;
+
+/** Each adds up the problems of some kinds, and links to the first of them. */
+const FIGURES: readonly { readonly label: string; readonly kinds: readonly Symptom['kind'][] }[] = [
+  { label: 'Dead letters', kinds: ['dead-letters'] },
+  { label: 'Stuck', kinds: ['stuck', 'stalled'] },
+  { label: 'Failed runs', kinds: ['failed'] },
+  { label: 'Failing', kinds: ['failing'] },
+  { label: 'Held up', kinds: ['late', 'paused'] },
+];
+const MEMBERS_FIGURE = { label: 'Unhealthy members', kinds: ['unhealthy'] } as const;
 
 interface Result {
   readonly check: Check;
@@ -25,10 +34,11 @@ export function overviewSection(checks: readonly Check[]): Section {
     id: 'overview',
     title: 'Overview',
     async view(shared, params) {
+      const inspection = new Inspection(attach(shared, 'dashboard'));
       let previous: Promise<void> | undefined;
       for (const result of results) {
         // One at a time, because the pool is the application's. Members also respond while there is no leader.
-        result.pending ??= update(result, shared, result.check.section === 'members' ? undefined : previous);
+        result.pending ??= update(result, inspection, result.check.section === 'members' ? undefined : previous);
         previous = result.pending;
       }
       await Promise.race([Promise.all(results.map(({ pending }) => pending)), sleep(WAIT_MS, 0, { ref: false })]);
@@ -37,81 +47,105 @@ export function overviewSection(checks: readonly Check[]): Section {
   };
 }
 
-async function update(result: Result, shared: Shared, after: Promise<void> | undefined): Promise<void> {
+async function update(result: Result, inspection: Inspection, after: Promise<void> | undefined): Promise<void> {
   await after;
   try {
-    [result.findings, result.failure] = [await result.check.run(shared), undefined];
+    result.findings = await result.check.run(inspection);
+    result.failure = undefined;
   } catch (error) {
+    result.findings = undefined;
     // The message may hold credentials. The section's own view shows it without them.
-    const isDenied = Object(error).reason === 'permission-denied';
-    [result.findings, result.failure] = [undefined, isDenied ? 'permission denied' : 'the request failed'];
+    result.failure = Object(error).reason === 'permission-denied' ? 'permission denied' : 'the request failed';
   }
   result.pending = undefined;
 }
 
-const hasProblem = ({ fault, warning }: Finding): boolean => Boolean(fault || warning);
+interface Listed {
+  readonly check: Check;
+  readonly finding: Finding;
+  readonly symptom: Symptom;
+}
 
 function blocksOf(results: readonly Result[], params: Params): Block[] {
   const problems = results
-    .flatMap(({ check, findings = [] }) => findings.filter(hasProblem).map((finding) => ({ check, finding })))
-    .sort((a, b) => Number(!a.finding.fault) - Number(!b.finding.fault));
+    .flatMap(({ check, findings = [] }) =>
+      findings.flatMap((finding) => finding.symptoms.map((symptom): Listed => ({ check, finding, symptom }))),
+    )
+    .sort((a, b) => Number(a.symptom.severity === 'warning') - Number(b.symptom.severity === 'warning'));
   const unchecked = results.filter(({ failure, pending }) => failure !== undefined || pending !== undefined);
   const blocks: Block[] = [];
   if (problems.length > 0) {
     const text = `${counted(problems.length, 'problem')} need${problems.length === 1 ? 's' : ''} attention.`;
-    blocks.push({ kind: 'notice', tone: problems[0]!.finding.fault ? 'bad' : 'warning', text });
+    blocks.push(notice(text, toneOf(problems[0]!.symptom)));
   }
   if (unchecked.length > 0) {
-    const names = unchecked.map(({ check }) => check.section).join(', ');
-    const text = `Not checked: ${names} (${unchecked[0]!.failure ?? 'no response yet'}).`;
-    blocks.push({ kind: 'notice', tone: 'warning', text });
+    const names = [...new Set(unchecked.map(({ check }) => check.section))].join(', ');
+    blocks.push(notice(`Not checked: ${names} (${unchecked[0]!.failure ?? 'no response yet'}).`, 'warning'));
   }
-  if (blocks.length === 0) blocks.push({ kind: 'notice', tone: 'good', text: 'Nothing needs attention.' });
-  const labels = [...new Set(results.map(({ check }) => check.figure))];
-  blocks.push({ kind: 'stats', stats: labels.map((label) => statOf(label, results)) });
-  if (problems.length > 0) {
-    const { items, footer } = pageOf(problems, params, ({ finding }) => [finding.name]);
-    const rows = items.map(({ check, finding }) => rowOf(check, finding));
-    const columns = ['Name', 'Problem', 'Type', 'State'];
-    blocks.push({
-      kind: 'table',
-      title: 'Problems',
-      isSummary: true,
-      columns,
-      rows,
-      empty: { title: 'No problems' },
-      ...footer,
-    });
-  }
-  const healthy = results.map(({ check, findings = [] }) =>
-    findings.filter((finding) => !hasProblem(finding)).map((finding) => rowOf(check, finding)),
-  );
-  const rows = healthy.flatMap((each) => each.slice(0, HEALTHY_MAX));
-  const note = rows.length < healthy.flat().length ? `The first ${HEALTHY_MAX} of each type` : undefined;
-  const empty = {
-    title: 'Nothing to show',
-    hint: 'Queues, workflows and the other features appear once they are used.',
-  };
-  return [
-    ...blocks,
-    { kind: 'table', title: 'Healthy', isSummary: true, columns: ['Name', 'Type', 'State'], rows, empty, note },
-  ];
+  if (blocks.length === 0) blocks.push(notice('Nothing needs attention.', 'good'));
+  const figures = results.some(({ check }) => check.section === 'members') ? [...FIGURES, MEMBERS_FIGURE] : FIGURES;
+  const stats = figures.map(({ label, kinds }) => {
+    const included = problems.filter(({ symptom }) => kinds.some((kind) => kind === symptom.kind));
+    return statOf(label, included, unchecked.length > 0);
+  });
+  blocks.push({ kind: 'stats', stats });
+  if (problems.length > 0) blocks.push(problemsTable(problems, params));
+  const healthy = healthyTable(results, params);
+  // An empty table would claim that nothing is in use.
+  return healthy.rows.length === 0 && problems.length + unchecked.length > 0 ? blocks : [...blocks, healthy];
 }
 
-function statOf(label: string, all: readonly Result[]): Stat {
-  const results = all.filter(({ check }) => check.figure === label);
-  const sum = results.flatMap(({ findings = [] }) => findings).reduce((sum, { count }) => sum + count, 0);
-  const affected = results.find(({ findings }) => findings?.some(hasProblem));
-  const tone = affected === undefined ? 'neutral' : 'bad';
-  const value: Value = { kind: 'count', count: Math.min(sum, COUNT_MAX), isCapped: sum > COUNT_MAX, tone };
-  const isUnknown = sum === 0 && results.some(({ findings }) => findings === undefined);
-  return { label, value: isUnknown ? null : value, to: { section: (affected ?? results[0]!).check.section } };
+const toneOf = ({ severity }: Symptom): 'bad' | 'warning' => (severity === 'error' ? 'bad' : 'warning');
+
+function statOf(label: string, problems: readonly Listed[], isIncomplete: boolean): Stat {
+  const [first] = problems;
+  if (first === undefined) return { label, value: isIncomplete ? null : { kind: 'count', count: 0 } };
+  const count = problems.reduce((sum, { symptom }) => sum + symptom.count, 0);
+  const isCapped = problems.some(({ symptom }) => symptom.isCapped === true);
+  const to = { section: first.check.section, ...first.symptom.to };
+  return { label, value: { kind: 'count', count, isCapped, tone: toneOf(first.symptom) }, to };
 }
 
-function rowOf({ section, noun }: Check, { name, to, state, fault, warning }: Finding): Row {
-  const problem = fault ? [badge(fault, 'bad')] : warning ? [badge(warning, 'warning')] : [];
+function problemsTable(problems: readonly Listed[], params: Params): Table {
+  const { items, footer } = pageBy('page', problems, params);
   return {
-    id: JSON.stringify([section, name, to]),
-    cells: [link(name, { ...to, section }), ...problem, noun, state.slice(0, 200)],
+    kind: 'table',
+    title: 'Problems',
+    isSummary: true,
+    columns: ['Name', 'Problem', 'Type', 'Error or state'],
+    rows: items.map(({ check: { section, noun }, finding: { name, state }, symptom }) => ({
+      id: JSON.stringify([section, name, symptom.kind]),
+      cells: [
+        link(name, { section, ...symptom.to }),
+        badge(symptom.message, toneOf(symptom)),
+        noun,
+        errorExcerpt(symptom.error) ?? state,
+      ],
+    })),
+    empty: { title: 'No problems' },
+    ...footer,
+  };
+}
+
+function healthyTable(results: readonly Result[], params: Params): Table {
+  const rows = results.flatMap(({ check: { section, noun }, findings = [] }) =>
+    findings
+      .filter(({ symptoms }) => symptoms.length === 0)
+      .map(
+        ({ name, to, state }): Row => ({
+          id: `${section} ${name}`,
+          cells: [link(name, { section, ...to }), noun, state],
+        }),
+      ),
+  );
+  const { items, footer } = pageBy('healthy', rows, params);
+  return {
+    kind: 'table',
+    title: 'Healthy',
+    isSummary: true,
+    columns: ['Name', 'Type', 'State'],
+    rows: items,
+    empty: { title: 'Nothing to show', hint: 'Queues, workflows and the other features appear once they are used.' },
+    ...footer,
   };
 }

@@ -1,6 +1,6 @@
-import type { Queue, QueueJobInfo, QueueJobState, QueueStore } from '@quorate/engines';
-import { attach, isInternalQueue, storedIdsOf, withTimeout } from '@quorate/engines/internal';
-import { conflict, expectSeen, notFound, required, type Section, type Shared } from '../../section.ts';
+import type { FinishedJobState, Queue, QueueJobInfo, QueueJobState, QueueStore } from '@quorate/engines';
+import { attach, isIntakeQueue, isInternalQueue, storedIdsOf, withTimeout } from '@quorate/engines/internal';
+import { changedSince, conflict, notFound, required, type Section, type Shared } from '../../section.ts';
 import type { Params } from '../../views.ts';
 import { changePages, changeSelected } from '../bulk.ts';
 import { integerIn, oneOf } from '../inputs.ts';
@@ -10,19 +10,34 @@ import { whyWaiting } from './waiting.ts';
 const PRIORITY_MAX = 1000;
 export const HOUR_MS = 3_600_000;
 const REQUEST_TIMEOUT_MS = 10_000;
+/** The memory backend converts times from its monotonic clock at each read, so they vary slightly. */
+const JITTER_MS = 10;
 const BULK_PAGE_JOBS = 1000;
 /** A browser waits for the response, so deleting a queue does not wait long for its running jobs. */
 const DELETE_WAIT_MAX_MS = 15_000;
 
 export function queueOf(shared: Shared, params: Params): Queue {
   const name = required(params, 'queue');
-  if (isInternalQueue(name)) throw notFound(`The queue ${name} is internal. Use the page of its feature.`);
+  // The rejected messages of an intake can be handled like any dead letters.
+  const { action = 'redrive', each = action } = params;
+  const isAllowed =
+    isIntakeQueue(name) &&
+    ['redrive', 'delete', 'redrive-all', 'purge'].includes(action === 'selection' ? each : action);
+  if (isInternalQueue(name) && !isAllowed)
+    throw notFound(`The queue ${name} is internal. Use the page of its feature.`);
   return shared.queue(name);
 }
 
 /** Changes whenever the job changes its state or is rescheduled. */
 export const seenOf = ({ state, attempts, finishedAt, runAt }: QueueJobInfo): string =>
   [state, attempts, Number(finishedAt ?? runAt ?? 0)].join('.');
+
+function isAsSeen(job: QueueJobInfo | undefined, seen: string): job is QueueJobInfo {
+  if (job === undefined) return false;
+  const [state, attempts, atMs] = seenOf(job).split('.');
+  const [seenState, seenAttempts, seenAtMs] = seen.split('.');
+  return state === seenState && attempts === seenAttempts && Math.abs(Number(atMs) - Number(seenAtMs)) <= JITTER_MS;
+}
 
 /** Sends a request to the store, for the changes that `Queue` offers only without a condition. */
 function request<T>(shared: Shared, send: (store: QueueStore) => Promise<T>): Promise<T> {
@@ -71,8 +86,8 @@ const JOB_ACTIONS = {
   delete: {
     states: ['completed', 'dead', 'cancelled'],
     // `queue.delete()` would also cancel and delete a job that has been redriven meanwhile.
-    run: async (shared, { name }, { id }) =>
-      (await request(shared, (store) => store.delete!(name, storedIdsOf(name, id)))) > 0,
+    run: async (shared, { name }, { id, state }) =>
+      (await request(shared, (store) => store.delete!(name, storedIdsOf(name, id), state as FinishedJobState))) > 0,
     done: 'Deleted the job.',
   },
 } satisfies Record<string, JobAction>;
@@ -82,10 +97,13 @@ const JOB_ACTION_NAMES = Object.keys(JOB_ACTIONS) as (keyof typeof JOB_ACTIONS)[
 async function changeJob(action: JobAction, shared: Shared, params: Params): Promise<string> {
   const queue = queueOf(shared, params);
   const job = await queue.get(required(params, 'job'));
-  expectSeen(params, job && seenOf(job), 'The job');
-  if (!action.states.includes(job!.state)) throw conflict(`This cannot be done to a job that is ${job!.state}.`);
-  if (!(await action.run(shared, queue, job!))) throw conflict('The job has just changed, so nothing was done.');
-  const obstacle = action.makesDue === true ? await whyWaiting(queue, job!).catch(() => undefined) : undefined;
+  if (!isAsSeen(job, required(params, 'seen'))) throw changedSince('The job', job !== undefined);
+  if (!action.states.includes(job.state)) throw conflict(`This cannot be done to a job that is ${job.state}.`);
+  if (!(await action.run(shared, queue, job))) throw conflict('The job has just changed, so nothing was done.');
+  const obstacle =
+    action.makesDue === true && !isIntakeQueue(queue.name)
+      ? await whyWaiting(queue, job).catch(() => undefined)
+      : undefined;
   return obstacle === undefined ? action.done : `${action.done} ${obstacle}`;
 }
 
@@ -102,7 +120,9 @@ function changeAll(
   return changePages<string>(verb, 'job', async (cursor) => {
     const { jobs, next } = await request(shared, (store) => store.list(name, state, BULK_PAGE_JOBS, cursor, 0));
     const ids = jobs.filter((job) => Math.floor(job.finishedAtMs ?? job.addedAtMs) <= seenAtMs).map(({ id }) => id);
-    return { changed: ids.length === 0 ? 0 : await request(shared, (store) => store[change]!(name, ids)), next };
+    const apply = (store: QueueStore): Promise<number> =>
+      change === 'delete' ? store.delete!(name, ids, state as FinishedJobState) : store[change](name, ids);
+    return { changed: ids.length === 0 ? 0 : await request(shared, apply), next };
   });
 }
 
@@ -124,7 +144,7 @@ export const ACTIONS: NonNullable<Section['actions']> = {
     const { states, run }: JobAction = JOB_ACTIONS[oneOf(params, 'each', JOB_ACTION_NAMES)];
     return changeSelected(params, 'job', async ({ id, seen }) => {
       const job = await queue.get(id);
-      return job !== undefined && seenOf(job) === seen && states.includes(job.state) && run(shared, queue, job);
+      return isAsSeen(job, seen) && states.includes(job.state) && run(shared, queue, job);
     });
   },
   async pause(shared, params) {

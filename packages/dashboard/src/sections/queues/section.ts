@@ -1,13 +1,15 @@
 import type { Queue, QueueCounts, QueueJobState } from '@quorate/engines';
-import { isInternalQueue } from '@quorate/engines/internal';
+import { isIntakeQueue, isInternalQueue } from '@quorate/engines/internal';
 import type { Section, Shared } from '../../section.ts';
 import type { Action, Badge, Params, Row, Table, Value, View } from '../../views.ts';
 import { oneOf } from '../inputs.ts';
 import { matches, pageOf } from '../paging.ts';
+import { findInEach, findNames, merged } from '../search.ts';
 import { serverTime } from '../server-time.ts';
 import { badge, capped, count, duration, group, link, time } from '../values.ts';
 import { ACTIONS, queueOf } from './actions.ts';
 import { QueueActivity } from './activity.ts';
+import { findJobs } from './find.ts';
 import { jobsTable, jobView } from './jobs.ts';
 import { STATE_NAMES, STATES } from './states.ts';
 
@@ -33,15 +35,26 @@ export function queuesSection(): Section {
     async view(shared, params) {
       if (params['queue'] === undefined) return listView(shared, params);
       if (params['job'] !== undefined) return jobView(queueOf(shared, params), params['job']);
-      return queueView(shared, params, activity);
+      return isIntakeQueue(params['queue']) ? intakeView(shared, params) : queueView(shared, params, activity);
     },
     actions: ACTIONS,
+    async find(shared, term) {
+      const names = await queueNames(shared);
+      const jobs = await findInEach(names, 'queues', (name) => findJobs(shared.queue(name), term));
+      return merged(
+        jobs,
+        findNames(names, term, 'Queue', (queue) => ({ queue })),
+      );
+    },
   };
 }
 
+const queueNames = async (shared: Shared): Promise<string[]> =>
+  (await shared.backend.queues!.names()).filter((name) => !isInternalQueue(name)).sort();
+
 async function listView(shared: Shared, params: Params): Promise<View> {
   // `shared.queues()` would also count the queues on other pages.
-  const names = (await shared.backend.queues!.names()).filter((name) => !isInternalQueue(name)).sort();
+  const names = await queueNames(shared);
   const counted = new Map<string, QueueCounts>();
   const countsOf = async (name: string): Promise<QueueCounts> => {
     if (!counted.has(name)) counted.set(name, await shared.queue(name).counts({ limit: LIST_COUNT_MAX + 1 }));
@@ -124,6 +137,22 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
       await jobsTable(queue, { state: selected, count: countOf(counts, selected, QUEUE_COUNT_MAX), atMs }, params),
       await workersTable(queue),
     ],
+  };
+}
+
+/** The messages that SQL or a transaction has sent to a queue or workflow, and that its workers have rejected. */
+async function intakeView(shared: Shared, params: Params): Promise<View> {
+  const queue = queueOf(shared, params);
+  const atMs = await serverTime(shared);
+  const counts = await queue.counts({ limit: LIST_COUNT_MAX + 1 });
+  const rejected = countOf(counts, 'dead', LIST_COUNT_MAX);
+  const stats = [
+    { label: 'Waiting for a worker', value: countOf(counts, 'waiting', LIST_COUNT_MAX) },
+    { label: 'Rejected', value: rejected },
+  ];
+  return {
+    title: `Messages from SQL and transactions: ${queue.name.replace(/^(quorate\/)?[^/]*\//, '')}`,
+    blocks: [{ kind: 'stats', stats }, await jobsTable(queue, { state: 'dead', count: rejected, atMs }, params)],
   };
 }
 

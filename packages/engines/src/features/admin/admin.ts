@@ -9,6 +9,8 @@ import { StoredRules } from '../cron/stored-rules.ts';
 import { inspectSaga, type SagaDetails } from '../inspection/sagas.ts';
 import { Lock } from '../lock/lock.ts';
 import { unblockKey } from '../outbox/dead-letters.ts';
+import type { Problem } from '../problems/check.ts';
+import { listProblems } from '../problems/problems.ts';
 import { Queue } from '../queue/queue.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
 import { WorkflowRuns } from '../workflow/runs.ts';
@@ -38,6 +40,14 @@ export class Admin {
   /** @internal */
   constructor(context: Context<unknown>) {
     this.#context = context;
+  }
+
+  /**
+   * Lists what needs an operator in any feature, such as dead letters, failed runs and work without a worker. Errors
+   * come before warnings. It rejects if a feature cannot be read, so an empty list means that all are healthy.
+   */
+  async problems(options?: AdminOptions): Promise<readonly Problem[]> {
+    return listProblems(this.#context, timeoutOf('problems', options));
   }
 
   /**

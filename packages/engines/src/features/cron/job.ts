@@ -2,6 +2,7 @@ import { Coalescer } from '../../runtime/async/coalescer.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
 import type { Context } from '../../runtime/context.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
+import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { calendarOf } from './calendar.ts';
 import { historyOf, type JobRun } from './history.ts';
@@ -54,6 +55,7 @@ export class Job<Tx = never> implements AsyncDisposable {
     try {
       const since = await orAborted(registerJob(job), context.shutdown.closed);
       job.rules = { ...job.rules, since };
+      context.state(ProcessDirectory).addTask(job.stopped, () => ({ kind: 'cron', name }));
       // Only a warning, because a program whose one-off date has passed must still start.
       if (calendar.next(since) === undefined)
         context.warnings.emit('QUORATE_JOB', `job ${name} will not run: all times of ${calendar.text} are in the past`);

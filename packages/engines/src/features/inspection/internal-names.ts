@@ -3,7 +3,25 @@ import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import { TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
 
-const QUEUE_PREFIXES = [QUEUE_PREFIX, signalQueueOf(''), TIMER_QUEUE_PREFIX, INTAKE_PREFIX];
+const INTAKE_PREFIXES = [INTAKE_PREFIX, signalQueueOf('')];
+const QUEUE_PREFIXES = [QUEUE_PREFIX, TIMER_QUEUE_PREFIX, ...INTAKE_PREFIXES];
+
+/** Whether an internal queue passes messages on. Its dead letters are those that were rejected. */
+export const isIntakeQueue = (name: string): boolean => INTAKE_PREFIXES.some((prefix) => name.startsWith(prefix));
 
 /** Whether a queue belongs to another feature, whose rules a change of its jobs would bypass. */
 export const isInternalQueue = (name: string): boolean => QUEUE_PREFIXES.some((prefix) => name.startsWith(prefix));
+
+const LEASE_FEATURES: readonly (readonly [pattern: RegExp, feature: string])[] = [
+  [/^job\//, 'cron job'],
+  [/^outbox\//, 'outbox relay'],
+  [/^saga\/[^/]*\/(\d+|v[\da-f]{8})$/, 'saga'],
+  [/^once\//, 'idempotency key'],
+  [/^ids\/.*\/\d+$/s, 'id generator'],
+  [/^instances\/.*\/value\//s, 'service registration'],
+  [/^cells\//, 'cell move'],
+];
+
+/** Returns the feature that uses a lease for itself, or undefined for a lock or a semaphore of the application. */
+export const featureOfLease = (name: string): string | undefined =>
+  LEASE_FEATURES.find(([pattern]) => pattern.test(name))?.[1];

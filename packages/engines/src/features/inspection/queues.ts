@@ -29,11 +29,11 @@ export interface QueuesOptions extends ListOptions {
 /** An intake is listed only if it needs attention: it has dead letters, or no worker has drained it for this long. */
 const UNDRAINED_MS = 10_000;
 
-/** @param prefix Lists only the queues whose names start with it. */
+/** @param only Selects queues by the start of their names, or by a test of them. */
 export async function listQueues<Tx>(
   context: Context<Tx>,
   options: QueuesOptions = {},
-  prefix: string = '',
+  only: string | ((name: string) => boolean) = '',
 ): Promise<QueueStatus[]> {
   checkKnown('queues', options, { limit: true, timeoutMs: true });
   const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
@@ -41,10 +41,11 @@ export async function listQueues<Tx>(
   const store = queueStoreOf(context);
   const request = <T>(send: () => Promise<T>): Promise<T> =>
     withTimeout(context.env, timeoutMs, 'listing queues', send);
+  const isWanted = typeof only === 'string' ? (name: string): boolean => name.startsWith(only) : only;
   const queues: QueueStatus[] = [];
   // One at a time, because counting is expensive and shares the application's pool.
   for (const name of (await request(() => store.names()))
-    .filter((each) => each.startsWith(prefix) && !each.startsWith(TIMER_QUEUE_PREFIX))
+    .filter((each) => isWanted(each) && !each.startsWith(TIMER_QUEUE_PREFIX))
     .toSorted()) {
     const counts = await request(() => store.counts(name, limit));
     const oldestWaitingMs = counts.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(name));

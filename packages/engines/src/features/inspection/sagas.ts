@@ -80,7 +80,7 @@ const UNFINISHED_KEY = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
 type Entry = SagaRecord<unknown, unknown> & { readonly at?: number };
 
 export async function listSagas(
-  { env, backend, values }: Context<unknown>,
+  context: Context<unknown>,
   only?: string,
   options: SagaListOptions = {},
 ): Promise<readonly SagaStatus[]> {
@@ -89,23 +89,55 @@ export async function listSagas(
   if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
   if (limit !== undefined) checkInteger('limit', limit, 1);
   if (typeof search !== 'string') throw invalid(`search must be a string, not ${shown(search)}`);
-  const [records, logs] = [withTimeouts(env, backend.records, timeoutMs), withTimeouts(env, backend.logs, timeoutMs)];
+  const found = (await listSagaIds(context, only, timeoutMs)).filter(({ name, id }) =>
+    [name, id].some((text) => text.toLowerCase().includes(search.toLowerCase())),
+  );
+  if (limit !== undefined) found.sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
+  return readSagas(context, found.slice(0, limit), timeoutMs);
+}
+
+/** An unfinished saga as the indexes show it. One that is being resumed is both open and stuck. */
+export interface SagaId {
+  readonly name: string;
+  readonly id: string;
+  readonly isOpen: boolean;
+  readonly isStuck: boolean;
+}
+
+/** Lists the unfinished sagas without reading their journals. */
+export async function listSagaIds(
+  { env, backend }: Context<unknown>,
+  only?: string,
+  timeoutMs?: number,
+): Promise<SagaId[]> {
+  const records = withTimeouts(env, backend.records, timeoutMs);
   const names = only === undefined ? await namesIn(records) : [only];
   const prefixes = names?.flatMap((name) => [`saga/${name}/open/`, `saga/${name}/stuck/`]) ?? ['saga/'];
   const keys = (await Promise.all(prefixes.map((prefix) => keysIn(records, prefix)))).flat();
-  const ids = new Map<string, { name: string; id: string; isStuck: boolean }>();
+  const ids = new Map<string, SagaId>();
   for (const key of keys) {
     const [, name, open, stuck] = UNFINISHED_KEY.exec(key) ?? [];
     const id = open ?? stuck;
     if (name === undefined || id === undefined) continue;
-    if (![name, id].some((text) => text.toLowerCase().includes(search.toLowerCase()))) continue;
-    // A saga that was resumed may be listed as both open and stuck.
-    ids.set(`${name}/${id}`, { name, id, isStuck: stuck !== undefined });
+    const { isOpen = false, isStuck = false } = ids.get(`${name}/${id}`) ?? {};
+    ids.set(`${name}/${id}`, {
+      name,
+      id,
+      isOpen: isOpen || open !== undefined,
+      isStuck: isStuck || stuck !== undefined,
+    });
   }
-  const found = [...ids.values()];
-  if (limit !== undefined) found.sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
+  return [...ids.values()];
+}
+
+export function readSagas(
+  { env, backend, values }: Context<unknown>,
+  ids: readonly SagaId[],
+  timeoutMs?: number,
+): Promise<SagaStatus[]> {
+  const logs = withTimeouts(env, backend.logs, timeoutMs);
   return readEach(
-    found.slice(0, limit),
+    ids,
     async ({ name, id }) => {
       const journal = await readJournal(values, 'inspect', (from, limit) =>
         logs.read(`saga/${name}/log/${id}`, from, limit),

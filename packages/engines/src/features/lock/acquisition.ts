@@ -1,8 +1,10 @@
 /** Takes one caller from the local wait queue to a `LockHandle`, and cleans up if the caller cancels on the way. */
+
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
+import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { LeaseDriver, type LeaseEvents, type LeaseRequest } from './lease-driver.ts';
 import { type Lease, LockHandle } from './lock-handle.ts';
 import { LostLocks } from './lost-locks.ts';
@@ -46,6 +48,8 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
   #loss: EngineError | undefined;
   /** Set once the application has the lock: the name under which it knows it. */
   #publicName: string | undefined;
+  /** Aborts to remove the lock from this process's entry in the directory. */
+  #listed: AbortController | undefined;
   #resolve!: (handle: LockHandle<Tx> | undefined) => void;
   #reject!: (error: unknown) => void;
   /** Lets the process exit on SIGTERM again. */
@@ -131,6 +135,14 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     this.#context.state(LostLocks).save();
   }
 
+  /** Operators look for the holder of a lock that is held for long. A brief one would not be worth a request. */
+  renewed(): void {
+    if (this.#listed !== undefined || this.#publicName === undefined || this.#state.kind !== 'acquired') return;
+    const task = { kind: 'lock', name: this.#request.name, part: String(this.#state.handle.token) } as const;
+    this.#listed = new AbortController();
+    this.#context.state(ProcessDirectory).addTask(this.#listed.signal, () => task);
+  }
+
   lost(reason: EngineError): void {
     this.#loss = reason;
     if (this.#state.kind === 'acquired') this.#state.handle.lose(reason);
@@ -197,6 +209,7 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     const { backend, holdings, env } = this.#context;
     const { name } = this.#request;
     holdings.delete(this.#state.handle);
+    this.#listed?.abort(null);
     this.#queues.progress += 1;
     if (this.#isUnfair && (backend.leases.hadWaiters?.(name) ?? this.#driver.hasWaited))
       this.#queues.noteContendedRelease(name, env.clock.monotonic());

@@ -43,6 +43,7 @@ export interface LeaseRequest {
 
 export interface LeaseEvents {
   acquired(token: bigint): void;
+  renewed(): void;
   /** Called at least a tenth of the TTL before the backend may grant the lease to another process. */
   lost(reason: EngineError): void;
   /** Another process holds the lease, and `waits` is false. */
@@ -439,7 +440,9 @@ export class LeaseDriver {
       this.#pacing.responded();
       if (isAlive) this.#onGranted(id);
       else this.#step({ kind: 'refused', id });
-      if (!this.#isOver) this.#renewals += 1;
+      if (this.#isOver) return;
+      this.#renewals += 1;
+      this.#events.renewed();
     } catch {
       // Every error is retried until the lease expires.
       this.#step({ kind: 'failed', id, retryAfterMs: this.#pacing.afterFailure() });

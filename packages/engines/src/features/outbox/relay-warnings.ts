@@ -1,5 +1,6 @@
 import type { Context } from '../../runtime/context.ts';
 import { WarningThrottle } from '../../runtime/warnings.ts';
+import { ProcessDirectory, type ProcessTask } from '../inspection/process-directory.ts';
 
 /** With the default delays, the attempt after these starts a quarter of a minute after the first. */
 const FAILURES_TOLERATED = 4;
@@ -14,6 +15,7 @@ export class RelayWarnings {
   readonly #outbox: string;
   /** The failed deliveries since the last successful one. */
   #streak = { failures: 0, isReported: false };
+  #lastError = '';
   /** Since when each kind of request has been failing. Other kinds may succeed meanwhile. */
   #stall: { readonly since: Map<string, number>; isReported: boolean } | undefined;
   readonly #throttle: WarningThrottle;
@@ -24,14 +26,27 @@ export class RelayWarnings {
     this.#throttle = new WarningThrottle(context.env.clock, REPEAT_MS);
   }
 
+  /** Lists the relay among the tasks of this process, with its error while every delivery fails. */
+  publish(ended: AbortSignal): void {
+    this.#context.state(ProcessDirectory).addTask(ended, (): ProcessTask => {
+      const { failures: count } = this.#streak;
+      const failure = count > FAILURES_TOLERATED ? { count, error: this.#lastError } : undefined;
+      return { kind: 'relay', name: this.#outbox, failure };
+    });
+  }
+
   delivered(): void {
-    if (this.#streak.failures > 0) this.#streak = { failures: 0, isReported: false };
+    if (this.#streak.failures === 0) return;
+    if (this.#streak.failures > FAILURES_TOLERATED) this.#context.state(ProcessDirectory).taskChanged();
+    this.#streak = { failures: 0, isReported: false };
   }
 
   /** Without this, a wrong address would be reported only an hour later, with the first dead letter. */
   failed(attempt: number, why: string, error: unknown): void {
     const streak = this.#streak;
     streak.failures += 1;
+    this.#lastError = why;
+    if (streak.failures === FAILURES_TOLERATED + 1) this.#context.state(ProcessDirectory).taskChanged();
     if (streak.isReported || Math.min(attempt, streak.failures) <= FAILURES_TOLERATED) return;
     streak.isReported = true;
     this.#warn(`the last ${streak.failures} deliveries of outbox ${this.#outbox} have all failed: ${why}`, error);

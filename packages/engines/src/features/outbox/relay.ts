@@ -84,6 +84,7 @@ export class Relay<Tx, M> {
     signal.addEventListener('abort', this.#onAborted, { once: true });
     // The lease may also end while the relay is draining.
     this.#lease.onEnded(() => this.#end());
+    this.#warnings.publish(finished.signal);
     void this.#poller.listen(finished.signal);
     void this.#rescan(finished.signal);
     try {

@@ -21,6 +21,7 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown } from '../../runtime/validation/arguments.ts';
 import { refusedResult } from '../../runtime/values/values.ts';
+import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
 import { Hooks } from './hooks.ts';
@@ -28,7 +29,6 @@ import type { QueueEmptyOptions } from './options.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Results, type Status } from './results.ts';
 import { Retention } from './retention.ts';
-import { WorkerDirectory } from './worker-directory.ts';
 
 /** A running worker, from {@link Queue.work}. */
 export interface QueueWorker extends AsyncDisposable {
@@ -153,7 +153,7 @@ export class Worker<Tx> implements QueueWorker {
     const report = { queue: name, concurrentMax, queueConcurrentMax, queueRateLimit, versions };
     const unlist = settings.isInternal
       ? undefined
-      : context.state(WorkerDirectory).add(() => ({ ...report, running: this.#jobs.runningCount }));
+      : context.state(ProcessDirectory).addWorker(() => ({ ...report, running: this.#jobs.runningCount }));
     const end = async (): Promise<void> => {
       this.#phase = 'stopped';
       this.#jobs.clear();

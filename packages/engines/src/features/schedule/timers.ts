@@ -22,6 +22,7 @@ import { storedIdOf } from '../queue/job-ids.ts';
 import type { QueueJobOptions } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { batchedRecords } from './batched-records.ts';
+import { FailingSchedules } from './failing.ts';
 import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredOutcome, startedIdOf } from './record.ts';
 import { type Change, type Found, ScheduleStore, TIMER_QUEUE_PREFIX, type Timer, UNNAMED_MAX_MS } from './store.ts';
 
@@ -86,6 +87,7 @@ class Timers {
   readonly #target: ScheduleTarget;
   readonly #store: ScheduleStore<unknown>;
   readonly #rules: ScheduleRules;
+  readonly #failing: FailingSchedules;
   readonly #states: Batcher<string, QueueJobState | undefined>;
 
   constructor(context: Context<unknown>, target: ScheduleTarget) {
@@ -93,6 +95,7 @@ class Timers {
     this.#target = target;
     this.#store = new ScheduleStore(context, target.queue, WRITE_TIMEOUT_MS, batchedRecords(context));
     this.#rules = context.state(ScheduleRules);
+    this.#failing = new FailingSchedules(context, target.queue);
     this.#states = new Batcher({ concurrentMax: 1, itemsMax: TIMERS_AT_ONCE, send: (ids) => this.#readStates(ids) });
   }
 
@@ -104,6 +107,7 @@ class Timers {
       turn.found = await this.#store.read(timer.id);
       if (turn.found.record?.timer !== held.job.id) return await this.#unnamed(timer, turn.found);
       const waiting = await this.#handleDue(turn, turn.found.record);
+      this.#failing.resolved(timer.id);
       if (waiting !== undefined) return waiting;
       // Crashes would add up over the life of a timer, and make it a suspect.
       if (held.job.crashes > 0) await this.#change(turn, (record) => record && this.#rules.withNewTimer(record));
@@ -192,6 +196,7 @@ class Timers {
     if (isOutage(error) || isTransient(error)) return retryAfter(record === undefined ? 0 : waitedMs, SOON_MS);
     const message = `schedule ${turn.id} of ${this.#target.subject} cannot start, and keeps trying: ${reasonOf(error)}`;
     warnings.once('QUORATE_QUEUE', message, { key: `schedule ${this.#target.queue} ${reasonOf(error)}`, error });
+    this.#failing.failed(turn.id, reasonOf(error));
     const text = values.encodeText(errorText(error));
     const note: Change = (found) => (found?.timer === turn.held.job.id ? { ...found, error: text } : found);
     if (record !== undefined) await this.#change(turn, note).catch(() => {});

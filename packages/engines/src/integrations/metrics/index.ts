@@ -1,3 +1,4 @@
 export { measureOperations } from './metrics.ts';
+export { measureProblems } from './problems.ts';
 export { measureQueues, type QueueSource } from './queues.ts';
 export { measureStreams, type StreamSource } from './streams.ts';

@@ -1,0 +1,66 @@
+/** The actors of this process whose messages or alarms keep failing. Operators see them as a problem. */
+import { type Context, ProcessDirectory, type ProcessTask } from '@quorate/engines/internal';
+import { idOf, typeOf } from './keys.ts';
+
+/** A first and a second failure may be passing. */
+const FAILURES_TOLERATED = 2;
+const ACTORS_MAX = 1001;
+/** Twice the longest delay between retries. What has not failed again by then was dropped, or has moved away. */
+const FORGET_MS = 600_000;
+
+interface Failure {
+  readonly error: string;
+  readonly at: number;
+}
+
+export class FailingActors {
+  readonly #context: Context<unknown>;
+  /** For each actor, the failures by the id of the message or the alarm. */
+  readonly #actors = new Map<string, Map<string, Failure>>();
+
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+  }
+
+  /** Lists a hosted type among the tasks of this process until `stopped` aborts. */
+  publish(group: string, type: string, version: number, stopped: AbortSignal): void {
+    const report = (): ProcessTask => ({ kind: 'actors', name: group, part: type, version, failure: this.#of(type) });
+    this.#context.state(ProcessDirectory).addTask(stopped, report);
+  }
+
+  /** @param attempt The number of earlier attempts. */
+  failed(actor: string, id: string, attempt: number, error: string): void {
+    if (attempt < FAILURES_TOLERATED) return;
+    if (!this.#actors.has(actor) && this.#actors.size < ACTORS_MAX) {
+      this.#actors.set(actor, new Map());
+      this.#context.state(ProcessDirectory).taskChanged();
+    }
+    const failures = this.#actors.get(actor);
+    if (failures !== undefined && (failures.has(id) || failures.size < ACTORS_MAX))
+      failures.set(id, { error, at: this.#context.env.clock.monotonic() });
+  }
+
+  has(actor: string): boolean {
+    return this.#actors.has(actor);
+  }
+
+  /** Forgets one message or alarm, or all of the actor. */
+  resolved(actor: string, id?: string): void {
+    const failures = this.#actors.get(actor);
+    if (failures === undefined) return;
+    if (id !== undefined) failures.delete(id);
+    if (id !== undefined && failures.size > 0) return;
+    this.#actors.delete(actor);
+    this.#context.state(ProcessDirectory).taskChanged();
+  }
+
+  #of(type: string): ProcessTask['failure'] {
+    const since = this.#context.env.clock.monotonic() - FORGET_MS;
+    for (const [actor, failures] of this.#actors)
+      for (const [id, { at }] of failures) if (at < since) this.resolved(actor, id);
+    const failing = [...this.#actors].filter(([actor]) => typeOf(actor) === type);
+    if (failing.length === 0) return undefined;
+    const [actor, failures] = failing.at(-1)!;
+    return { count: failing.length, error: [...failures.values()].at(-1)!.error, example: idOf(actor) };
+  }
+}

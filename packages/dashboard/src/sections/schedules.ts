@@ -1,0 +1,196 @@
+/** The stored schedules of queues and workflows. */
+import { createHash } from 'node:crypto';
+import type { ScheduleInfo, ScheduleOutcome, Schedules } from '@quorate/engines';
+import { toJsonText } from '@quorate/engines/internal';
+import { conflict, expectSeen, notFound, required, type Section, type Shared } from '../section.ts';
+import type { Action, Badge, Params, Table, Value, View } from '../views.ts';
+import { cursorFooter, PAGE_ROWS, pageOf } from './paging.ts';
+import { scheduleText } from './schedule-text.ts';
+import { findInEach } from './search.ts';
+import {
+  badge,
+  capped,
+  duration,
+  errorBlock,
+  errorExcerpt,
+  exactTime,
+  group,
+  jsonBlock,
+  link,
+  time,
+} from './values.ts';
+
+const TITLE = 'Schedules';
+const COUNT_MAX = 10_000;
+const ID_MAX_BYTES = 256;
+
+const OUTCOMES: Readonly<Record<ScheduleOutcome['outcome'], Badge>> = {
+  started: badge('Started', 'good'),
+  skipped: badge('Skipped: still running', 'warning'),
+  missed: badge('Missed', 'warning'),
+};
+
+interface Owner {
+  readonly kind: 'queue' | 'workflow';
+  readonly name: string;
+}
+
+const ownerIn = (params: Params): Owner =>
+  params['workflow'] === undefined
+    ? { kind: 'queue', name: required(params, 'queue') }
+    : { kind: 'workflow', name: params['workflow'] };
+
+const paramsOf = ({ kind, name }: Owner): Params => ({ [kind]: name });
+
+const schedulesOf = ({ admin }: Shared, { kind, name }: Owner): Schedules => admin[kind](name).schedules;
+
+/** Changes with the definition and the pause, but not when the schedule starts something. */
+function seenOf({ nextAt: _next, last: _last, error: _error, ...definition }: ScheduleInfo): string {
+  return createHash('sha256').update(toJsonText(definition)).digest('hex').slice(0, 16);
+}
+
+const change =
+  (method: 'pause' | 'resume' | 'delete', verb: string) =>
+  async (shared: Shared, params: Params): Promise<string> => {
+    const schedules = schedulesOf(shared, ownerIn(params));
+    const id = required(params, 'schedule');
+    const schedule = await schedules.get(id);
+    expectSeen(params, schedule && seenOf(schedule), 'The schedule');
+    if (!(await schedules[method](id))) throw conflict('The schedule has just been deleted.');
+    return `${verb} ${id}.`;
+  };
+
+export const schedulesSection: Section = {
+  id: 'schedules',
+  title: TITLE,
+  isSupported: ({ backend }) => backend.queues !== undefined,
+  async view(shared, params) {
+    if ((params['queue'] ?? params['workflow']) === undefined)
+      return { title: TITLE, blocks: [await ownersTable(shared, params)] };
+    const owner = ownerIn(params);
+    if (params['schedule'] !== undefined) return scheduleView(shared, owner, params['schedule']);
+    return { title: owner.name, trail: [link(TITLE, {})], blocks: [await schedulesTable(shared, owner, params)] };
+  },
+  actions: {
+    pause: change('pause', 'Paused'),
+    resume: change('resume', 'Resumed'),
+    delete: change('delete', 'Deleted'),
+  },
+  async find(shared, id) {
+    const owners = Buffer.byteLength(id) > ID_MAX_BYTES ? [] : await shared.schedules({ limit: 1 });
+    return findInEach(owners, 'lists of schedules', async (owner) => {
+      const schedule = await schedulesOf(shared, owner).get(id);
+      if (schedule === undefined) return { matches: [] };
+      const to = { ...paramsOf(owner), schedule: id };
+      return {
+        matches: [
+          { type: 'Schedule', name: id, to, within: owner.name, at: schedule.nextAt[0], detail: timesOf(schedule) },
+        ],
+      };
+    });
+  },
+};
+
+async function ownersTable(shared: Shared, params: Params): Promise<Table> {
+  const { items, footer } = pageOf(await shared.schedules({ limit: COUNT_MAX + 1 }), params, ({ name }) => [name]);
+  return {
+    kind: 'table',
+    title: 'Queues and workflows with schedules',
+    search: 'Search by name',
+    columns: ['Name', 'Starts', 'Active schedules', 'Overdue by'],
+    rows: items.map((owner) => ({
+      id: `${owner.kind} ${owner.name}`,
+      cells: [
+        link(owner.name, paramsOf(owner)),
+        owner.kind === 'queue' ? 'Jobs' : 'Runs',
+        capped(owner.active, COUNT_MAX),
+        duration(owner.overdueMs || undefined),
+      ],
+    })),
+    empty: { title: 'No schedules yet', hint: 'Create one with schedules.put() of a queue or a workflow.' },
+    ...footer,
+  };
+}
+
+async function schedulesTable(shared: Shared, owner: Owner, params: Params): Promise<Table> {
+  const { search: prefix, page: cursor } = params;
+  const { schedules, next } = await schedulesOf(shared, owner).list({ prefix, cursor, limit: PAGE_ROWS });
+  return {
+    kind: 'table',
+    title: 'Schedules',
+    search: 'Search by the start of the id',
+    columns: ['Id', 'Times', 'Next', 'Last outcome', 'Error'],
+    rows: schedules.map((schedule) => ({
+      id: schedule.id,
+      cells: [
+        group(link(schedule.id, { ...paramsOf(owner), schedule: schedule.id }), ...badgesOf(schedule)),
+        timesOf(schedule),
+        time(schedule.nextAt[0]),
+        schedule.last === undefined ? null : group(OUTCOMES[schedule.last.outcome], time(schedule.last.scheduledAt)),
+        errorExcerpt(schedule.error),
+      ],
+      actions: actionsOf(owner, schedule),
+    })),
+    empty: { title: 'No schedules' },
+    ...cursorFooter(next),
+  };
+}
+
+async function scheduleView(shared: Shared, owner: Owner, id: string): Promise<View> {
+  const schedule = await schedulesOf(shared, owner).get(id);
+  if (schedule === undefined) throw notFound(`${owner.name} has no schedule ${id}.`);
+  const { last, nextAt, isPaused } = schedule;
+  const facts = [
+    ['Times', timesOf(schedule)],
+    ['Missed times to make up', schedule.missed],
+    ['Overlap', schedule.overlap],
+    ['Key', schedule.key ?? null],
+    ['Last time', time(last?.scheduledAt)],
+    ['Last outcome', last === undefined ? null : OUTCOMES[last.outcome]],
+    [
+      owner.kind === 'queue' ? 'Last job' : 'Last run',
+      last?.id === undefined ? null : await startedBy(shared, owner, last.id),
+    ],
+  ] as const;
+  const nextTimes: Table = {
+    kind: 'table',
+    title: 'Next times',
+    columns: ['Time', 'From now'],
+    rows: nextAt.map((at) => ({ id: at.toISOString(), cells: [exactTime(at), time(at)] })),
+    empty: { title: isPaused ? 'None while it is paused' : 'All its times have passed' },
+  };
+  return {
+    title: id,
+    trail: [link(TITLE, {}), link(owner.name, paramsOf(owner))],
+    badges: badgesOf(schedule),
+    actions: actionsOf(owner, schedule).map((action) =>
+      action.name === 'delete' ? { ...action, goTo: paramsOf(owner) } : action,
+    ),
+    blocks: [
+      { kind: 'facts', facts },
+      ...errorBlock('It cannot start', schedule.error),
+      nextTimes,
+      ...jsonBlock('Input', schedule.input),
+    ],
+  };
+}
+
+/** Links to a run or job, with the state that it has now. */
+async function startedBy({ admin }: Shared, { kind, name }: Owner, id: string): Promise<Value> {
+  const to =
+    kind === 'queue' ? { section: 'queues', queue: name, job: id } : { section: 'workflows', workflow: name, run: id };
+  return link((await admin[kind](name).get(id))?.state ?? 'no longer kept', to);
+}
+
+const timesOf = (schedule: ScheduleInfo): Value => ({ kind: 'code', text: scheduleText(schedule) });
+
+const badgesOf = ({ isPaused }: ScheduleInfo): Badge[] => (isPaused ? [badge('Paused', 'warning')] : []);
+
+function actionsOf(owner: Owner, schedule: ScheduleInfo): Action[] {
+  const params = { ...paramsOf(owner), schedule: schedule.id, seen: seenOf(schedule) };
+  const confirm = `Delete the schedule ${schedule.id}? What it has started continues.`;
+  return [
+    schedule.isPaused ? { label: 'Resume', name: 'resume', params } : { label: 'Pause', name: 'pause', params },
+    { label: 'Delete', name: 'delete', params, confirm, facts: [['Times', timesOf(schedule)]] },
+  ];
+}

@@ -1,0 +1,26 @@
+import type { ProcessTask } from '../inspection/process-directory.ts';
+import { type Check, type Finding, symptom, tally } from './check.ts';
+
+/** The hosts report what fails, because finding it in the store would take a scan of every actor. */
+export const actorsCheck: Check = {
+  feature: 'actors',
+  isSupported: ({ actors }) => actors !== undefined,
+  async run(inspection) {
+    const byType = new Map<string, ProcessTask[]>();
+    for (const task of (await inspection.processes()).flatMap(({ tasks }) => tasks)) {
+      const key = `${task.name}/${task.part}`;
+      if (task.kind === 'actors') byType.set(key, [...(byType.get(key) ?? []), task]);
+    }
+    return [...byType.values()].map((tasks): Finding => {
+      const failures = tasks.flatMap(({ failure }) => failure ?? []);
+      const count = failures.reduce((sum, failure) => sum + failure.count, 0);
+      const error = failures[0] && `${failures[0].example}: ${failures[0].error}`;
+      return {
+        name: tasks[0]!.name,
+        part: tasks[0]!.part,
+        state: tally({ [tasks.length === 1 ? 'host' : 'hosts']: tasks.length }),
+        symptoms: symptom('error', 'failing', count, ['actor', 'with failing messages or alarms'], error),
+      };
+    });
+  },
+};

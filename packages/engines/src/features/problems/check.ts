@@ -1,0 +1,113 @@
+/** The interface through which each feature reports its problems. */
+import type { Backend } from '../../ports/backend.ts';
+import type { Context } from '../../runtime/context.ts';
+import { listProcesses, type ProcessInfo } from '../inspection/process-directory.ts';
+
+/** Something that needs an operator, as listed by `shared.admin.problems()`. */
+export interface Problem {
+  /** The kind of thing that has the problem. */
+  readonly feature: 'queue' | 'workflow' | 'stream' | 'outbox' | 'saga' | 'cron' | 'actors' | 'lock';
+  /** Its name. For actors, that of their group. */
+  readonly name: string;
+  /**
+   * The consumer group of a stream, or the type of actors. For a queue or a workflow, `schedules`, or `intake` for the
+   * messages from SQL and transactions.
+   */
+  readonly part?: string | undefined;
+  /**
+   * - `dead-letters`: jobs, events, messages or signals were given up.
+   * - `stuck`: runs, sagas or partitions wait for an operator.
+   * - `failed`: runs have failed recently.
+   * - `failing`: attempts keep failing.
+   * - `late`: work has been due for over five minutes.
+   * - `paused`: work is due, but has been paused.
+   * - `stalled`: an attempt has exceeded `warnAfterMs`.
+   * - `lost`: a lock was lost while in use, in the last hour.
+   */
+  readonly kind: 'dead-letters' | 'stuck' | 'failed' | 'failing' | 'late' | 'paused' | 'stalled' | 'lost';
+  /** A `warning` may pass by itself, or may be intended. */
+  readonly severity: 'error' | 'warning';
+  /** How many jobs, runs, events or attempts it concerns. Counting may stop at 1,000. */
+  readonly count: number;
+  /** Set if counting has stopped. */
+  readonly isCapped?: true;
+  /** A short description, such as `3 dead letters`. */
+  readonly message: string;
+  /** The latest error, if one is known. */
+  readonly error?: string | undefined;
+}
+
+export type Symptom = Omit<Problem, 'feature' | 'name' | 'part'>;
+
+/** The state of one queue, workflow, consumer group or the like. */
+export interface Finding extends Pick<Problem, 'name' | 'part'> {
+  /** A summary, for when nothing is wrong. */
+  readonly state: string;
+  readonly symptoms: readonly Symptom[];
+}
+
+export interface Check {
+  readonly feature: Problem['feature'];
+  isSupported(backend: Backend<never>): boolean;
+  /** It only reads, and its cost must not grow with the amount of finished work. */
+  run(inspection: Inspection): Promise<readonly Finding[]>;
+}
+
+/** What the checks of one round share. */
+export class Inspection {
+  readonly context: Context<unknown>;
+  readonly timeoutMs: number;
+  #processes: Promise<readonly ProcessInfo[]> | undefined;
+
+  constructor(context: Context<unknown>, timeoutMs: number = 5000) {
+    this.context = context;
+    this.timeoutMs = timeoutMs;
+  }
+
+  processes(): Promise<readonly ProcessInfo[]> {
+    this.#processes ??= listProcesses(this.context, this.timeoutMs);
+    return this.#processes;
+  }
+
+  /** The time on the backend's clock. */
+  async now(): Promise<number> {
+    await this.context.serverClock.refresh();
+    return this.context.serverClock.now();
+  }
+}
+
+/** Counting takes time in proportion to the result, so it stops here. */
+export const COUNT_MAX = 1000;
+/** Work that has been due for this long suggests that its workers are missing or overloaded. */
+export const LATE_MS = 300_000;
+export const LATE = 'for over 5 minutes';
+/** How long an event that needs no repair, such as a failed run, counts as a problem. */
+export const RECENT_MS = 3_600_000;
+
+const capped = (count: number): string =>
+  `${Math.min(count, COUNT_MAX).toLocaleString('en')}${count > COUNT_MAX ? '+' : ''}`;
+
+/** Formats counts: `3 waiting, 1,000+ completed`. */
+export const tally = (counts: Readonly<Record<string, number>>): string =>
+  Object.entries(counts)
+    .map(([state, count]) => `${capped(count)} ${state}`)
+    .join(', ');
+
+/**
+ * Returns a symptom unless `count` is 0.
+ *
+ * @param text A noun, and what follows it in the message.
+ */
+export function symptom(
+  severity: Problem['severity'],
+  kind: Problem['kind'],
+  count: number,
+  text: readonly [noun: string, rest?: string],
+  error?: string,
+): Symptom[] {
+  if (count === 0) return [];
+  const [noun, rest] = text;
+  const message = `${capped(count)} ${noun}${count === 1 ? '' : 's'}${rest === undefined ? '' : ` ${rest}`}`;
+  const amount = count > COUNT_MAX ? ({ count: COUNT_MAX, isCapped: true } as const) : { count };
+  return [{ kind, severity, ...amount, message, ...(error !== undefined && { error }) }];
+}

@@ -1,0 +1,97 @@
+import { Registry } from 'prom-client';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { memory } from '../../backends/memory/index.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import { measureProblems } from '../../integrations/metrics/problems.ts';
+
+const MINUTE_MS = 60_000;
+const fail = (): never => {
+  throw Object.assign(new Error('out of stock'), { retryable: false });
+};
+
+let shared: Coordinator;
+beforeEach(() => {
+  vi.useFakeTimers();
+  shared = memory({ onWarning: () => {} });
+});
+afterEach(async () => {
+  await passing(shared.close({ timeoutMs: 0 }), 10_000);
+  vi.useRealTimers();
+});
+
+async function passing<T>(work: Promise<T>, ms: number = 100): Promise<T> {
+  return (await Promise.all([work, vi.advanceTimersByTimeAsync(ms)]))[0];
+}
+
+const problems = async (): Promise<string[]> =>
+  (await passing(shared.admin.problems())).map(({ severity, name, message }) => `${severity} ${name}: ${message}`);
+
+test('runs without a worker are healthy at first, and an error after five minutes', async () => {
+  const orders = shared.workflow('orders', async () => {});
+  for (let id = 0; id < 30; id++) await orders.start(`${id}`);
+  expect(await problems()).toEqual([]);
+  await vi.advanceTimersByTimeAsync(6 * MINUTE_MS);
+  expect(await problems()).toEqual(['error orders: 30 runs without a worker, the oldest for over 5 minutes']);
+});
+
+test('work in a paused queue or workflow is a warning, and a paused queue without work is none', async () => {
+  await shared.workflow('orders', async () => {}).start('7');
+  await shared.queue('emails').add(1);
+  for (const name of ['workflow/orders', 'emails', 'idle']) await shared.queue(name).pause();
+  expect(await problems()).toEqual([
+    'warning emails: 1 job waiting while paused',
+    'warning orders: 1 run waiting while paused',
+  ]);
+});
+
+test('failed runs are an error until one completes, and then a warning for an hour', async () => {
+  const orders = shared.workflow('orders', async (wf, works: boolean) => wf.step('pay', () => works || fail()));
+  const worker = orders.work();
+  for (const id of ['1', '2']) await orders.start(id, false);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(await passing(shared.admin.problems())).toMatchObject([
+    { kind: 'failed', severity: 'error', count: 2, error: expect.stringContaining('out of stock') },
+  ]);
+  await orders.start('3', true);
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(await problems()).toEqual(['warning orders: 2 failed runs in the last hour']);
+  await passing(worker.stop());
+  await vi.advanceTimersByTimeAsync(61 * MINUTE_MS);
+  expect(await problems()).toEqual([]);
+});
+
+test('counting stops at a thousand, and says so', async () => {
+  const emails = shared.queue('emails');
+  await emails.addMany(Array(1002).fill({ data: 1 }));
+  await emails.pause();
+  expect(await passing(shared.admin.problems())).toMatchObject([
+    { count: 1000, isCapped: true, message: '1,000+ jobs waiting while paused' },
+  ]);
+});
+
+test('schedules, consumers and cron jobs whose processes have gone are late', async () => {
+  await shared.queue('reports').schedules.put('daily', { everyMs: 1000 });
+  await shared.stream('events').seek('mail', 'earliest');
+  await passing(shared.stream('events').append([{ key: 'a', body: 1 }]));
+  await passing((await passing(shared.cron('cleanup', { everyMs: 30_000 }, () => {}))).stop());
+  await vi.advanceTimersByTimeAsync(6 * MINUTE_MS);
+  expect(await problems()).toEqual([
+    'error reports: Overdue for over 5 minutes',
+    'warning events: 1 event waiting, the oldest for over 5 minutes',
+    'warning cleanup: Overdue for over 5 minutes',
+  ]);
+});
+
+test('the metrics have a series for each problem, and say when they could not be read', async () => {
+  const registry = new Registry();
+  using _ = measureProblems(registry, shared);
+  shared.queue('emails').work(fail);
+  await passing(shared.queue('emails').add(1), 1000);
+  const text = await passing(registry.metrics());
+  expect(text).toContain(
+    'quorate_problems{feature="queue",name="emails",part="",kind="dead-letters",severity="error"} 1',
+  );
+  expect(text).toContain('quorate_problems_up 1');
+  vi.spyOn(shared.backend.queues!, 'names').mockRejectedValue(new Error('connection reset'));
+  expect(await passing(registry.metrics())).toContain('quorate_problems_up 0');
+});

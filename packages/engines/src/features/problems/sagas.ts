@@ -1,0 +1,32 @@
+import { listSagaIds, readSagas, type SagaId } from '../inspection/sagas.ts';
+import { type Check, type Finding, symptom, tally } from './check.ts';
+
+/** Each running saga costs a read of its journal, so only this many of a name are examined. */
+const EXAMINED_MAX = 100;
+
+export const sagasCheck: Check = {
+  feature: 'saga',
+  isSupported: () => true,
+  async run({ context, timeoutMs }) {
+    const byName = new Map<string, SagaId[]>();
+    for (const saga of await listSagaIds(context, undefined, timeoutMs)) {
+      if (!byName.has(saga.name)) byName.set(saga.name, []);
+      byName.get(saga.name)!.push(saga);
+    }
+    const findings: Finding[] = [];
+    for (const [name, ids] of byName) {
+      const open = ids.filter(({ isOpen }) => isOpen);
+      const examined = await readSagas(context, open.slice(0, EXAMINED_MAX), timeoutMs);
+      const stuck = ids.length - open.length + examined.filter(({ state }) => state === 'stuck').length;
+      findings.push({
+        name,
+        state: tally({ running: ids.length - stuck }),
+        symptoms: [
+          ...symptom('error', 'stuck', stuck, ['stuck saga']),
+          ...symptom('warning', 'stalled', examined.filter(({ isStalled }) => isStalled).length, ['stalled saga']),
+        ],
+      });
+    }
+    return findings;
+  },
+};

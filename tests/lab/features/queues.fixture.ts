@@ -1,0 +1,127 @@
+import type { Queue } from 'quorate/engines';
+import { fail, HOUR_MS, range, type Scenarios, WAIT } from './scenario.fixture.ts';
+
+async function addDeadLetters(queue: Queue, ids: readonly string[]): Promise<void> {
+  await queue.addMany(ids.map((id) => ({ id, data: id })));
+  await queue.work(fail).stopWhenEmpty();
+}
+
+export const QUEUES: Scenarios = {
+  async 'deleting dead letters leaves those that were redriven meanwhile'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    await addDeadLetters(queue, ['a', 'b', 'c']);
+    expect(await operator.problems(name)).toEqual([expect.stringContaining('3 dead letters')]);
+    const stale = await operator.open('queues', { queue: name, state: 'dead' });
+    const job = await operator.open('queues', { queue: name, job: 'a' });
+    expect(await stale.button('Redrive all').click()).toMatchObject({ message: 'Redrove 3 jobs.' });
+    for (const button of [
+      stale.selection('Delete'),
+      stale.button('Delete all'),
+      job.button('Delete'),
+      job.button('Redrive'),
+    ])
+      expect(await button.click()).toMatchObject({ status: 409 });
+    expect(await queue.counts()).toMatchObject({ waiting: 3 });
+  },
+
+  async 'an action on all dead letters leaves those that have failed since'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    await addDeadLetters(queue, ['seen']);
+    const stale = await operator.open('queues', { queue: name, state: 'dead' });
+    await new Promise((resolve) => setTimeout(resolve, 50));
+    await addDeadLetters(queue, ['unseen']);
+    expect(await stale.button('Delete all').click()).toMatchObject({ message: 'Deleted 1 job.' });
+    const fresh = await operator.open('queues', { queue: name, state: 'dead' });
+    expect(fresh.table().rows).toMatchObject([{ id: 'unseen' }]);
+    expect(await fresh.selection('Delete').click()).toMatchObject({ message: 'Applied to 1 job.' });
+  },
+
+  async 'delaying a job adds an hour to its due time, once'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    const id = await queue.add(1, { delayMs: 7 * 24 * HOUR_MS });
+    const before = Number((await queue.get(id))!.runAt);
+    const button = (await operator.open('queues', { queue: name, job: id })).button('Delay an hour');
+    expect(button.action.facts).toContainEqual([
+      'Due afterwards',
+      { kind: 'time', atMs: expect.closeTo(before + HOUR_MS, -2) },
+    ]);
+    expect([(await button.click()).status, (await button.click()).status]).toEqual([200, 409]);
+    expect(Number((await queue.get(id))!.runAt)).toBeCloseTo(before + HOUR_MS, -2);
+  },
+
+  async 'Run now says which job of its key is ahead'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    for (const id of ['first', 'second']) await queue.add(id, { id, key: 'ann', delayMs: HOUR_MS });
+    const delayed = await operator.open('queues', { queue: name, state: 'delayed' });
+    expect((await delayed.button('Run now', 'second').click()).message).toContain('Job first has the same key');
+    expect((await operator.open('queues', { queue: name, job: 'second' })).text).toContain(
+      'Job first has the same key',
+    );
+  },
+
+  async 'a queue is paged, searched, paused, cancelled and deleted'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    const long = 'x'.repeat(400);
+    await queue.addMany(range(30).map((index) => ({ id: `${index}-${long}`, data: `parcel of ${name}-order` })));
+    await queue.add(1, { id: `${name}-order` });
+    expect((await operator.open('queues', { search: name })).lines()).toEqual([expect.stringMatching(/^s\d+x \| 31 /)]);
+    const first = await operator.open('queues', { queue: name });
+    expect(new Set(await first.allLines()).size).toBe(31);
+    const found = await operator.open('queues', { queue: name, search: `${name}-order` });
+    expect(await found.allLines()).toHaveLength(31);
+    expect((await operator.open('search', { search: `${name}-order` })).lines()).toEqual([
+      expect.stringContaining('Job'),
+    ]);
+    const job = await operator.open('queues', { queue: name, job: `${name}-order` });
+    expect([
+      (await job.button('Highest priority').click()).status,
+      (await job.button('Cancel job').click()).status,
+    ]).toEqual([200, 200]);
+    expect([(await first.button('Pause').click()).status, (await first.button('Pause').click()).status]).toEqual([
+      200, 409,
+    ]);
+    const paused = await operator.open('queues', { queue: name });
+    expect((await paused.button('Resume').click()).status).toBe(200);
+    expect(await paused.selection('Cancel').click()).toMatchObject({ message: 'Applied to 25 jobs.' });
+    expect(await paused.button('Cancel all').click()).toMatchObject({ message: 'Cancelled 5 jobs.' });
+    expect((await paused.button('Delete queue').click()).message).toContain('31 jobs');
+  },
+
+  async 'a long value is shortened in a list, and can be read in full'({ shared, operator, name, expect }) {
+    const text = `${'x'.repeat(3000)} the end`;
+    await shared.queue(name).add({ text });
+    const screen = await operator.open('queues', { queue: name });
+    expect(screen.text).not.toContain('the end');
+    expect(await screen.fullText(/"digest":"(\w+)"/.exec(screen.text)![1]!)).toBe(JSON.stringify({ text }, null, 2));
+  },
+
+  async 'the queue of a workflow is neither listed nor changed'({ shared, operator, name, expect }) {
+    const workflow = shared.workflow(name, async () => {});
+    await workflow.start('7');
+    await workflow.schedules.put('daily', { everyMs: HOUR_MS });
+    expect((await operator.open('queues', { search: name })).lines()).toEqual([]);
+    const query = { api: 'action', section: 'queues', action: 'delete-queue' };
+    expect(await operator.send(query, { queue: `workflow/${name}` })).toMatchObject({ status: 404 });
+    expect(await workflow.get('7')).toMatchObject({ state: 'queued' });
+  },
+
+  async 'a schedule shows its times and its last job, and is paused and deleted once'({
+    shared,
+    operator,
+    name,
+    expect,
+  }) {
+    const queue = shared.queue(name);
+    await queue.schedules.put(`${name}-often`, { everyMs: 1000, overlap: 'allow' });
+    await using _ = queue.work(() => {});
+    const list = () => operator.open('schedules', { search: name }).then((owners) => owners.follow(name));
+    await expect.poll(async () => (await list()).lines(), WAIT).toEqual([expect.stringContaining('Started')]);
+    const stale = await (await operator.open('search', { search: `${name}-often` })).follow('Schedule');
+    expect([stale.lines('Next times').length, stale.fact('Last job')]).toEqual([5, expect.stringMatching(/^\w+$/)]);
+    expect((await stale.button('Pause').click()).status).toBe(200);
+    expect((await stale.button('Delete').click()).status).toBe(409);
+    expect((await (await list()).button('Resume', name).click()).status).toBe(200);
+    expect((await (await list()).button('Delete', name).click()).status).toBe(200);
+    expect(await queue.schedules.get(`${name}-often`)).toBeUndefined();
+  },
+};
