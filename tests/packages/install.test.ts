@@ -1,7 +1,9 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { bundle } from '../../tools/build/browser-bundle.js';
 import { subpaths } from '../../tools/build/entries.js';
 import { runInBrowserRealm, WEB_GLOBALS } from '../../tools/test/browser-realm.js';
@@ -174,14 +176,13 @@ describe('on Node.js', () => {
   });
 
   test('the lab’s pages are included, but not the modules they were made from', async () => {
-    const program = `
-      import { readdirSync } from 'node:fs';
-      import { SITE } from './node_modules/quorate/dist/lab.js';
-      console.log(JSON.stringify([readdirSync(SITE), readdirSync(new URL('..', SITE))]));`;
-    const [site, parent] = JSON.parse(await project.node('lab.mjs', program));
-    const expected = ['index.html', 'index.js', 'live.html', 'live.js', 'style.css', 'worker.js', 'licenses.txt'];
-    expect(site).toEqual(expect.arrayContaining(expected));
-    expect(parent).toEqual(['site']);
+    const [port] = await freePorts(1);
+    const lab = spawn(project.path('node_modules/.bin/quorate'), ['lab', '--port', String(port)]);
+    onTestFinished(() => void lab.kill());
+    await once(lab.stdout, 'data');
+    for (const file of ['index.html', 'index.js', 'live.html', 'live.js', 'style.css', 'worker.js', 'licenses.txt'])
+      expect((await fetch(`http://127.0.0.1:${port}/${file}`)).status, file).toBe(200);
+    expect(readdirSync(project.path('node_modules/quorate/packages/lab/dist'))).toEqual(['site']);
   });
 });
 
@@ -189,6 +190,11 @@ describe('the command', () => {
   test('prints its version', async () => {
     const { version } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
     expect(await project.run('npx', ['--no-install', 'quorate', '--version'])).toBe(version);
+  });
+
+  test('has the same commands as a checkout, and all their modules load', async () => {
+    const checkout = join(REPOSITORY, 'packages/quorate/bin/quorate.js');
+    expect(await quorate('--help')).toBe(await project.run(checkout, ['--help']));
   });
 
   test('runs simulations in worker processes', async () => {
@@ -199,7 +205,7 @@ describe('the command', () => {
   test('creates certificates that a node and a client accept', async () => {
     const [port, etcdPort] = await freePorts(2);
     expect(await quorate('certs', 'a=127.0.0.1')).toMatch(/^certs\/a +node a at 127\.0\.0\.1, until/);
-    expect(installed('packages/quorate/dist/cli/licenses.txt')).toContain('@peculiar/x509');
+    expect(installed('dist/licenses.txt')).toContain('@peculiar/x509');
     const program = `
       import { connect, startNode } from 'quorate';
       const settings = { name: 'a', dataDir: 'data', port: ${port}, etcdPort: ${etcdPort}, logLevel: 'error' };

@@ -35,7 +35,7 @@ await step('command', 'packages/quorate/dist/cli', async () => {
 if (options.package) {
   await step('library', 'dist', async () => {
     const { declarations, library } = await import('./rolldown.config.js');
-    await bundle([await library(), await declarations()]);
+    await bundle([...(await library()), await declarations()]);
   });
 }
 

@@ -17,6 +17,7 @@ import { chunksOf, selfContainedModules } from './self-contained.js';
 /** @typedef {InputOptions & { output: (OutputOptions & { dir: string })[] }} Bundle */
 
 const COMPILED = join(ROOT, 'packages/quorate/dist');
+const COMMAND = join(ROOT, 'packages/cli/dist/main.js');
 const DIST = join(ROOT, 'dist');
 
 /** Packages whose top-level folders have no import cycles. Each folder becomes a chunk that loads independently. */
@@ -26,7 +27,18 @@ const CHUNK_PER_FOLDER = ['patterns', 'env', 'sim', 'cluster'];
  * Packages that Rolldown splits by entry point, because only some of their modules need Node.js, an optional peer
  * dependency or files on disk. Every other package becomes one chunk.
  */
-const CHUNK_PER_ENTRY = ['engines', 'services', 'actors', 'adapters', 'gateways', 'lab', 'dashboard', 'quorate'];
+const CHUNK_PER_ENTRY = [
+  'cli',
+  'scenarios',
+  'engines',
+  'services',
+  'actors',
+  'adapters',
+  'gateways',
+  'lab',
+  'dashboard',
+  'quorate',
+];
 
 /**
  * Node.js compiles a chunk of this size, measured before minification, in about the time that it needs to find and open
@@ -48,6 +60,17 @@ const INLINED = /^(@exodus\/bytes|devalue|@bufbuild\/protobuf)(\/|$)/;
 /** Whether an import names a built-in module, or a third-party package that is not inlined. @param {string} id */
 const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/)/.test(id) && !INLINED.test(id);
 
+/**
+ * The command inlines its own libraries. As dependencies they would add some thirty packages to every installation.
+ *
+ * @param {string} id
+ */
+const isForeignToCommand = (id) =>
+  Object.keys(dependencies).some((name) => `${id}/`.startsWith(`${name}/`)) || OPTIONAL_IMPORTS.includes(id);
+
+/** Whether a module belongs to the command or to a library. @param {string} id */
+const isOutsideLibrary = (id) => id.startsWith(join(ROOT, 'packages/cli')) || id.includes('node_modules');
+
 /** Maps output names to compiled files. @param {'.js' | '.d.ts'} extension @returns {Record<string, string>} */
 const entryPoints = (extension) => ({
   index: join(COMPILED, `index${extension}`),
@@ -57,19 +80,17 @@ const entryPoints = (extension) => ({
 });
 
 /**
- * The `quorate` command. It is a separate bundle, split by subcommand, because loading hundreds of small files takes
- * longer than most subcommands run. A checkout and the installed package run the same files.
+ * The `quorate` command of a checkout. It is a bundle, split by subcommand, because loading hundreds of small files
+ * takes longer than most subcommands run.
  *
  * @returns {Promise<Bundle>}
  */
 export async function command() {
   /** @type {InputOptions} */
   const input = {
-    input: join(ROOT, 'packages/cli/dist/main.js'),
+    input: COMMAND,
     platform: 'node',
-    // The other libraries are inlined. As dependencies they would add some thirty packages to every installation.
-    external: (id) =>
-      Object.keys(dependencies).some((name) => `${id}/`.startsWith(`${name}/`)) || OPTIONAL_IMPORTS.includes(id),
+    external: isForeignToCommand,
     preserveEntrySignatures: 'allow-extension',
   };
   const output = { dir: join(COMPILED, 'cli'), comments: false, keepNames: true, chunkFileNames: '[name].js' };
@@ -79,18 +100,16 @@ export async function command() {
   const imports = chunks.find(({ name }) => name === 'main')?.imports ?? [];
   const startup = new Set(chunks.flatMap(({ fileName, moduleIds }) => (imports.includes(fileName) ? moduleIds : [])));
   const codeSplitting = groupBy((id) => (small.has(id) ? (startup.has(id) ? 'startup' : 'shared') : null));
-  // Only variables are shortened. Lines and the names of functions remain, so stack traces are readable.
-  const minify = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
   return {
     ...input,
     plugins: [externalSites, fileUrls(), licenseFile()],
-    output: [{ ...output, codeSplitting, minify }],
+    output: [{ ...output, codeSplitting }],
   };
 }
 
 /**
- * The lab and the dashboard find their static files relative to their own modules, which are in another place in each
- * kind of installation. Both manifests of `quorate` map `#lab` and `#dashboard-site` to the right module.
+ * The lab and the dashboard find their static files relative to their own modules, which must therefore stay outside the
+ * command's bundle. The manifest of `quorate` maps `#lab` and `#dashboard-site` to them.
  *
  * @type {Plugin}
  */
@@ -107,9 +126,9 @@ const externalSites = {
 
 /**
  * The library, as ES modules and as CommonJS. All entry points of one format share their chunks, so each class exists
- * once.
+ * once. The ES modules include the command, which would otherwise be a third copy of most of the code.
  *
- * @returns {Promise<Bundle>}
+ * @returns {Promise<Bundle[]>}
  */
 export async function library() {
   const eager = await eagerModules();
@@ -121,32 +140,46 @@ export async function library() {
     minifyInternalExports: false,
     codeSplitting: groupBy((id) => (eager.has(id) ? 'main' : chunkOf(id))),
   };
-  return {
-    input: {
-      ...entryPoints('.js'),
-      index: join(COMPILED, 'entry/node.js'),
-      bundler: join(COMPILED, 'entry/bundler.js'),
-      browser: join(COMPILED, 'entry/browser.js'),
-      lab: join(COMPILED, 'entry/lab.js'),
-    },
-    platform: 'node',
-    external: isForeign,
-    preserveEntrySignatures: 'allow-extension',
-    plugins: [fileUrls(), licenseFile()],
-    output: [
-      { ...common, format: 'esm', chunkFileNames: 'chunks/[name].js', plugins: [pureInitializers()] },
-      {
-        ...common,
-        format: 'cjs',
-        entryFileNames: '[name].cjs',
-        chunkFileNames: 'chunks/[name].cjs',
-        // Jest rejects import() unless it runs with an experimental flag.
-        dynamicImportInCjs: false,
-        // Node.js and bundlers load the ES modules, so this second copy of the code need not be readable.
-        minify: { compress: false, mangle: { keepNames: true } },
-      },
-    ],
+  const entries = {
+    ...entryPoints('.js'),
+    index: join(COMPILED, 'entry/node.js'),
+    bundler: join(COMPILED, 'entry/bundler.js'),
+    browser: join(COMPILED, 'entry/browser.js'),
   };
+  /** @type {InputOptions} */
+  const input = { input: entries, platform: 'node', external: isForeign, preserveEntrySignatures: 'allow-extension' };
+  return [
+    {
+      ...input,
+      input: { ...entries, command: COMMAND },
+      external: (id, importer = '') => (isOutsideLibrary(importer) ? isForeignToCommand(id) : isForeign(id)),
+      plugins: [fileUrls(), licenseFile()],
+      output: [
+        {
+          ...common,
+          format: 'esm',
+          chunkFileNames: 'chunks/[name].js',
+          plugins: [pureInitializers()],
+        },
+      ],
+    },
+    {
+      ...input,
+      plugins: [fileUrls()],
+      output: [
+        {
+          ...common,
+          format: 'cjs',
+          entryFileNames: '[name].cjs',
+          chunkFileNames: 'chunks/[name].cjs',
+          // Jest rejects import() unless it runs with an experimental flag.
+          dynamicImportInCjs: false,
+          // Node.js and bundlers load the ES modules, so this second copy of the code need not be readable.
+          minify: { compress: false, mangle: { keepNames: true } },
+        },
+      ],
+    },
+  ];
 }
 
 /**

@@ -128,6 +128,7 @@ function wrongDependency(repo, path, specifier) {
     own?.['dependencies'],
     own?.['peerDependencies'],
     own?.['optionalDependencies'],
+    own?.['imports'],
     ...(isPublished ? [] : [own?.['devDependencies'], root?.['devDependencies']]),
   ];
   if (declared.some((names) => names !== undefined && name in names)) return undefined;
