@@ -42,6 +42,7 @@ import { Stream } from './features/stream/stream.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
 import type { WorkflowOptions } from './features/workflow/options.ts';
+import type { WorkflowSignals } from './features/workflow/schemas.ts';
 import type { WorkflowFunction } from './features/workflow/scope.ts';
 import { Workflow } from './features/workflow/workflow.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
@@ -427,11 +428,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * orders.work();
    * await orders.start(order.id, order);
    */
-  workflow<I = void, R = unknown>(
+  workflow<I = void, R = unknown, S extends WorkflowSignals = WorkflowSignals, In = I>(
     name: string,
-    run: WorkflowFunction<I, R, Tx> & NoInfer<StoredInput<I>>,
-    options?: WorkflowOptions<Tx>,
-  ): Workflow<I, StoredValue<R>, Tx> {
+    run: WorkflowFunction<I, R, Tx, NoInfer<S>, NoInfer<In>> & NoInfer<StoredInput<I>>,
+    options?: WorkflowOptions<Tx, S, In, I>,
+  ): Workflow<In, StoredValue<R>, Tx, S> {
     return new Workflow(this.#context, name, run, options);
   }
 

@@ -124,6 +124,8 @@ export type { Stream } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
 export type {
   WorkflowOptions,
+  WorkflowRedriveOptions,
+  WorkflowRequestOptions,
   WorkflowSignalOptions,
   WorkflowStartOptions,
   WorkflowWorkOptions,
@@ -138,6 +140,12 @@ export type {
 } from './features/workflow/run-info.ts';
 export type { WorkflowRuns } from './features/workflow/runs.ts';
 export type {
+  WorkflowSignalArguments,
+  WorkflowSignalInput,
+  WorkflowSignals,
+  WorkflowSignalValue,
+} from './features/workflow/schemas.ts';
+export type {
   WorkflowAttempt,
   WorkflowAttemptOptions,
   WorkflowCallOptions,
@@ -146,6 +154,7 @@ export type {
   WorkflowLimitOptions,
   WorkflowReceiveOptions,
   WorkflowReference,
+  WorkflowRequest,
   WorkflowScope,
   WorkflowStepAttempt,
   WorkflowStepOptions,

@@ -7,6 +7,7 @@ import type { Step } from '../features/saga/steps.ts';
 import type { StreamOptions } from '../features/stream/options.ts';
 import type { Stream } from '../features/stream/stream.ts';
 import type { WorkflowOptions } from '../features/workflow/options.ts';
+import type { WorkflowSignals } from '../features/workflow/schemas.ts';
 import type { WorkflowFunction } from '../features/workflow/scope.ts';
 import type { Workflow } from '../features/workflow/workflow.ts';
 import type { StoredInput, StoredValue } from '../runtime/values/stored.ts';
@@ -25,11 +26,11 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   /** See {@link Coordinator.stream}. */
   stream<E = unknown, In = E>(name: string, options?: StreamOptions<In, E>): Stream<E, Tx, Own, In>;
   /** See {@link Coordinator.workflow}. */
-  workflow<I = void, R = unknown>(
+  workflow<I = void, R = unknown, S extends WorkflowSignals = WorkflowSignals, In = I>(
     name: string,
-    run: WorkflowFunction<I, R, Own> & NoInfer<StoredInput<I>>,
-    options?: WorkflowOptions<Own>,
-  ): Workflow<I, StoredValue<R>, Tx>;
+    run: WorkflowFunction<I, R, Own, NoInfer<S>, NoInfer<In>> & NoInfer<StoredInput<I>>,
+    options?: WorkflowOptions<Own, S, In, I>,
+  ): Workflow<In, StoredValue<R>, Tx, S>;
   /** See {@link Coordinator.sagas}. */
   sagas<I = unknown, R = unknown>(
     name: string,

@@ -25,6 +25,7 @@ import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
 import { valueCases } from './values.ts';
+import { workflowContinuationCases } from './workflow-continuation.ts';
 import { workflowDeploymentCases } from './workflow-deployments.ts';
 import { workflowListCases } from './workflow-lists.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
@@ -73,6 +74,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowStorageCases,
     ...workflowListCases,
     ...workflowDeploymentCases,
+    ...workflowContinuationCases,
     ...scheduleCases.workflows,
     ...workflowStepCases,
     ...valueCases.workflows,

@@ -9,8 +9,10 @@ export {
   type WorkflowEntry,
   type WorkflowMessage,
   type WorkflowOutcome,
+  type WorkflowRedrive,
   workflowCallKey,
 } from '../workflow/journal.ts';
+export { type ContinuedJournal, continuedJournal, failedCallOf } from '../workflow/redrive.ts';
 export { WorkflowReplay } from '../workflow/replay.ts';
 export {
   CommitCoordinator,

@@ -1,7 +1,7 @@
 /** The state of one call of a workflow function, or of one compensation. */
 import type { WorkflowCall, WorkflowCallEntry, WorkflowCallId } from './journal.ts';
 
-export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'compensates' | 'isCleanup'> {
+export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compensates' | 'isCleanup'> {
   readonly id: WorkflowCallId;
   /** Its place among the calls of the run. */
   readonly sequence: number;
@@ -33,6 +33,7 @@ export const newCall = <E>(id: WorkflowCallId, sequence: number, call: Partial<W
   id,
   sequence,
   waitMs: call.waitMs,
+  endMs: call.endMs,
   workflow: call.workflow,
   compensates: call.compensates,
   isCleanup: call.isCleanup,

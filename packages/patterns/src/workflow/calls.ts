@@ -120,7 +120,8 @@ export class Calls<E> {
   }
 
   #start(call: Call<E>, nowMs: number): WorkflowEffect<E> {
-    const { id, waitMs } = call;
+    const { id, endMs } = call;
+    const waitMs = endMs === undefined ? call.waitMs : Math.max(0, endMs - nowMs);
     if (isWait(id)) {
       const deadline = waitMs === undefined ? undefined : { untilMs: nowMs + waitMs };
       return { kind: 'record', entry: { kind: 'waiting', ...deadline, call: id, atMs: nowMs } };

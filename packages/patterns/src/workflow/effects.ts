@@ -1,10 +1,14 @@
 /** What a `WorkflowReplay` tells its driver. `E` is the stored form of an error. */
-import type { WorkflowCallId, WorkflowEntry, WorkflowOutcome } from './journal.ts';
+import type { WorkflowCallEntry, WorkflowCallId, WorkflowEntry, WorkflowOutcome } from './journal.ts';
 
 /** What the driver of a `WorkflowReplay` must do. */
 export type WorkflowEffect<E = unknown> =
   /** Resolve or reject the promise of a call. */
-  | { readonly kind: 'deliver'; readonly call: WorkflowCallId; readonly outcome: WorkflowOutcome<E> }
+  | {
+      readonly kind: 'deliver';
+      readonly call: WorkflowCallId;
+      readonly outcome: WorkflowCallEntry<E> & WorkflowOutcome<E>;
+    }
   /** Reject the promise of a cancelled call. `error` is set if the whole run was cancelled. */
   | { readonly kind: 'reject'; readonly call: WorkflowCallId; readonly error: E | undefined }
   /** Append the entry, and pass it to `recorded()`. */
@@ -49,6 +53,8 @@ export interface WorkflowDefect<E = unknown> {
   readonly why: string;
   /** The error behind it, if there is one. */
   readonly error?: E | undefined;
+  /** Set if it is an ordinary failure, at which the run was asked to pause. */
+  readonly isPause?: boolean | undefined;
 }
 
 /** What a `WorkflowReplay` needs next. */

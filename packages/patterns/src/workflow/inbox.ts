@@ -54,6 +54,12 @@ export class WorkflowInbox<E> {
     return this.#signals.first;
   }
 
+  /** The positions of the signals that have not been received, in the order in which they would be. */
+  get unreadSignals(): number[] {
+    const letters = [...this.#unread.values()].filter(({ message }) => message.kind === 'signal');
+    return letters.sort(compareLetters).map(({ position }) => position);
+  }
+
   /** The earliest report of a defect that has not stopped the run yet. */
   get defect(): Letter<E, 'defect'> | undefined {
     return this.#defects.size === 0 ? undefined : this.#defects.values().next().value;
@@ -62,11 +68,9 @@ export class WorkflowInbox<E> {
   add(message: WorkflowMessage<E>): void {
     const position = this.#length++;
     const isConsumed = this.#consumed.delete(position);
-    if (this.#ids.has(message.id)) return;
+    if (message.kind === 'ignored' || this.#ids.has(message.id)) return;
     this.#ids.add(message.id);
-    const isTransactional = message.kind === 'signal' && message.isTransactional === true;
-    if (!isTransactional) this.#latestMs = Math.max(this.#latestMs, message.atMs);
-    const orderMs = isTransactional ? message.atMs : this.#latestMs;
+    const orderMs = this.#orderOf(message);
     if (isConsumed) return;
     if (message.kind === 'cancel') this.cancellation ??= { message, position, orderMs };
     else if (message.kind === 'defect') this.#defects.set(position, { message, position, orderMs });
@@ -76,6 +80,13 @@ export class WorkflowInbox<E> {
       if (message.kind === 'signal') this.#signals.add(letter);
       this.#change(addressOf(letter), ({ letters }) => letters.add(letter));
     }
+  }
+
+  #orderOf(message: WorkflowMessage<E>): number {
+    if (message.kind === 'signal' && message.isCarried === true) return Number.MIN_SAFE_INTEGER;
+    if (message.kind === 'signal' && message.isTransactional === true) return message.atMs;
+    this.#latestMs = Math.max(this.#latestMs, message.atMs);
+    return this.#latestMs;
   }
 
   consume(position: number): void {

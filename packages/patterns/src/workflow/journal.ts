@@ -4,7 +4,7 @@
  */
 
 /** What a workflow function can ask for. A `compensation` is not called by the function: it undoes another call. */
-export type WorkflowCallType = 'step' | 'transaction' | 'sleep' | 'receive' | 'child' | 'compensation';
+export type WorkflowCallType = 'step' | 'transaction' | 'sleep' | 'receive' | 'reply' | 'child' | 'compensation';
 
 /** Identifies a call within its run. A compensation has the name and occurrence of the call that it undoes. */
 export interface WorkflowCallId {
@@ -20,6 +20,8 @@ export interface WorkflowCall {
   readonly name: string;
   /** The duration of a `sleep`, or the timeout of a `receive`, in milliseconds. */
   readonly waitMs?: number | undefined;
+  /** The end of a `sleep` that has no duration. */
+  readonly endMs?: number | undefined;
   /** The workflow that a `child` runs. */
   readonly workflow?: string | undefined;
   /** Whether the call has a compensation. */
@@ -64,11 +66,36 @@ export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
   readonly hasReported?: true;
   /** The position in the inbox of the message that ended the call. A receive that is done without one has timed out. */
   readonly message?: number | undefined;
+  /** The `replyTo` of that message. */
+  readonly replyTo?: string | undefined;
+  /** Set for a step, a transaction or a child that cleans up. */
+  readonly isCleanup?: true | undefined;
+  /** Set for a failure while other calls had not ended. */
+  readonly isConcurrent?: true | undefined;
+  /** For a child, the epoch in its id. Left out if it is 0. */
+  readonly epoch?: number | undefined;
 };
+
+/** Continues a run that had ended or was paused. `continuedJournal()` applies it, so a replay never sees it. */
+export interface WorkflowRedrive {
+  readonly kind: 'redriven';
+  readonly atMs: number;
+  /** The calls that must not be taken for their earlier executions get this number. */
+  readonly epoch: number;
+  /** The call whose failure has ended the function. */
+  readonly failed?: WorkflowCallId | undefined;
+  /** This call, and all that began after it, are rewound. */
+  readonly rewound?: WorkflowCallId | undefined;
+}
 
 /** An entry of the journal. */
 export type WorkflowEntry<E = unknown> =
   | WorkflowCallEntry<E>
+  | WorkflowRedrive
+  /** Precedes all other entries, if the function depends on the time of its start, or on a `value` of the driver. */
+  | { readonly kind: 'begun'; readonly atMs: number; readonly value?: unknown }
+  /** The function has thrown, and the run is stuck instead of being compensated. It only informs a redrive. */
+  | { readonly kind: 'paused'; readonly error: E; readonly atMs: number }
   /** With `cancelling` a cancellation takes effect. With `aborted` the function has ended, and will be compensated. */
   | { readonly kind: 'cancelling' | 'aborted'; readonly error: E; readonly atMs: number }
   /** A cancellation in the first format. It rejects all calls together, and lets the function run further steps. */
@@ -86,8 +113,20 @@ export type WorkflowMessage<E = unknown> = { readonly id: string; readonly atMs:
       readonly value?: unknown;
       /** It reached the inbox only after a commit, so `atMs` gives its place among the others. */
       readonly isTransactional?: boolean | undefined;
+      /** It was sent again across a restart, and comes before all signals that were not. */
+      readonly isCarried?: boolean | undefined;
+      /** Where its sender expects a reply. */
+      readonly replyTo?: string | undefined;
     }
-  | { readonly kind: 'result'; readonly call: WorkflowCallId; readonly outcome: WorkflowOutcome<E> }
+  /** Takes the position of a message that the run must not see. */
+  | { readonly kind: 'ignored' }
+  | {
+      readonly kind: 'result';
+      readonly call: WorkflowCallId;
+      readonly outcome: WorkflowOutcome<E>;
+      /** That of the child's `waiting` entry. */
+      readonly epoch?: number | undefined;
+    }
   | { readonly kind: 'cancel'; readonly error: E }
   /** The function has misbehaved while the run was waiting. */
   | { readonly kind: 'defect'; readonly error: E; readonly why: string }
@@ -100,3 +139,6 @@ export const workflowCallKey = ({ type, name, occurrence = 0 }: WorkflowCallId):
 /** Describes a call for people, such as `step "reserve"` or `sleep "poll" #3`. */
 export const describeWorkflowCall = ({ type, name, occurrence }: WorkflowCallId): string =>
   `${type} ${JSON.stringify(name)}${occurrence === undefined ? '' : ` #${occurrence + 1}`}`;
+
+/** Returns when the work behind an entry began. */
+export const startOf = (entry: WorkflowEntry): number => entry.atMs - ('call' in entry ? (entry.tookMs ?? 0) : 0);

@@ -22,6 +22,7 @@ import { Calls } from './calls.ts';
 import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
 import {
   describeWorkflowCall,
+  startOf,
   type WorkflowCall,
   type WorkflowCallEntry,
   type WorkflowCallId,
@@ -35,6 +36,9 @@ import {
 const SHOWN_MAX = 5;
 /** Cancelled code that has caught this many rejections, one after the other, gets no more. */
 const REJECTIONS_MAX = 10_000;
+
+/** The entries at which the function can continue. */
+const TIMED: readonly string[] = ['done', 'failed', 'abandoned', 'cancelling', 'cancelled'];
 
 const FOREIGN_AWAIT = 'awaits something that is not a workflow call';
 
@@ -68,6 +72,11 @@ export class WorkflowReplay<E = unknown> {
   #cancelled: { readonly kind: string; readonly error: E } | undefined;
   #closed: { readonly kind: 'returned' } | { readonly kind: 'aborted'; readonly error: E } | undefined;
   #stuck: WorkflowDefect<E> | undefined;
+  /** The time of the latest outcome or cancellation, or else that of the start, once it has been asked for. */
+  #timeMs: number | undefined;
+  /** Set while the function has used the time of its start, and no entry has it yet. */
+  #needsBegun = false;
+  #deadline: { readonly atMs: number; readonly error: E } | undefined;
 
   /** Whether a durable entry has not been applied yet. */
   get isReplaying(): boolean {
@@ -95,6 +104,25 @@ export class WorkflowReplay<E = unknown> {
       ({ id, phase }) => id.type === 'child' && phase === 'waiting',
     );
     return started.map(({ id, workflow }) => ({ call: id, workflow: workflow! }));
+  }
+
+  /** The positions in the inbox of the signals that have not been received, in the order in which they would be. */
+  get unreadSignals(): number[] {
+    return this.#agenda.inbox.unreadSignals;
+  }
+
+  /** Returns the time as the function sees it, which is the same in every replay. */
+  time(nowMs: number): number {
+    if (this.#timeMs !== undefined) return this.#timeMs;
+    const first = this.#entries[this.#index];
+    this.#needsBegun = first === undefined;
+    this.#timeMs = first === undefined ? nowMs : startOf(first);
+    return this.#timeMs;
+  }
+
+  /** Cancels the run with `error` at that time, as a message would. */
+  setDeadline(atMs: number, error: E): void {
+    this.#deadline = { atMs, error };
   }
 
   /** Whether a call has been made and has not ended. */
@@ -151,8 +179,11 @@ export class WorkflowReplay<E = unknown> {
 
   /** Registers a call of the function, and returns its id. */
   call(call: WorkflowCall): WorkflowCallId {
-    const { type, waitMs, isCleanup, isCancelled } = call;
-    assert(waitMs === undefined ? type !== 'sleep' : waitMs >= 0, 'waitMs must be a number >= 0');
+    const { type, waitMs, endMs, isCleanup, isCancelled } = call;
+    assert(
+      waitMs === undefined ? type !== 'sleep' || endMs !== undefined : waitMs >= 0,
+      'waitMs must be a number >= 0',
+    );
     const id = this.#calls.nextId(call);
     const isFirstFormat = this.#cancelled?.kind === 'cancelled';
     if (isFirstFormat && isCleanup !== true && (isWait(id) || type === 'child')) this.#drop();
@@ -211,7 +242,9 @@ export class WorkflowReplay<E = unknown> {
 
   #shift(): WorkflowEntry<E> {
     const entry = this.#entries[this.#index++]!;
-    this.#applied++;
+    if (entry.kind !== 'begun') this.#applied++;
+    this.#timeMs ??= startOf(entry);
+    if (TIMED.includes(entry.kind)) this.#timeMs = Math.max(this.#timeMs, entry.atMs);
     if (!this.isReplaying) {
       this.#entries = [];
       this.#index = 0;
@@ -245,6 +278,9 @@ export class WorkflowReplay<E = unknown> {
     if (this.#cancelled === undefined && this.#end === undefined) this.#rejectionRounds = 0;
     if ('call' in entry) return this.#applyToCall(entry);
     switch (entry.kind) {
+      case 'begun':
+      case 'paused':
+        return [];
       case 'cancelling':
       case 'cancelled':
         return this.#applyCancellation(entry);
@@ -323,7 +359,7 @@ export class WorkflowReplay<E = unknown> {
   ): WorkflowEffect<E>[] {
     const { id, cancellation } = call;
     if (entry.message !== undefined) this.#agenda.inbox.consume(entry.message);
-    const isStep = id.type === 'step' || id.type === 'transaction';
+    const isStep = id.type === 'step' || id.type === 'transaction' || id.type === 'reply';
     if (isStep && entry.kind !== 'abandoned') this.#steppedAtMs = entry.atMs;
     if (call.compensates === true) call.outcome = entry;
     this.#calls.move(call, 'over');
@@ -360,6 +396,11 @@ export class WorkflowReplay<E = unknown> {
 
   /** Decides what happens next, once the function has seen the whole journal. */
   #decide(nowMs: number): WorkflowEffect<E>[] {
+    if (this.#needsBegun) {
+      this.#needsBegun = false;
+      return [{ kind: 'record', entry: { kind: 'begun', atMs: this.#timeMs! } }];
+    }
+    this.#checkDeadline();
     const calls = this.#calls;
     const isOpen = this.#cancelled === undefined && this.#closed === undefined;
     const cancel = isOpen ? this.#agenda.inbox.cancellation : undefined;
@@ -388,6 +429,17 @@ export class WorkflowReplay<E = unknown> {
     return events.length > 0 ? this.#decide(nowMs) : cancelling();
   }
 
+  /** The deadline takes effect only when all earlier messages are known. */
+  #checkDeadline(): void {
+    if (this.#deadline === undefined || this.#deadline.atMs > this.#agenda.asOfMs) return;
+    const { atMs, error } = this.#deadline;
+    const message = { kind: 'cancel', id: 'deadline', error, atMs } as const;
+    const { inbox } = this.#agenda;
+    if (inbox.cancellation === undefined || atMs < inbox.cancellation.orderMs)
+      inbox.cancellation = { message, position: Number.MAX_SAFE_INTEGER, orderMs: atMs };
+    this.#deadline = undefined;
+  }
+
   #reportedDefect(nowMs: number): WorkflowEntry<E> | undefined {
     const { defect, cancellation } = this.#agenda.inbox;
     if (defect === undefined || cancellation !== undefined) return undefined;
@@ -405,7 +457,7 @@ export class WorkflowReplay<E = unknown> {
 
   #effectOf(event: AgendaEvent<E>, atMs: number): WorkflowEffect<E> | undefined {
     if (event.kind === 'attempt')
-      return event.entry === undefined ? { kind: 'commit', call: event.id } : { kind: 'record', entry: event.entry };
+      return event.entry === undefined ? { kind: 'commit', call: event.id } : this.#record(event.entry);
     const call = event.call.id;
     if (event.kind === 'timer') {
       if (isWait(call)) return { kind: 'record', entry: { kind: 'done', call, atMs } };
@@ -415,14 +467,21 @@ export class WorkflowReplay<E = unknown> {
     this.#calls.skipStart(event.call);
     const { message, position } = event.letter;
     const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
-    const entry = { ...outcome, call, atMs, message: position };
+    const replyTo = message.kind === 'signal' ? message.replyTo : undefined;
+    const entry = { ...outcome, call, atMs, message: position, ...(replyTo !== undefined && { replyTo }) };
     const isAbandoned = entry.kind === 'failed' && event.call.cancellation !== undefined;
-    return { kind: 'record', entry: isAbandoned ? { ...entry, kind: 'abandoned' } : entry };
+    return this.#record(isAbandoned ? { ...entry, kind: 'abandoned' } : entry);
+  }
+
+  #record(entry: WorkflowCallEntry<E>): WorkflowEffect<E> {
+    const isConcurrent = entry.kind === 'failed' && this.#calls.open.size > 1;
+    return { kind: 'record', entry: isConcurrent ? { ...entry, isConcurrent } : entry };
   }
 
   #rest(): WorkflowProgress<E> {
     if (this.#stuck !== undefined) return { kind: 'stuck', ...this.#stuck };
-    const { untilMs } = this.#agenda;
+    const dueMs = Math.min(this.#agenda.untilMs ?? Infinity, this.#deadline?.atMs ?? Infinity);
+    const untilMs = dueMs === Infinity ? undefined : dueMs;
     if (this.#calls.open.size > 0) return { kind: this.#calls.busy > 0 ? 'busy' : 'waiting', untilMs };
     if (this.#end === undefined) return { kind: 'stuck', why: `the function ${FOREIGN_AWAIT}` };
     if (this.#closed?.kind !== 'aborted') return { kind: 'finished', outcome: this.#end, isCancelled: false };

@@ -23,6 +23,8 @@ export interface ListingFlags {
   readonly follow?: boolean;
   readonly after?: string;
   readonly unencoded?: boolean;
+  readonly fromStep?: string;
+  readonly dedupeKey?: string;
   readonly id?: string;
   readonly idPrefix?: string;
   readonly input?: string;

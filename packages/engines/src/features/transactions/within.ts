@@ -16,6 +16,7 @@ import type { StreamEntry } from '../stream/events.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/options.ts';
 import type { WorkflowRuns } from '../workflow/runs.ts';
+import type { WorkflowSignalArguments, WorkflowSignalInput } from '../workflow/schemas.ts';
 import type { Workflow } from '../workflow/workflow.ts';
 import { syncStoresOf } from './sync-stores.ts';
 
@@ -63,8 +64,8 @@ export class Within<Tx = never> {
   }
 
   /** Starts a run, like {@link Workflow.start}, unless one with this id exists. */
-  start<I, R, Own>(
-    workflow: Workflow<I, R, Own>,
+  start<I, R, Own, S>(
+    workflow: Workflow<I, R, Own, S>,
     id: string,
     input: NoInfer<I>,
     options: Omit<WorkflowStartOptions, 'tx'> = {},
@@ -73,6 +74,12 @@ export class Within<Tx = never> {
   }
 
   /** Sends a value to a run, like {@link WorkflowRuns.signal}. A worker delivers it after the commit. */
+  signal<I, R, Own, S, Name extends keyof S & string>(
+    workflow: Workflow<I, R, Own, S> | WorkflowRuns<I, R, Own, S>,
+    id: string,
+    name: Name,
+    ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, Omit<WorkflowSignalOptions, 'tx'>>
+  ): void;
   signal<I, R, Own>(
     workflow: WorkflowRuns<I, R, Own>,
     id: string,

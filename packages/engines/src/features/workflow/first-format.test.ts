@@ -20,7 +20,7 @@ function inboxOf(id: string, journal: readonly Entry[]): Message[] {
     const { call, atMs } = entry;
     const value = entry.kind === 'done' ? entry.value : undefined;
     if (call.type === 'receive') return [{ kind: 'signal', id: `${entry.message}`, name: call.name, value, atMs }];
-    return [resultMessage(call, entry.kind === 'done' ? { kind: 'done', value } : entry, atMs)];
+    return [resultMessage({ call }, entry.kind === 'done' ? { kind: 'done', value } : entry, atMs)];
   });
 }
 

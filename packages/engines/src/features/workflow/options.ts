@@ -3,12 +3,27 @@ import { VERSION_MAX } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import { checkInteger, type QueueJobOptions, type QueueWorkOptions } from '../queue/options.ts';
+import {
+  checkInteger,
+  type QueueJobOptions,
+  type QueueResultOptions,
+  type QueueWorkOptions,
+} from '../queue/options.ts';
+import { checkSchema, type QueueSchema } from '../queue/schema.ts';
+import type { WorkflowRunState } from './run-info.ts';
+import { checkSignals, type WorkflowSignals } from './schemas.ts';
 import type { WorkflowAttemptOptions, WorkflowFunction } from './scope.ts';
 import { DEFAULT_LIMITS } from './storage/format.ts';
 
 /** Options of `shared.workflow()`. */
-export interface WorkflowOptions<Tx = never> extends WorkflowAttemptOptions {
+export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = WorkflowSignals, In = unknown, I = In>
+  extends WorkflowAttemptOptions {
+  /** A Standard Schema for the input. `start()` rejects what it does not accept, and the function gets its output. */
+  readonly schema?: QueueSchema<In, I> | undefined;
+  /** A Standard Schema for each signal and request, by name. Other names are then refused, and do not compile. */
+  readonly signals?: S | undefined;
+  /** With `stuck`, a run whose function throws waits for `redrive()` or `cancel()`. Default `compensate`. */
+  readonly whenFailed?: 'compensate' | 'stuck' | undefined;
   /** The version of the function. Raise it when you add, remove, rename or reorder calls. Default 1. */
   readonly version?: number | undefined;
   /** The functions of earlier versions, by version number, for runs that started with them and have not finished. */
@@ -31,6 +46,8 @@ export interface WorkflowOptions<Tx = never> extends WorkflowAttemptOptions {
 /** Options of {@link Workflow.start}. With a `key`, runs are ordered or limited like the jobs of a queue. */
 export interface WorkflowStartOptions<Tx = never>
   extends Pick<QueueJobOptions, 'delayMs' | 'runAt' | 'priority' | 'key' | 'keyConcurrentMax'> {
+  /** Cancels the run if it has not finished this many milliseconds after it was due. Unlimited by default. */
+  readonly deadlineMs?: number | undefined;
   /** An open transaction of the application. The run starts only if it commits. */
   readonly tx?: Tx | undefined;
 }
@@ -41,6 +58,20 @@ export interface WorkflowSignalOptions<Tx = never> {
   readonly dedupeKey?: string | undefined;
   /** An open transaction of the application. A worker delivers the signal after it has committed. */
   readonly tx?: Tx | undefined;
+}
+
+/** Options of {@link WorkflowRuns.request}. */
+export interface WorkflowRequestOptions extends QueueResultOptions {
+  /** A run receives only the first request of a name with this key. The others get its reply, for seven days. */
+  readonly dedupeKey?: string | undefined;
+}
+
+/** Options of {@link WorkflowRuns.redrive}. */
+export interface WorkflowRedriveOptions {
+  /** Repeats this call and all later ones, with new keys. For a name that is used several times, pass `name#2`. */
+  readonly fromStep?: string | undefined;
+  /** Does nothing unless the run is in this state. */
+  readonly state?: WorkflowRunState | undefined;
 }
 
 /** Options of {@link Workflow.work}. */
@@ -58,6 +89,9 @@ export const ATTEMPT_OPTIONS: Names<WorkflowAttemptOptions> = { attemptsMax: tru
 
 const OPTIONS: Names<WorkflowOptions> = {
   ...ATTEMPT_OPTIONS,
+  schema: true,
+  signals: true,
+  whenFailed: true,
   version: true,
   before: true,
   entriesMax: true,
@@ -78,6 +112,9 @@ export interface Definition {
   readonly version: number;
   readonly functions: ReadonlyMap<number, WorkflowFunction<never, unknown, unknown>>;
   readonly attempts: WorkflowAttemptOptions;
+  readonly schema: QueueSchema | undefined;
+  readonly signals: ReadonlyMap<string, QueueSchema> | undefined;
+  readonly whenFailed: 'compensate' | 'stuck';
   readonly entriesMax: number;
   readonly sizeMaxBytes: number;
   readonly outputMaxBytes: number;
@@ -98,12 +135,18 @@ export function definitionOf(
     if (functions.has(Number(number))) throw invalid(`before has the current version, ${version}: raise version`);
     functions.set(checkInteger('a version number in before', Number(number), 1, VERSION_MAX), earlier);
   }
+  const { schema, signals, whenFailed = 'compensate' } = options;
+  if (whenFailed !== 'compensate' && whenFailed !== 'stuck')
+    throw invalid(`whenFailed must be "compensate" or "stuck", not ${shown(whenFailed)}`);
   return {
     context,
     name: checkWorkflowName(name),
     version,
     functions,
     attempts: checkAttempts(options),
+    schema: schema === undefined ? undefined : checkSchema(schema),
+    signals: signals === undefined ? undefined : checkSignals(signals),
+    whenFailed,
     entriesMax: checkInteger('entriesMax', options.entriesMax ?? DEFAULT_LIMITS.entriesMax, 1),
     sizeMaxBytes: checkInteger('sizeMaxBytes', options.sizeMaxBytes ?? DEFAULT_LIMITS.sizeMaxBytes, 1),
     outputMaxBytes: checkInteger('outputMaxBytes', options.outputMaxBytes ?? OUTPUT_MAX_BYTES, 1024),

@@ -1,10 +1,13 @@
 /** Checks code against the journal of a run. No step runs, and nothing is written. */
 
+import { continuedJournal } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { isSameValue } from '../../runtime/values/compare.ts';
-import { type Values, WITHOUT_CODEC } from '../../runtime/values/values.ts';
+import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import { describeDefect, FunctionHost, isDelivery } from './execution/function-host.ts';
+import { seedOf } from './execution/random.ts';
 import type { Definition } from './options.ts';
+import { pendingRedrive } from './redrive.ts';
 import { type Entry, FORMAT, type Outcome, type RunData, runDataOf } from './storage/format.ts';
 import { packItem, unpackItem } from './storage/records.ts';
 
@@ -18,6 +21,8 @@ export interface WorkflowHistory {
   readonly version: number;
   /** The input of the run, if it is plain JSON. Otherwise it is stored in a field of its own. */
   readonly input?: unknown;
+  /** Determines the results of `wf.random()`. */
+  readonly seed?: string | undefined;
   /** The entries, in order. */
   readonly journal: readonly unknown[];
   /** What the function returned, if the run has completed. The journal says if it has failed or was cancelled. */
@@ -33,24 +38,43 @@ export interface WorkflowReplayReport {
 }
 
 /** @param entries The journal of the job. */
-export function historyOf(values: Values, job: StoredQueueJob, entries: readonly Entry[]): WorkflowHistory {
-  const { format, id, version, input } = runDataOf(values, job, 'decode') as RunData;
+export function historyOf(
+  { context: { values }, name }: Definition,
+  job: StoredQueueJob,
+  stored: readonly Entry[],
+): WorkflowHistory {
+  const data = runDataOf(values, job, 'decode') as RunData;
+  const { format, id, version, input } = data;
+  const { entries } = continuedJournal(stored.concat(pendingRedrive(data, stored, 0) ?? []));
   // A `running` entry only informs people.
   const journal = entries.filter(({ kind }) => kind !== 'running').map((entry) => packItem(WITHOUT_CODEC, entry));
   const end = job.state === 'completed' && packItem(WITHOUT_CODEC, { kind: 'done', value: values.decode(job.result) });
-  return WITHOUT_CODEC.pack({ format, id, version, input, journal, ...(end && { end }) }, ['input']);
+  return WITHOUT_CODEC.pack({ format, id, version, input, seed: seedOf(name, data), journal, ...(end && { end }) }, [
+    'input',
+  ]);
 }
 
 /** Returns why the run could not continue or would end in another way, or undefined if the code matches. */
 export async function mismatchOf(definition: Definition, history: WorkflowHistory): Promise<string | undefined> {
-  const { format, id, version, input, journal, end } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
+  const {
+    format,
+    id,
+    version,
+    input,
+    seed = '',
+    journal,
+    end,
+  } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
   if (format > FORMAT) return 'it was written by a newer release of Quorate';
   const run = definition.functions.get(version);
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
   const entries = journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode'));
   const host = new FunctionHost(definition.context.env);
   host.kernel.recorded(entries);
-  await host.start(run, { format, id, input });
+  const begun = entries[0]?.kind === 'begun' ? entries[0] : undefined;
+  // The schema has not been applied yet, and there is nothing to compare the code with.
+  if (entries.length === 0 && end === undefined && definition.schema !== undefined) return undefined;
+  await host.start(run, { format, id, input: begun?.value === undefined ? input : begun.value, seed: () => seed });
   for (;;) {
     const progress = host.kernel.next(0);
     if (progress.kind === 'stuck') return describeDefect(progress);
@@ -58,6 +82,7 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
     if (deliveries.length === 0) break;
     await host.deliver(deliveries);
   }
+  if (end !== undefined && host.restart !== undefined) return 'the run has completed, but the function restarts it';
   if (end !== undefined) return compareResults(unpackItem(WITHOUT_CODEC, end as Outcome, 'decode'), host.kernel.end);
   return compareFailures(entries, host.kernel.end);
 }

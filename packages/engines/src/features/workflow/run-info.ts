@@ -1,5 +1,11 @@
 /** The views of a run that the application gets. */
-import { type WorkflowCallId, type WorkflowCallType, workflowCallKey } from '@quorate/patterns/transactions';
+
+import {
+  continuedJournal,
+  type WorkflowCallId,
+  type WorkflowCallType,
+  workflowCallKey,
+} from '@quorate/patterns/transactions';
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';
@@ -7,12 +13,14 @@ import type { Values } from '../../runtime/values/values.ts';
 import {
   type Entry,
   keyOf,
-  type Message,
   messageKey,
   outcomeOf,
+  type RunData,
   type RunFailure,
   runDataOf,
 } from './storage/format.ts';
+import { isObsolete } from './storage/generations.ts';
+import type { Snapshot } from './storage/snapshot.ts';
 
 /**
  * The state of a run.
@@ -62,6 +70,10 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly parent: { readonly workflow: string; readonly id: string } | undefined;
   /** When `start()` was called. */
   readonly startedAt: Date;
+  /** When its `deadlineMs` ends. */
+  readonly deadlineAt: Date | undefined;
+  /** How often it has called `wf.restart()`. The input and the timeline are those since the last time. */
+  readonly restarts: number;
   /** When it finished or became stuck. */
   readonly finishedAt: Date | undefined;
   /** The latest value of `wf.progress()`. */
@@ -82,6 +94,10 @@ export interface WorkflowStepInfo {
   readonly type: WorkflowCallType;
   /** The name of the call. A compensation has that of the call which it undoes. */
   readonly name: string;
+  /** Counts the calls with this name, from 1. For `fromStep`, join both with `#`. */
+  readonly occurrence: number;
+  /** Set if a redrive has replaced it with a later call in the timeline. */
+  readonly isSuperseded?: true;
   /** `abandoned` means that the call was cancelled: by `cancel()`, by `wf.race()`, or by the end of the function. */
   readonly state: 'running' | 'waiting' | 'retrying' | 'done' | 'timed-out' | 'failed' | 'abandoned';
   /** When it began. */
@@ -103,7 +119,15 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
   /** Its calls, in the order in which they were first recorded. */
   readonly steps: readonly WorkflowStepInfo[];
   /** The signals that it has been sent and has not received. */
-  readonly signals: readonly { readonly name: string; readonly value: unknown; readonly sentAt: Date }[];
+  readonly signals: readonly {
+    readonly name: string;
+    readonly value: unknown;
+    readonly sentAt: Date;
+    /** Set if it was sent with `request()`. */
+    readonly isRequest?: true;
+  }[];
+  /** When it was continued after it had failed or finished. */
+  readonly redrivenAt: readonly Date[];
   /** When `cancel()` was called. */
   readonly cancelledAt: Date | undefined;
   /** True if the journal is too large to be read, so that later steps and signals are missing. */
@@ -111,7 +135,7 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
 }
 
 export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQueueJob): WorkflowRunSummary<I, R> {
-  const { id = job.id, version = 0, input, parent } = runDataOf(values, job, 'inspect');
+  const { id = job.id, version = 0, input, parent, deadline, restart } = runDataOf(values, job, 'inspect');
   const outcome = outcomeOf(values, workflow, id, job);
   const errorDetails = outcome?.kind === 'failed' ? outcome.error : undefined;
   return {
@@ -122,6 +146,8 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     key: job.key,
     parent: parent && { workflow: parent.workflow, id: parent.id },
     startedAt: new Date(job.addedAtMs),
+    deadlineAt: deadline && new Date(deadline.atMs),
+    restarts: restart?.count ?? 0,
     finishedAt: job.finishedAtMs === undefined ? undefined : new Date(job.finishedAtMs),
     progress: values.inspect(job.progress),
     result: outcome?.kind === 'done' ? (outcome.value as R) : undefined,
@@ -157,16 +183,21 @@ type Step = { -readonly [Field in keyof WorkflowStepInfo]: WorkflowStepInfo[Fiel
 export function timelineOf(
   workflow: string,
   { id, state }: WorkflowRunSummary,
-  journal: readonly Entry[],
-  inbox: readonly Message[],
-): Pick<WorkflowRunInfo, 'steps' | 'signals' | 'cancelledAt'> {
+  { job, journal, inbox }: Pick<Snapshot, 'job' | 'journal' | 'inbox'>,
+): Pick<WorkflowRunInfo, 'steps' | 'signals' | 'cancelledAt' | 'redrivenAt'> {
+  const timeline: Step[] = [];
+  const redrivenAt: Date[] = [];
   const steps = new Map<string, Step>();
-  const received = new Set<number | undefined>();
   const abandonOpen = (): void => {
     for (const step of steps.values())
       if (step.finishedAt === undefined) Object.assign(step, { state: 'abandoned', dueAt: undefined });
   };
-  for (const entry of journal) {
+  for (const [index, entry] of journal.entries()) {
+    if (entry.kind === 'redriven') {
+      redrivenAt.push(new Date(entry.atMs));
+      abandonOpen();
+      supersede(steps, journal.slice(0, index + 1));
+    }
     if (!('call' in entry)) {
       // In the first format, a call that was given up has no entry for that.
       if (entry.kind === 'cancelled' || entry.kind === 'aborted') abandonOpen();
@@ -174,15 +205,15 @@ export function timelineOf(
     }
     const { call, atMs } = entry;
     const step = steps.get(workflowCallKey(call)) ?? begun(call, atMs - (entry.tookMs ?? 0));
+    if (!steps.has(workflowCallKey(call))) timeline.push(step);
     steps.set(workflowCallKey(call), step);
     // A transaction's `running` entry can follow its outcome.
     if (step.finishedAt !== undefined) continue;
-    received.add(entry.message);
     step.dueAt = 'untilMs' in entry && entry.untilMs !== undefined ? new Date(entry.untilMs) : undefined;
     if ('error' in entry && entry.error !== undefined)
       step.failures = [...step.failures, { at: new Date(atMs), error: entry.error }];
     if (entry.kind === 'waiting' && entry.workflow)
-      step.child = { workflow: entry.workflow, id: keyOf(workflow, id, call) };
+      step.child = { workflow: entry.workflow, id: keyOf(workflow, id, call, entry.epoch) };
     if (entry.kind === 'done' || entry.kind === 'failed' || entry.kind === 'abandoned')
       step.finishedAt = new Date(atMs);
     if (entry.kind === 'done') step.result = entry.value;
@@ -190,17 +221,42 @@ export function timelineOf(
     step.state = isTimeout ? 'timed-out' : entry.kind === 'retry' ? 'retrying' : entry.kind;
   }
   if (JOB_STATES[state] === 'completed' || JOB_STATES[state] === 'cancelled') abandonOpen();
+  const data: Partial<RunData> = JSON.parse(job.data) ?? {};
+  const received = new Set(
+    continuedJournal(journal).entries.map((entry) => ('call' in entry ? entry.message : undefined)),
+  );
   const ids = new Set<string>();
   const signals = inbox.flatMap((message, position) => {
+    if (isObsolete(data, message, position)) return [];
     if (ids.size === ids.add(messageKey(message)).size || message.kind !== 'signal' || received.has(position))
       return [];
-    return { name: message.name, value: message.value, sentAt: new Date(message.atMs) };
+    const { name, value, atMs, replyTo } = message;
+    return { name, value, sentAt: new Date(atMs), ...(replyTo !== undefined && { isRequest: true as const }) };
   });
-  const cancel = inbox.find(({ kind }) => kind === 'cancel');
-  return { steps: [...steps.values()], signals, cancelledAt: cancel && new Date(cancel.atMs) };
+  const cancel = inbox.find((message, position) => message.kind === 'cancel' && !isObsolete(data, message, position));
+  return { steps: timeline, signals, redrivenAt, cancelledAt: cancel && new Date(cancel.atMs) };
 }
 
-const begun = ({ type, name }: WorkflowCallId, atMs: number): Step => ({
-  ...{ type, name, state: 'waiting', startedAt: new Date(atMs), finishedAt: undefined, dueAt: undefined },
-  ...{ result: undefined, failures: [], child: undefined },
+/** Removes the calls that will be made again after the redrive with which `journal` ends. */
+function supersede(steps: Map<string, Step>, journal: readonly Entry[]): void {
+  const { entries, kept } = continuedJournal(journal);
+  const remaining = new Set(entries.flatMap((entry) => ('call' in entry ? workflowCallKey(entry.call) : [])));
+  for (const [key, step] of steps) {
+    if (remaining.has(key) || kept.has(key)) continue;
+    step.isSuperseded = true;
+    steps.delete(key);
+  }
+}
+
+const begun = ({ type, name, occurrence = 0 }: WorkflowCallId, atMs: number): Step => ({
+  type,
+  name,
+  occurrence: occurrence + 1,
+  state: 'waiting',
+  startedAt: new Date(atMs),
+  finishedAt: undefined,
+  dueAt: undefined,
+  result: undefined,
+  failures: [],
+  child: undefined,
 });

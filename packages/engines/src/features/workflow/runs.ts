@@ -7,10 +7,19 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
+import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { MissingVersions } from './missing-versions.ts';
-import { checkWorkflowName, type WorkflowSignalOptions } from './options.ts';
+import {
+  checkWorkflowName,
+  type Definition,
+  type WorkflowRedriveOptions,
+  type WorkflowRequestOptions,
+  type WorkflowSignalOptions,
+} from './options.ts';
 import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
+import { redriveRun } from './redrive.ts';
+import { Request, type RequestTarget } from './requests.ts';
 import {
   abridged,
   JOB_STATES,
@@ -21,16 +30,10 @@ import {
   type WorkflowRunState,
   type WorkflowRunSummary,
 } from './run-info.ts';
-import {
-  cancelMessage,
-  type Entry,
-  jobIdOf,
-  type Message,
-  type RunLimits,
-  type Signal,
-  storable,
-} from './storage/format.ts';
+import { schemaOf, type WorkflowSignalArguments, type WorkflowSignalInput, type WorkflowSignals } from './schemas.ts';
+import { cancelMessage, jobIdOf, type RunLimits, type Signal, storable } from './storage/format.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
+import { snapshotOf } from './storage/snapshot.ts';
 import { terminate } from './terminate.ts';
 
 /** `get()` reads this many characters of a journal, and as many of an inbox. */
@@ -48,7 +51,7 @@ const ID_MAX_LENGTH = 65_536;
  * Inspects and controls the runs of one workflow. It does not need the workflow's code. Get it from
  * `shared.workflow()`, or from `shared.admin.workflow()`.
  */
-export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
+export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSignals> {
   /** The name of the workflow. */
   readonly name: string;
   /** @internal */
@@ -56,12 +59,19 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   readonly #context: Context<unknown>;
   /** Undefined without the workflow's code. */
   readonly #limits: RunLimits | undefined;
+  readonly #signals: Definition['signals'];
 
   /** @internal */
-  constructor(context: Context<unknown>, name: string, timeoutMs: number = REQUEST_TIMEOUT_MS, limits?: RunLimits) {
+  constructor(
+    context: Context<unknown>,
+    name: string,
+    timeoutMs: number = REQUEST_TIMEOUT_MS,
+    definition?: Definition,
+  ) {
     this.name = checkWorkflowName(name);
     this.#context = context;
-    this.#limits = limits;
+    this.#limits = definition;
+    this.#signals = definition?.signals;
     this.store = context.state(RunStores).of(name, checkAbove('timeoutMs', timeoutMs, 0));
   }
 
@@ -80,6 +90,11 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
    * @example
    * await orders.signal('order-7', 'payment', { amount: 20 }, { dedupeKey: webhook.id });
    */
+  signal<Name extends keyof S & string>(
+    id: string,
+    name: Name,
+    ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, WorkflowSignalOptions<Tx>>
+  ): Promise<void>;
   async signal(
     id: string,
     name: string,
@@ -90,8 +105,53 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     const { dedupeKey, tx } = options;
     const jobId = this.jobId(id);
     const signal = this.#signalMessage(name, value, dedupeKey);
+    if (this.#signals !== undefined) await this.#validate(signal);
+    if (tx === undefined) return this.#send(id, signal, dedupeKey);
+    await this.store.signalQueue.add({ id, message: signal }, { tx, key: jobId });
+  }
+
+  /**
+   * Sends a value to a run like `signal()`, and resolves with the reply of its `wf.request(name)`.
+   *
+   * Rejects with `refused` and the reason `request-rejected` if the run rejects it, `run-finished` if the run ends
+   * without a reply, `request-unanswered` if it restarts instead, and `run-stuck`. Rejects with `timed-out` after
+   * `waitMaxMs`. The request then stays with the run.
+   *
+   * @example
+   * const answer = await chats.request<string>('chat-7', 'ask', 'Where is my order?', { dedupeKey: message.id });
+   */
+  request<Reply = unknown, Name extends keyof S & string = keyof S & string>(
+    id: string,
+    name: Name,
+    ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, WorkflowRequestOptions>
+  ): Promise<Reply>;
+  async request(
+    id: string,
+    name: string,
+    value: unknown = true,
+    options: WorkflowRequestOptions = {},
+  ): Promise<unknown> {
+    checkKnown('workflow.request', options, { dedupeKey: true, waitMaxMs: true, signal: true });
+    this.jobId(id);
+    const signal = this.#signalMessage(name, value, options.dedupeKey);
+    if (this.#signals !== undefined) await this.#validate(signal);
+    const target: RequestTarget = {
+      store: this.store,
+      send: (message) => this.#send(id, message, options.dedupeKey),
+      result: (wait) => this.result(id, wait),
+    };
+    return new Request(target, id, signal, options).make();
+  }
+
+  /** The schema gets a copy, which it may change. */
+  #validate({ name, value }: Signal): Promise<unknown> {
+    const what = `the signal ${shown(name)}`;
+    return validated(schemaOf(this.#signals, name)!, storable(what, value), what, 'workflow');
+  }
+
+  async #send(id: string, signal: Signal, dedupeKey: string | undefined): Promise<void> {
     const { store } = this;
-    if (tx !== undefined) return void (await store.signalQueue.add({ id, message: signal }, { tx, key: jobId }));
+    const jobId = this.jobId(id);
     const message = { ...signal, atMs: await this.#serverTime() };
     const result = await store.send(async (isRepeat) => {
       const sent = await store.signal(jobId, message, this.#limits);
@@ -123,6 +183,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     checkKnown('within().signal', options, { dedupeKey: true });
     const key = this.jobId(id);
     const message = this.#signalMessage(name, value, options.dedupeKey);
+    const schema = schemaOf(this.#signals, name);
+    const what = `the signal ${shown(name)}`;
+    if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
     this.store.signalQueue.addWithin(tx, [{ data: { id, message }, key }]);
   }
 
@@ -187,13 +250,13 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   async get(id: string): Promise<WorkflowRunInfo<I, R> | undefined> {
     const job = await this.#job(id);
     if (job === undefined) return undefined;
-    const summary = await this.#summaryOf(job);
-    const [journal, inbox] = await Promise.all([
-      this.store.readAll<Entry>(job.id, 'journal', READ_MAX_LENGTH),
-      this.store.readAll<Message>(job.id, 'inbox', READ_MAX_LENGTH),
-    ]);
-    const isTruncated = !journal.isComplete || !inbox.isComplete;
-    return { ...summary, ...timelineOf(this.name, summary, journal.items, inbox.items), isTruncated };
+    const snapshot = await snapshotOf(this.store, job, {
+      lengthMax: READ_MAX_LENGTH,
+      reading: 'inspect',
+      hasInbox: true,
+    });
+    const summary = await this.#summaryOf(snapshot.job);
+    return { ...summary, ...timelineOf(this.name, summary, snapshot), isTruncated: snapshot.isTruncated };
   }
 
   /**
@@ -270,9 +333,14 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     return terminate(this.store, id);
   }
 
-  /** Lets a stuck run continue from where it stopped. Returns false if it is not stuck. */
-  async redrive(id: string): Promise<boolean> {
-    return this.store.jobQueue.redrive(this.jobId(id));
+  /**
+   * Lets a stuck run continue from where it stopped, and a failed run from its failed call or the first that was
+   * compensated. With `fromStep`, it rewinds any finished or stuck run. Returns false for a run in another state.
+   *
+   * Only the calls that were compensated or rewound get new keys.
+   */
+  async redrive(id: string, options: WorkflowRedriveOptions = {}): Promise<boolean> {
+    return redriveRun(this.store, this.jobId(id), options);
   }
 
   /** Lets all stuck runs continue, and returns their number. */

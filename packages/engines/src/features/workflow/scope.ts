@@ -3,6 +3,7 @@
 import type { StoredValue } from '../../runtime/values/stored.ts';
 import type { QueueJobOptions } from '../queue/options.ts';
 import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
+import type { WorkflowSignals, WorkflowSignalValue } from './schemas.ts';
 
 /** One attempt of a step. */
 export interface WorkflowAttempt {
@@ -51,7 +52,7 @@ export interface WorkflowReference<I = unknown, R = unknown> {
   /** The version that the child starts with. */
   readonly version: number;
   /** Determines the type of the input. */
-  start(id: string, input: I): Promise<void>;
+  start(id: string, input: I): Promise<boolean>;
   /** Determines the type of the result. */
   result(id: string): Promise<R>;
 }
@@ -97,6 +98,8 @@ export interface WorkflowTransactionOptions<Tx = never, T = unknown>
 export interface WorkflowChildOptions<T = unknown>
   extends WorkflowCallOptions,
     Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority' | 'delayMs'> {
+  /** Cancels the child if it has not finished this many milliseconds after it was due. Unlimited by default. */
+  readonly deadlineMs?: number | undefined;
   /** Undoes a completed child if this run fails or is cancelled. A child that fails compensates its own steps. */
   readonly compensate?: ((undo: WorkflowUndo<T> & { readonly result: T }) => unknown) | undefined;
 }
@@ -107,15 +110,26 @@ export interface WorkflowReceiveOptions extends WorkflowCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** A request that a run has received. Only its first reply counts. A reply goes ahead after a cancellation too. */
+export interface WorkflowRequest<T = unknown, Reply = unknown> {
+  /** What the caller has sent. */
+  readonly value: T;
+  /** Resolves the caller's `request()` with a value of up to 512 KiB. */
+  reply(value: Reply): Promise<void>;
+  /** Rejects the caller's `request()`, with this error as the `cause`. The run continues. */
+  reject(error: unknown): Promise<void>;
+}
+
 /**
  * The first argument of a workflow function. The function runs again from the top whenever its run resumes, and these
- * methods then return what they returned before. It must therefore await nothing else, and must read clocks, random
- * numbers and other changing data only inside steps. A name may be used more than once, for example in a loop.
+ * methods then return what they returned before. It must therefore await nothing else, and must read changing
+ * data only inside steps. A name may be used more than once, for example in a loop. `S` is the type of the workflow's
+ * `signals`, and `In` that of its input.
  *
  * Results and errors are stored copies, also the first time. An error keeps its `name`, `message`, `stack`, `cause` and
  * plain fields, but not its class.
  */
-export interface WorkflowScope<Tx = never> {
+export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /** The id of the run. */
   readonly id: string;
   /** Runs `work` at least once, and records its result. If it throws, it is retried unless `retryable` is false. */
@@ -140,13 +154,43 @@ export interface WorkflowScope<Tx = never> {
   progress(value: unknown): void;
   /** Waits for `ms` milliseconds. The run uses no worker meanwhile. */
   sleep(name: string, ms: number, options?: WorkflowCallOptions): Promise<void>;
-  /** Waits for the next signal with this name, and returns its value. A signal that arrived earlier is kept. */
-  receive<T = unknown>(
-    name: string,
+  /** Waits until a time, which is a `Date` or milliseconds since the Unix epoch. It may have passed. */
+  sleepUntil(name: string, time: Date | number, options?: WorkflowCallOptions): Promise<void>;
+  /**
+   * Returns the time in milliseconds since the Unix epoch, on the backend's clock. It is that of the last call that has
+   * ended, or else that at which the function began, so it is the same in every replay.
+   */
+  now(): number;
+  /** Like `Math.random()`, but the same in every replay. */
+  random(): number;
+  /**
+   * Return its result from the function, to run the newest version from the top with an empty journal. The run keeps
+   * its id and the signals that it has not received. The earlier calls can no longer be compensated.
+   *
+   * @example
+   * return wf.restart({ month: month + 1 });
+   */
+  restart(input: In): Promise<never>;
+  /** Waits for the next request with this name. The function must `reply()` to it, or `reject()` it. */
+  request<T = unknown, Reply = unknown, Name extends keyof S & string = keyof S & string>(
+    name: Name,
     options?: WorkflowCallOptions & { readonly timeoutMs?: undefined },
-  ): Promise<StoredValue<T>>;
+  ): Promise<WorkflowRequest<WorkflowSignalValue<S, Name, T>, Reply>>;
+  /** Waits for the next request with this name, or returns undefined after `timeoutMs`. */
+  request<T = unknown, Reply = unknown, Name extends keyof S & string = keyof S & string>(
+    name: Name,
+    options: WorkflowReceiveOptions,
+  ): Promise<WorkflowRequest<WorkflowSignalValue<S, Name, T>, Reply> | undefined>;
+  /** Waits for the next signal with this name, and returns its value. A signal that arrived earlier is kept. */
+  receive<T = unknown, Name extends keyof S & string = keyof S & string>(
+    name: Name,
+    options?: WorkflowCallOptions & { readonly timeoutMs?: undefined },
+  ): Promise<WorkflowSignalValue<S, Name, T>>;
   /** Waits for the next signal with this name, and returns its value, or undefined after `timeoutMs`. */
-  receive<T = unknown>(name: string, options: WorkflowReceiveOptions): Promise<StoredValue<T> | undefined>;
+  receive<T = unknown, Name extends keyof S & string = keyof S & string>(
+    name: Name,
+    options: WorkflowReceiveOptions,
+  ): Promise<WorkflowSignalValue<S, Name, T> | undefined>;
   /**
    * Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own.
    */
@@ -163,7 +207,7 @@ export interface WorkflowScope<Tx = never> {
    * @example
    * const quote = await wf.race([wf.step('ask supplier', ask), wf.sleep('patience', 5000)]);
    */
-  race<const Members extends readonly (AnyPromise | ((wf: WorkflowScope<Tx>) => unknown))[]>(
+  race<const Members extends readonly (AnyPromise | ((wf: WorkflowScope<Tx, S, In>) => unknown))[]>(
     members: Members,
   ): Promise<ResultOf<Members[number]>>;
 }
@@ -174,4 +218,7 @@ type AnyPromise = Pick<Promise<unknown>, typeof Symbol.toStringTag>;
 type ResultOf<Member> = Member extends (wf: never) => infer Result ? Awaited<Result> : Awaited<Member>;
 
 /** The code of a workflow. `I` is the type of its input, and `R` that of its result. */
-export type WorkflowFunction<I = unknown, R = unknown, Tx = never> = (wf: WorkflowScope<Tx>, input: I) => Promise<R>;
+export type WorkflowFunction<I = unknown, R = unknown, Tx = never, S = WorkflowSignals, In = unknown> = (
+  wf: WorkflowScope<Tx, S, In>,
+  input: I,
+) => Promise<R>;

@@ -1,7 +1,10 @@
 /** Stops a run and its descendants without a worker. Every step of it can be repeated. */
+
+import { workflowCallKey } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
-import { stateOf, summaryOf, timelineOf } from './run-info.ts';
-import { type ChildRun, childKey, type Entry, isNote, jobIdOf, runJob } from './storage/format.ts';
+import { stateOf } from './run-info.ts';
+import { type ChildRun, childKey, isNote, jobIdOf, keyOf, type RunData, runJob } from './storage/format.ts';
+import { listStartsOf } from './storage/generations.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
 import { UnreadSignals } from './storage/unread-signals.ts';
 
@@ -52,19 +55,18 @@ interface OpenChild extends ChildRun {
 /** Returns the children that have not reported an outcome. It keeps no results in memory. */
 async function readJournal(store: RunStore, job: StoredQueueJob, unread: UnreadSignals): Promise<OpenChild[]> {
   const open = new Map<string, OpenChild>();
-  const entries: Entry[] = [];
-  for await (const item of store.items(job.id, 'journal')) {
+  const byCall = new Map<string, string>();
+  const { id } = JSON.parse(job.data) as RunData;
+  for await (const item of store.items(job.id, 'journal', listStartsOf(job).journal)) {
     if (item.kind === 'starting') open.set(childKey(item.child), { ...item.child, isStarting: true });
     if (isNote(item)) continue;
     unread.addEntry(item);
-    if ('call' in item && item.call.type === 'child')
-      entries.push(item.kind === 'done' ? { ...item, value: undefined } : item);
-  }
-  const summary = summaryOf(store.context.values, store.workflow, job);
-  for (const { child, state } of timelineOf(store.workflow, summary, entries, []).steps) {
-    if (child === undefined) continue;
-    if (state === 'done' || state === 'failed') open.delete(childKey(child));
-    else open.set(childKey(child), { ...child, isStarting: false });
+    if (!('call' in item) || item.call.type !== 'child') continue;
+    if (item.kind === 'waiting') {
+      const child = { workflow: item.workflow!, id: keyOf(store.workflow, id, item.call, item.epoch) };
+      byCall.set(workflowCallKey(item.call), childKey(child));
+      open.set(childKey(child), { ...child, isStarting: false });
+    } else if (item.kind === 'done' || item.kind === 'failed') open.delete(byCall.get(workflowCallKey(item.call))!);
   }
   return [...open.values()];
 }

@@ -2,8 +2,10 @@ import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { validated, validateSynchronously } from '../queue/schema.ts';
 import { declareShards } from '../queue/store.ts';
 import type { QueueWorker } from '../queue/worker.ts';
+import { deadlineOf } from './deadline.ts';
 import { startWorker } from './execution/worker.ts';
 import {
   type Definition,
@@ -14,8 +16,10 @@ import {
 } from './options.ts';
 import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';
+import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowFunction } from './scope.ts';
-import { type Entry, type RunLimits, runJob, storable, storedLimits } from './storage/format.ts';
+import { type RunLimits, runJob, storable, storedLimits } from './storage/format.ts';
+import { snapshotOf } from './storage/snapshot.ts';
 
 const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
   delayMs: true,
@@ -23,13 +27,14 @@ const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
   priority: true,
   key: true,
   keyConcurrentMax: true,
+  deadlineMs: true,
 };
 
 /**
  * A durable workflow: a function whose runs survive crashes and deployments, and can wait for days. `I` is the type of
  * its input, and `R` that of its result once stored. Create it with `shared.workflow()`.
  */
-export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns<I, R, Tx> {
+export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals> extends WorkflowRuns<I, R, Tx, S> {
   /** The version that new runs start with. */
   readonly version: number;
   /** @internal */
@@ -40,13 +45,13 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
   constructor(
     context: Context<unknown>,
     name: string,
-    run: WorkflowFunction<I, unknown, Tx>,
+    run: WorkflowFunction<never, unknown, Tx, S, I>,
     options: WorkflowOptions<Tx> = {},
   ) {
     const definition = definitionOf(
       context,
       name,
-      run as WorkflowFunction<I, unknown, unknown>,
+      run as unknown as WorkflowFunction<never, unknown, unknown>,
       options as WorkflowOptions<unknown>,
     );
     super(context, name, options.timeoutMs, definition);
@@ -58,27 +63,35 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
 
   /**
    * Starts a run, unless one with this id exists. `input` is any value of up to 512 KiB. It resolves once the run
-   * is stored, and a worker then executes it. Rejects with `mismatch` if the existing run has another input.
+   * is stored, with true if this call has started it. Rejects with `mismatch` if the existing run has another input.
    *
    * @example
    * await orders.start(order.id, order);
    */
-  async start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<void> {
+  async start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<boolean> {
     checkKnown('workflow.start', options, { ...RUN_OPTIONS, tx: true });
-    const [mismatch] = await this.store.start([this.#newRun(id, input, options)], options.tx);
-    if (mismatch !== undefined) throw mismatch;
+    const { context, schema } = this.#definition;
+    const copy = storable('the input', input);
+    if (schema !== undefined) await validated(schema, storable('the input', copy), 'the input', 'workflow');
+    if (options.deadlineMs !== undefined) await context.serverClock.refresh();
+    const [start] = await this.store.start([this.#newRun(id, copy, options)], options.tx);
+    if (start!.mismatch !== undefined) throw start!.mismatch;
+    return start!.isNew;
   }
 
   /** @internal */
   startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): void {
     checkKnown('within().start', options, RUN_OPTIONS);
-    const mismatch = this.store.startWithin(tx, this.#newRun(id, input, options));
+    const { schema } = this.#definition;
+    if (schema !== undefined) validateSynchronously(schema, storable('the input', input), 'the input', 'workflow');
+    const { mismatch } = this.store.startWithin(tx, this.#newRun(id, storable('the input', input), options));
     if (mismatch !== undefined) throw mismatch;
   }
 
-  #newRun(id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): NewQueueJob {
+  #newRun(id: string, input: unknown, options: Omit<WorkflowStartOptions, 'tx'>): NewQueueJob {
     this.jobId(checkName(id, 'id'));
-    const data = { id, version: this.version, limits: this.limits, input: storable('the input', input) };
+    const deadline = deadlineOf(this.#definition.context.serverClock.now(), options);
+    const data = { id, version: this.version, limits: this.limits, deadline, input };
     return runJob(this.#definition.context, this.name, data, options);
   }
 
@@ -142,7 +155,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
   }
 
   async #historyOf(job: StoredQueueJob): Promise<WorkflowHistory> {
-    const { items } = await this.store.readAll<Entry>(job.id, 'journal', Number.POSITIVE_INFINITY, 'decode');
-    return historyOf(this.#definition.context.values, job, items);
+    const snapshot = await snapshotOf(this.store, job, { lengthMax: Infinity, reading: 'decode', hasInbox: false });
+    return historyOf(this.#definition, snapshot.job, snapshot.journal);
   }
 }

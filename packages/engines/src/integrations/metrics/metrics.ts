@@ -23,6 +23,8 @@ const NAMED: readonly OperationKind[] = [
   'workflow.output',
   'workflow.end',
   'workflow.stuck',
+  'workflow.restart',
+  'workflow.request',
   'cache.fill',
   'actor.call',
   'actor.run',

@@ -82,6 +82,8 @@ export type EngineErrorReason =
   | 'run-cancelled'
   | 'run-stuck'
   | 'run-finished'
+  | 'request-rejected'
+  | 'request-unanswered'
   | 'job-postponed'
   | 'job-stopping'
   | 'trimmed'

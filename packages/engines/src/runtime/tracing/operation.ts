@@ -85,6 +85,10 @@ export interface OperationDetails {
   'workflow.end': { readonly id: string; readonly isInterrupted: boolean };
   /** A workflow's run has become stuck. It fails immediately. */
   'workflow.stuck': { readonly id: string };
+  /** A workflow's run has called `wf.restart()`. It ends immediately. */
+  'workflow.restart': { readonly id: string };
+  /** A call of `request()`, until it has the reply. */
+  'workflow.request': { readonly id: string; readonly request: string };
   /** Acquiring from a rate limiter. */
   'limit.take': { readonly amount: number; readonly waits: boolean };
   /** Loading a value into a cache. */
@@ -142,6 +146,8 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'workflow.output',
   'workflow.end',
   'workflow.stuck',
+  'workflow.restart',
+  'workflow.request',
   'limit.take',
   'cache.fill',
   'actor.call',

@@ -35,8 +35,12 @@ import {
   type StepRequest,
   type Task,
 } from './function-host.ts';
-import { claimLost, Journal, type Reservation, Terminated } from './journal.ts';
+import { claimLost, Journal, type Reservation } from './journal.ts';
+import { recordKept } from './kept-calls.ts';
+import { Terminated } from './messages.ts';
+import { startFunction } from './opening.ts';
 import type { RunProgress } from './progress.ts';
+import { restartOutcome } from './restart.ts';
 import type { RunCache } from './run-cache.ts';
 import { StepGate } from './step-gate.ts';
 import { StepAttempt, type StepRun } from './steps.ts';
@@ -150,7 +154,7 @@ export class Activation implements StepRun, ParentRun {
       this.#host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
       if (isResumed) this.kernel.unblock();
-      if (!isResumed) await this.#host.start(run, context.values.unpack(this.data, ['input']));
+      if (!isResumed) await startFunction(this, this.#host, run);
       return await this.#loop();
     } catch (error) {
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
@@ -179,7 +183,7 @@ export class Activation implements StepRun, ParentRun {
   }
 
   append(entry: Entry): Promise<void> {
-    const written = this.journal.append(entry);
+    const written = this.journal.append(entry, this.#host.restart !== undefined);
     this.#writes++;
     this.#track(written, () => this.#writes--);
     if (entry.kind === 'done') this.#output?.confirm(entry.call, written);
@@ -266,7 +270,7 @@ export class Activation implements StepRun, ParentRun {
     progress: WorkflowProgress<ErrorDetails>,
     isIdle: boolean,
   ): QueueOutcome | Promise<QueueOutcome | undefined> | undefined {
-    if (progress.kind === 'stuck') return this.#stuck(progress);
+    if (progress.kind === 'stuck') return progress.isPause ? this.#paused(progress) : this.#stuck(progress);
     if (this.#repeats && isIdle && this.journal.hasWritten) return RELEASE;
     const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
     this.#hasCaughtUp ||= deliveries.length === 0;
@@ -297,6 +301,7 @@ export class Activation implements StepRun, ParentRun {
     if (this.#worker.draining.aborted && effects.some(({ kind }) => kind === 'run')) this.#halt ??= () => RELEASE;
     const spawns = [];
     for (const effect of effects) {
+      if (this.journal.continued !== undefined && recordKept(this, this.journal.continued, effect)) continue;
       if (effect.kind === 'record') void this.append(effect.entry);
       else if (effect.kind === 'commit') this.#commits.shift()!(this.#reserveNow());
       else if (effect.kind === 'interrupt') {
@@ -402,10 +407,22 @@ export class Activation implements StepRun, ParentRun {
   }
 
   async #finish(finished: Progress<'finished'>): Promise<QueueOutcome> {
+    const { restart } = this.#host;
+    if (restart !== undefined && finished.outcome.kind === 'done') {
+      warnOfLeftovers(this, this.#host);
+      return restartOutcome(this, this.#host, restart.input);
+    }
     const follows = await this.journal.finish();
     if (this.data.parent !== undefined) await this.#children.report(this.data.parent, finished.outcome);
     warnOfLeftovers(this, this.#host);
     return { ...finishedOutcome(this, finished), follows };
+  }
+
+  /** The entry tells a redrive that the run has stopped at a failure, and at which. */
+  async #paused(defect: Defect): Promise<QueueOutcome> {
+    if (this.journal.lastKind !== 'paused')
+      await this.append({ kind: 'paused', error: defect.error!, atMs: this.#nowMs });
+    return this.#stuck(defect);
   }
 
   #stuck(defect: Defect): QueueOutcome {

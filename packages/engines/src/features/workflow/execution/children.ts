@@ -3,6 +3,8 @@ import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quo
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import { deadlineOf } from '../deadline.ts';
+import { redriveChild } from '../redrive.ts';
 import {
   cancelMessage,
   childTokenOf,
@@ -12,6 +14,7 @@ import {
   type Message,
   type Outcome,
   outcomeOf,
+  type Parent,
   type RunData,
   resultMessage,
   runJob,
@@ -32,7 +35,6 @@ interface NewChild extends Child {
 
 /** What children need of the run that starts them. */
 export interface ParentRun extends ClaimedRun {
-  readonly data: RunData;
   /** Its key, if that has only one slot. */
   readonly orderedKey: string | undefined;
   readonly journal: Journal;
@@ -52,6 +54,7 @@ const HELD_MS = 365 * 86_400_000;
 
 /** Throws if the options of a child are invalid. */
 export function checkChild(context: Context<unknown>, { workflow, options }: ChildSpec): void {
+  deadlineOf(0, options);
   if (Object.keys(options).length > 0) runJob(context, workflow, { id: '', version: 1, token: '' }, options);
 }
 
@@ -111,8 +114,8 @@ export class Children {
   }
 
   /** The message goes first. If the run then fails to finish, its replay has the same outcome. */
-  report({ workflow, id, call }: NonNullable<RunData['parent']>, outcome: Outcome): Promise<unknown> {
-    return this.#post(workflow, id, resultMessage(call, outcome, this.#nowMs));
+  report(parent: Parent, outcome: Outcome): Promise<unknown> {
+    return this.#post(parent.workflow, parent.id, resultMessage(parent, outcome, this.#nowMs));
   }
 
   /**
@@ -125,19 +128,30 @@ export class Children {
 
   #jobOf({ call, spec, isCancelled }: NewChild): NewQueueJob {
     const { definition, id, data } = this.#run;
-    const parent = { workflow: definition.name, id, call };
+    const epoch = this.#run.journal.epochOf(call);
+    const parent = { workflow: definition.name, id, call, ...(epoch > 0 && { epoch }) };
+    const deadline = deadlineOf(this.#nowMs, spec.options);
     const { version, limits, input } = spec;
-    const child = { id: this.#idOf(call), version, limits, input, parent, token: childTokenOf(data, call) };
+    const child = {
+      id: this.#idOf(call),
+      version,
+      limits,
+      input,
+      parent,
+      deadline,
+      token: childTokenOf(data, call, epoch),
+    };
     return runJob(definition.context, spec.workflow, child, isCancelled ? { delayMs: HELD_MS } : spec.options);
   }
 
-  async #add(workflow: string, children: readonly Child[], jobs: readonly NewQueueJob[]): Promise<void> {
+  async #add(workflow: string, children: readonly NewChild[], jobs: readonly NewQueueJob[]): Promise<void> {
     const { journal } = this.#run;
     await journal.announce(children.map(({ call }) => ({ workflow, id: this.#idOf(call) })));
     if (this.#run.isOver) return;
-    const mismatches = await journal.persist(() => this.#storeOf(workflow).start(jobs));
+    await this.#redrive(workflow, children, jobs);
+    const starts = await journal.persist(() => this.#storeOf(workflow).start(jobs));
     const refusals = children.map(({ call }, index) => {
-      const mismatch = mismatches[index];
+      const { mismatch } = starts[index]!;
       return mismatch && this.#postResult(call, { kind: 'failed', error: errorDetailsOf(mismatch) });
     });
     await Promise.all(refusals);
@@ -148,9 +162,30 @@ export class Children {
     await Promise.all(children.map((child) => this.#record('waiting', child)));
   }
 
-  #record(kind: 'waiting' | 'abandoned', { call, workflow }: Child): Promise<void> {
+  /** Continues the children that had failed or were cancelled when this run was redriven. */
+  async #redrive(workflow: string, children: readonly NewChild[], jobs: readonly NewQueueJob[]): Promise<void> {
+    const { journal, data } = this.#run;
+    const store = this.#storeOf(workflow);
+    for (const [index, { call, isCancelled }] of children.entries()) {
+      if (isCancelled || journal.continued?.retried.has(workflowCallKey(call)) !== true) continue;
+      const { id, data: wanted } = jobs[index]!;
+      await journal.persist(async () => {
+        let job = await store.job(id);
+        if (job?.state === 'running' && JSON.parse(job.data).redrive?.parentEpoch !== data.redrive!.epoch) {
+          // A child reports its end before its job finishes.
+          await store.jobQueue.result(id, { waitMaxMs: store.timeoutMs }).catch(() => {});
+          job = await store.job(id);
+        }
+        if (job !== undefined) await redriveChild(store, job, wanted, data);
+      });
+    }
+  }
+
+  #record(kind: 'waiting' | 'abandoned', { call, workflow, spec }: Child & Partial<NewChild>): Promise<void> {
     const atMs = this.#nowMs;
-    return this.#run.append(kind === 'waiting' ? { kind, call, workflow, atMs } : { kind, call, atMs });
+    if (kind === 'abandoned') return this.#run.append({ kind, call, atMs });
+    const epoch = this.#run.journal.epochOf(call) || undefined;
+    return this.#run.append({ kind, call, workflow, epoch, isCleanup: spec?.isCleanup || undefined, atMs });
   }
 
   async #check(workflow: string, children: readonly Child[]): Promise<void> {
@@ -176,7 +211,7 @@ export class Children {
     });
     if (job === undefined) return failed('not-found', 'was deleted');
     const { parent, token } = JSON.parse(job.data) as RunData;
-    const expected = childTokenOf(this.#run.data, call);
+    const expected = childTokenOf(this.#run.data, call, this.#run.journal.epochOf(call));
     if (parent !== undefined && expected !== undefined && token !== expected)
       return failed('mismatch', 'is the child of an earlier run with the same id: use another id, or lower its keepMs');
     return outcomeOf(this.#run.definition.context.values, workflow, id, job, 'decode');
@@ -214,7 +249,7 @@ export class Children {
   }
 
   #idOf(call: WorkflowCallId): string {
-    return keyOf(this.#run.definition.name, this.#run.id, call);
+    return keyOf(this.#run.definition.name, this.#run.id, call, this.#run.journal.epochOf(call));
   }
 
   #storeOf(workflow: string): RunStore {
@@ -226,7 +261,8 @@ export class Children {
   }
 
   #postResult(call: WorkflowCallId, outcome: Outcome): Promise<unknown> {
-    return this.#post(this.#run.definition.name, this.#run.id, resultMessage(call, outcome, this.#nowMs));
+    const { definition, id, journal } = this.#run;
+    return this.report({ workflow: definition.name, id, call, epoch: journal.epochOf(call) }, outcome);
   }
 
   #post(workflow: string, id: string, message: Message): Promise<unknown> {

@@ -19,11 +19,13 @@ import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../ru
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { inThisAsyncContext } from '../../../runtime/process/async-context.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
+import { randomId } from '../../../runtime/random-id.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
-import { type Outcome, type RunData, storable } from '../storage/format.ts';
+import { type Outcome, storable } from '../storage/format.ts';
 import { follow, trace, watchCombinators } from './call-promises.ts';
 import { RunProgress } from './progress.ts';
+import { randomOf } from './random.ts';
 import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
 import { type Branch, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
 
@@ -66,6 +68,24 @@ export function cancellationOf(call: WorkflowCallId, error: ErrorDetails | undef
   return errorFromDetails(error ?? { name: 'AbortError', code: 'cancelled', message });
 }
 
+/** What a function is started with. */
+export interface Opening {
+  readonly format: number;
+  readonly id: string;
+  readonly input: unknown;
+  /** Returns the seed of its random numbers. */
+  seed(): string;
+}
+
+/** What `wf.restart()` resolves with. */
+class RestartRequest {
+  readonly input: unknown;
+
+  constructor(input: unknown) {
+    this.input = input;
+  }
+}
+
 /** These errors show a mistake in the code, and say nothing about the work of the run. */
 const MISTAKES: readonly string[] = ['TypeError', 'ReferenceError'];
 const FOREIGN_AWAIT = 'the function awaits something that is not a workflow call';
@@ -86,6 +106,18 @@ export class FunctionHost implements ScopeTarget {
   onDefect: (defect: Defect) => void = ignore;
   /** A step or a child that the function had not awaited when it returned. */
   leftBehind: WorkflowCallId | undefined;
+  /** Set if the function has returned `wf.restart()`. */
+  restart: RestartRequest | undefined;
+  /** The requests that the function has replied to. */
+  readonly replied: Set<string | undefined> = new Set();
+  /** Whether a failure makes the run stuck. */
+  pauses = false;
+  /** The driver sets these. A replay that only checks the code has no use for them. */
+  nowMs: () => number = () => 0;
+  sendReply: ScopeTarget['sendReply'] = never;
+  #seed!: Opening['seed'];
+  #randoms = 0;
+  #hasAskedToRestart = false;
   readonly #env: EngineEnv;
   readonly #check: (task: Task) => void;
   readonly #pending = new Map<string, Pending>();
@@ -109,8 +141,8 @@ export class FunctionHost implements ScopeTarget {
     return [...this.#owner.unhandled.values()];
   }
 
-  start(run: WorkflowFunction<never, unknown, unknown>, data: Pick<RunData, 'format' | 'id' | 'input'>): Promise<void> {
-    const { format, id, input } = data;
+  start(run: WorkflowFunction<never, unknown, unknown>, { format, id, input, seed }: Opening): Promise<void> {
+    this.#seed = seed;
     // Tracing delays each await by a microtask, which could reorder the calls that the first format has recorded.
     this.#owner.isTraced = format > 1;
     return this.#turn(() => {
@@ -163,6 +195,25 @@ export class FunctionHost implements ScopeTarget {
     }
   }
 
+  /** Inside a step, the clock and the random numbers need not be repeatable, and must not affect the function's. */
+  now(): number {
+    return this.#isInTurn ? this.kernel.time(this.nowMs()) : this.nowMs();
+  }
+
+  random(): number {
+    return randomOf(this.#seed(), this.#isInTurn ? this.#randoms++ : randomId(this.#env));
+  }
+
+  requestRestart(validate: () => unknown): Promise<never> {
+    try {
+      if (!this.#isInTurn) throw invalid('wf.restart() was called inside a step: return it from the workflow function');
+      this.#hasAskedToRestart = true;
+      return Promise.resolve(new RestartRequest(validate()) as never);
+    } catch (error) {
+      return this.refuse('wf.restart()', error);
+    }
+  }
+
   refuse(what: string, error: unknown): Promise<never> {
     this.#break(this.#isInTurn ? `${what}: ${reasonOf(error)}` : reasonOf(error), error);
     // A step must end, so that it releases what it holds. The function itself is dropped.
@@ -178,11 +229,12 @@ export class FunctionHost implements ScopeTarget {
   }
 
   #register(name: string, task: Task, branch: Branch | undefined): Promise<unknown> {
-    const { type, waitMs, child, compensate, isCleanup } = task;
+    const { type, waitMs, endMs, child, compensate, isCleanup } = task;
     const id = this.kernel.call({
       type,
       name,
       waitMs,
+      endMs,
       workflow: child?.workflow,
       compensates: compensate !== undefined,
       isCleanup,
@@ -216,9 +268,16 @@ export class FunctionHost implements ScopeTarget {
     this.#pending.delete(key);
     branch?.delete(promise);
     if (delivery.kind === 'deliver' && 'hasReported' in delivery.outcome) this.progress.discard();
+    if (task.replyTo !== undefined) this.replied.add(task.replyTo);
     if (task.compensate !== undefined) this.#undoable.set(key, task);
     if (delivery.kind === 'reject') reject(this.#toThrow(cancellationOf(delivery.call, delivery.error), true));
     else if (delivery.outcome.kind === 'failed') reject(this.#toThrow(errorFromDetails(delivery.outcome.error), false));
+    else if (task.wrap !== undefined)
+      resolve(
+        delivery.outcome.message === undefined
+          ? undefined
+          : task.wrap(delivery.outcome.value, delivery.outcome.replyTo),
+      );
     else if (task.compensate === undefined) resolve(delivery.outcome.value);
     // The compensation gets the original, which the function must not be able to change.
     else resolve(storable('the result', delivery.outcome.value));
@@ -262,14 +321,19 @@ export class FunctionHost implements ScopeTarget {
   }
 
   #returned(value: unknown): void {
-    if (this.#isInTurn) this.#end = { outcome: { kind: 'done', value: storable('the result of the workflow', value) } };
-    else this.#break(FOREIGN_AWAIT);
+    if (!this.#isInTurn) this.#break(FOREIGN_AWAIT);
+    else if (value instanceof RestartRequest) {
+      this.restart = value;
+      this.#end = { outcome: { kind: 'done' } };
+    } else if (this.#hasAskedToRestart) this.#break('the function has called wf.restart(), and must return its result');
+    else this.#end = { outcome: { kind: 'done', value: storable('the result of the workflow', value) } };
   }
 
   #threw(thrown: unknown): void {
     const error = errorDetailsOf(thrown);
     const isMistake = MISTAKES.includes(nameOf(thrown)) && !this.#thrown.has(thrown as object);
-    const defect = isMistake ? { why: `the function threw a ${nameOf(thrown)}`, error } : undefined;
+    const pause = this.pauses ? { why: 'the function has failed', error, isPause: true } : undefined;
+    const defect = isMistake ? { why: `the function threw a ${nameOf(thrown)}`, error } : pause;
     if (this.#isInTurn) this.#end = { outcome: { kind: 'failed', error }, defect };
     else this.#break(FOREIGN_AWAIT, thrown);
   }

@@ -6,20 +6,36 @@
  * stored also proves that everything its writer had read is stored. See docs/decisions/0050-workflow-storage.md.
  */
 import { reasonOf } from '@quorate/patterns/base';
-import type { WorkflowReplay } from '@quorate/patterns/transactions';
+import {
+  type ContinuedJournal,
+  continuedJournal,
+  type WorkflowCallId,
+  type WorkflowReplay,
+  workflowCallKey,
+} from '@quorate/patterns/transactions';
 import type { JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../ports/queue-store.ts';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isOutage, isTooLarge } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import { byteLength } from '../../../runtime/values/size.ts';
 import type { Definition } from '../options.ts';
-import { type ChildRun, childKey, type Entry, isNote, type Message, messageKey, type Note } from '../storage/format.ts';
+import { pendingRedrive } from '../redrive.ts';
+import {
+  type ChildRun,
+  childKey,
+  type Entry,
+  isNote,
+  type Message,
+  type Note,
+  type RunData,
+} from '../storage/format.ts';
 import { itemsIn, itemText, RECORD_LENGTH } from '../storage/records.ts';
+import { Replies, type Reply } from '../storage/replies.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { relayCommitted } from '../storage/signal-relay.ts';
-import { UnreadSignals } from '../storage/unread-signals.ts';
+import { ListState } from './list-state.ts';
+import { Messages } from './messages.ts';
 import { OpenWaits } from './open-waits.ts';
 
 /** The run that a worker has claimed. */
@@ -28,6 +44,7 @@ export interface ClaimedRun {
   readonly store: RunStore;
   /** The id that the application gave it. */
   readonly id: string;
+  readonly data: RunData;
   readonly jobId: string;
   readonly claimId: string;
   readonly ttlMs: number;
@@ -54,38 +71,12 @@ export interface Reservation {
 
 export const claimLost = (): EngineError => new EngineError('lease-lost', 'this worker no longer has the run');
 
-/** The inbox says that the run is about to be terminated. */
-export class Terminated extends Error {}
-
 /** The entries that say that the function has ended. */
 const ENDINGS: readonly string[] = ['aborted', 'returned'];
 
 /** A step counts once, even if it has also been shown as running, or as waiting for a limit. */
 const isCounted = (entry: Entry): boolean =>
   entry.kind !== 'running' && !(entry.kind === 'waiting' && ['step', 'transaction'].includes(entry.call.type));
-
-/** How much of one list has been read or written. */
-class ListState {
-  /** The number of records, and the last of them. */
-  length = 0;
-  last: string | undefined;
-  /** The number of entries or messages, and their size. */
-  count = 0;
-  sizeBytes = 0;
-
-  add(record: string, count: number): void {
-    this.length++;
-    this.last = record;
-    this.count += count;
-    this.sizeBytes += byteLength(record);
-  }
-
-  /** A store may return other text for a record than was written. */
-  endsWith(record: string | undefined): boolean {
-    const normalised = (text: string = 'null'): string => JSON.stringify(JSON.parse(text));
-    return record === this.last || normalised(record) === normalised(this.last);
-  }
-}
 
 /** A record that has not been sent yet, and that further entries may join. */
 interface OpenRecord {
@@ -100,15 +91,23 @@ export class Journal {
   hasWritten = false;
   /** Whether the inbox is known to have grown. */
   isStale = false;
+  readonly messages: Messages;
+  /** The entry that precedes the calls, if there is one. */
+  begun: (Entry & { readonly kind: 'begun' }) | undefined;
+  /** Set if the run has been redriven. */
+  continued: ContinuedJournal<ErrorDetails> | undefined;
+  /** The kind of the last entry that was not `running`. */
+  lastKind: Entry['kind'] | undefined;
+  /** Collects the entries of a run that has been redriven, until all have been read. */
+  #stored: Entry[] | undefined;
   #run: ClaimedRun;
   readonly #kernel: WorkflowReplay<ErrorDetails>;
-  readonly #journal = new ListState();
-  readonly #inbox = new ListState();
-  readonly #unread = new UnreadSignals();
+  readonly #journal: ListState;
+  readonly #inbox: ListState;
   readonly #announced = new Set<string>();
   readonly #waits = new OpenWaits();
   /** The number of records of the inbox that a stored record of the journal proves to be stored too. */
-  #proven = 0;
+  #proven: number;
   /** Whether this worker has closed the inbox to signals. */
   #isClosed = false;
   #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
@@ -118,6 +117,16 @@ export class Journal {
   constructor(run: ClaimedRun, kernel: WorkflowReplay<ErrorDetails>) {
     this.#run = run;
     this.#kernel = kernel;
+    const { definition, data } = run;
+    this.#journal = new ListState(data.restart?.journal);
+    this.#inbox = new ListState(data.restart?.inbox);
+    this.#proven = this.seen;
+    this.messages = new Messages({
+      definition,
+      data,
+      epochOf: (call) => this.epochOf(call),
+      reply: (replyTo, reply) => this.reply(replyTo, reply),
+    });
   }
 
   /** The number of entries or of messages, whichever is greater. */
@@ -148,7 +157,33 @@ export class Journal {
 
   /** Reads the journal and the inbox. A run that has exceeded its limits is read only in part. */
   async load(): Promise<void> {
-    await Promise.all([this.#readJournal(false), this.refresh()]);
+    if (this.#run.data.redrive === undefined)
+      return void (await Promise.all([this.#readJournal(false), this.refresh()]));
+    this.#stored = [];
+    if (!(await this.#readJournal(false))) return;
+    const redrive = pendingRedrive(this.#run.data, this.#stored, this.#nowMs);
+    if (redrive !== undefined) await this.append(redrive);
+    this.continued = continuedJournal(this.#stored);
+    this.#stored = undefined;
+    this.#apply(this.continued.entries.splice(0));
+    await this.refresh();
+  }
+
+  /** Returns the number that tells a call from its executions before a restart or a redrive. */
+  epochOf(call: WorkflowCallId): number {
+    return this.continued?.epochs.get(workflowCallKey(call)) ?? this.#run.data.restart?.epoch ?? 0;
+  }
+
+  /** Stores the reply to a request, unless it has one. */
+  reply(replyTo: string, reply: Reply): Promise<void> {
+    const { store, jobId } = this.#run;
+    return this.persist(() => store.request(() => store.context.state(Replies).put(jobId, replyTo, reply)));
+  }
+
+  /** Writes a record without entries, and returns its position. Nothing else may be in flight. */
+  async checkpoint(): Promise<number> {
+    await this.#join({ kind: 'checkpoint', atMs: this.#nowMs }).written;
+    return this.#journal.length - 1;
   }
 
   /**
@@ -169,8 +204,8 @@ export class Journal {
     const asOfMs = this.#run.definition.context.serverClock.now();
     this.isStale = false;
     let latestMs = Number.NEGATIVE_INFINITY;
-    const take = (record: string): void => {
-      for (const message of this.#received(record))
+    const take = async (record: string): Promise<void> => {
+      for (const message of await this.#received(record))
         if (message.kind !== 'cancel') latestMs = Math.max(latestMs, message.atMs);
     };
     let isComplete = await this.#read('inbox', this.seen > this.#proven, take);
@@ -183,10 +218,14 @@ export class Journal {
     if (isComplete) this.#kernel.received([], asOfMs);
   }
 
-  /** Resolves when the entry is durable. Entries keep the order of these calls. */
-  append(entry: Entry): Promise<void> {
+  /**
+   * Resolves when the entry is durable. Entries keep the order of these calls.
+   *
+   * @param isRestarting Whether the run goes on after the end of its function, and so still accepts signals.
+   */
+  append(entry: Entry, isRestarting: boolean = false): Promise<void> {
     const { record, written } = this.#join(entry);
-    record.closesInbox ||= ENDINGS.includes(entry.kind);
+    record.closesInbox ||= ENDINGS.includes(entry.kind) && !(isRestarting && entry.kind === 'returned');
     const untilMs = this.#waits.deadlinePassedBy(entry);
     if (untilMs !== undefined)
       record.timeout = {
@@ -211,21 +250,21 @@ export class Journal {
 
   /** Prepares the release of a run that waits. Returns what the settlement must follow. */
   async suspend(): Promise<ListLengths> {
-    if (this.seen > this.#proven) await this.#join({ kind: 'checkpoint', atMs: this.#nowMs }).written;
+    if (this.seen > this.#proven) await this.checkpoint();
     return { journal: this.#journal.length };
   }
 
   /** Prepares the completion of the run, and reports its unread signals. Returns what the settlement must follow. */
   async finish(): Promise<ListLengths> {
     // The usual case needs no write. If a signal arrives now, the store rejects the completion, and the run replays.
-    if (this.#unread.count === 0 && !this.isStale && this.seen === this.#proven)
+    if (this.messages.unread.count === 0 && !this.isStale && this.seen === this.#proven)
       return { journal: this.#journal.length, inbox: this.#isClosed ? undefined : this.seen };
     const { record, written } = this.#join({ kind: 'checkpoint', atMs: this.#nowMs });
     record.closesInbox = true;
     await written;
     if (this.isStale) await this.#read('inbox', false, (each) => this.#received(each));
     const { definition, id } = this.#run;
-    this.#unread.report(definition.context, definition.name, id);
+    this.messages.unread.report(definition.context, definition.name, id);
     return { journal: this.#journal.length };
   }
 
@@ -311,7 +350,9 @@ export class Journal {
 
   #relayCommitted(untilMs: number): Promise<void> {
     const { store, jobId, definition } = this.#run;
-    return this.persist(() => relayCommitted(store, jobId, definition, untilMs, (signal) => this.#unread.has(signal)));
+    return this.persist(() =>
+      relayCommitted(store, jobId, definition, untilMs, (signal) => this.messages.unread.has(signal)),
+    );
   }
 
   /** An `append` waits for the transaction and never overwrites, so what the position then holds is final. */
@@ -350,22 +391,28 @@ export class Journal {
     for (const item of items) if (item.kind === 'starting') this.#announced.add(childKey(item.child));
     const entries = items.filter((item): item is Entry => !isNote(item));
     this.#journal.add(record, entries.filter(isCounted).length);
-    for (const entry of entries) {
-      this.#unread.addEntry(entry);
-      this.#waits.add(entry);
-    }
-    this.#kernel.recorded(entries);
+    if (this.#stored === undefined) this.#apply(entries);
+    else for (const entry of entries) this.#stored.push(entry);
     return entries.length;
   }
 
-  #received(record: string): readonly Message[] {
-    const messages = itemsIn<Message>(this.#run.definition.context.values, record, 'decode').map((message) => {
-      if (message.kind === 'terminate') throw new Terminated();
-      this.#unread.addMessage(message);
-      return { ...message, id: messageKey(message) };
-    });
-    this.#inbox.add(record, messages.length);
-    this.#kernel.received(messages, Number.NEGATIVE_INFINITY);
+  #apply(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      this.messages.unread.addEntry(entry);
+      this.#waits.add(entry);
+      if (entry.kind === 'begun') this.begun = entry;
+      if (entry.kind !== 'running') this.lastKind = entry.kind;
+    }
+    this.#kernel.recorded(entries);
+  }
+
+  async #received(record: string): Promise<readonly Message[]> {
+    const { context, signals } = this.#run.definition;
+    const messages = itemsIn<Message>(context.values, record, 'decode');
+    const checked = signals && (await this.messages.check(messages));
+    if (this.messages.isCopy(messages)) this.#inbox.skip(record);
+    else this.#inbox.add(record, messages.length);
+    this.#kernel.received(this.messages.add(record, messages, checked), Number.NEGATIVE_INFINITY);
     return messages;
   }
 
@@ -382,16 +429,16 @@ export class Journal {
    *
    * @param isChecked Whether to read the last known record again, and to throw unless it is unchanged.
    */
-  async #read(list: JournalRead['list'], isChecked: boolean, take: (record: string) => void): Promise<boolean> {
+  async #read(list: JournalRead['list'], isChecked: boolean, take: (record: string) => unknown): Promise<boolean> {
     const { store, jobId: id } = this.#run;
     const state = list === 'journal' ? this.#journal : this.#inbox;
     // A failover between two pages would otherwise join two different lists.
     for (let checks = isChecked; ; checks = true) {
-      const overlap = checks && state.length > 0 ? 1 : 0;
+      const overlap = checks && state.last !== undefined ? 1 : 0;
       const from = state.length - overlap;
       const { records, isComplete } = await this.persist(() => store.read({ id, list, from }));
       if (overlap > 0 && !state.endsWith(records[0])) throw new Diverged();
-      for (const record of records.slice(overlap)) take(record);
+      for (const record of records.slice(overlap)) await take(record);
       if (isComplete || this.usage > 1) return isComplete;
     }
   }

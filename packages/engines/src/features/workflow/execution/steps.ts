@@ -12,7 +12,7 @@ import { Operation, type OperationCall } from '../../../runtime/tracing/operatio
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { callSynchronously } from '../../transactions/sync-stores.ts';
 import type { OutputWriter } from '../output/writer.ts';
-import { type CallEntry, keyOf, type RunData, stepKeyOf, storable } from '../storage/format.ts';
+import { type CallEntry, keyOf, stepKeyOf, storable } from '../storage/format.ts';
 import type { StepRequest, Task } from './function-host.ts';
 import { claimLost, type Journal, type Reservation } from './journal.ts';
 import type { RunProgress } from './progress.ts';
@@ -29,8 +29,7 @@ const DETACHED_MS = 5000;
 
 /** What an attempt needs of its run. */
 export interface StepRun extends GatedRun {
-  readonly data: RunData;
-  readonly journal: Pick<Journal, 'records'>;
+  readonly journal: Pick<Journal, 'records' | 'epochOf'>;
   readonly gate: StepGate;
   readonly output: OutputWriter;
   readonly progress: RunProgress;
@@ -223,7 +222,7 @@ export class StepAttempt implements HandlerRun {
     const { call, attempt, result } = this.#request;
     const { data } = this.#run;
     const signal = (): AbortSignal => this.#signal;
-    const key = stepKeyOf(this.name, data, call);
+    const key = stepKeyOf(this.name, data, call, this.#epoch);
     return {
       attempt,
       key,
@@ -249,7 +248,14 @@ export class StepAttempt implements HandlerRun {
   get #undone(): string {
     const { type } = this.#task;
     const call = { ...this.#request.call, type };
-    return type === 'child' ? keyOf(this.name, this.#run.id, call) : stepKeyOf(this.name, this.#run.data, call);
+    return type === 'child'
+      ? keyOf(this.name, this.#run.id, call, this.#epoch)
+      : stepKeyOf(this.name, this.#run.data, call, this.#epoch);
+  }
+
+  /** A compensation has that of the call which it undoes. */
+  get #epoch(): number {
+    return this.#run.journal.epochOf({ ...this.#request.call, type: this.#task.type });
   }
 
   /** Returns the value to record. One that cannot be stored is a permanent failure, because a retry would repeat it. */
@@ -324,7 +330,13 @@ export class StepAttempt implements HandlerRun {
   #entry(event: WorkflowCallEvent<ErrorDetails>): CallEntry {
     const { env, serverClock } = this.#run.definition.context;
     const tookMs = Math.round(env.clock.monotonic() - this.#startedAt);
-    const entry = { ...event, call: this.#request.call, atMs: Math.floor(serverClock.now()), tookMs };
+    const entry = {
+      ...event,
+      call: this.#request.call,
+      atMs: Math.floor(serverClock.now()),
+      tookMs,
+      ...(this.#task.isCleanup && { isCleanup: true as const }),
+    };
     return this.#run.progress.stepReports > this.#reportsBefore ? { ...entry, hasReported: true } : entry;
   }
 

@@ -1,6 +1,7 @@
 /** Builds the `wf` of a workflow function. It validates the arguments of calls, and passes them on as tasks. */
 import type { WorkflowCall } from '@quorate/patterns/transactions';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../../runtime/validation/arguments.ts';
 import { ATTEMPT_OPTIONS, checkAttempts } from '../options.ts';
 import type {
@@ -8,9 +9,11 @@ import type {
   WorkflowCallOptions,
   WorkflowChildOptions,
   WorkflowLimitOptions,
+  WorkflowReceiveOptions,
+  WorkflowRequest,
   WorkflowScope,
 } from '../scope.ts';
-import { type RunLimits, storable } from '../storage/format.ts';
+import { type Outcome, type RunLimits, storable } from '../storage/format.ts';
 import { cancelPromise, follow, isCancellable, raceOf } from './call-promises.ts';
 import { checkLimits, LIMIT_OPTIONS } from './step-gate.ts';
 
@@ -23,6 +26,7 @@ const CHILD_OPTIONS = {
   keyConcurrentMax: true,
   priority: true,
   delayMs: true,
+  deadlineMs: true,
   compensate: true,
 } as const;
 
@@ -32,6 +36,11 @@ type Callback = (...parameters: unknown[]) => unknown;
 export interface CallArguments {
   readonly isCleanup: boolean;
   readonly waitMs?: number | undefined;
+  readonly endMs?: number | undefined;
+  /** For a receive that returns more than the value of its signal. */
+  readonly wrap?: (value: unknown, replyTo: string | undefined) => unknown;
+  /** The request that a reply answers. */
+  readonly replyTo?: string | undefined;
   readonly work?: Callback;
   readonly compensate?: Callback | undefined;
   readonly attempts?: WorkflowAttemptOptions;
@@ -44,6 +53,7 @@ export interface ChildSpec {
   readonly version: number;
   readonly limits: RunLimits | undefined;
   readonly input: unknown;
+  readonly isCleanup: boolean;
   readonly options: Omit<WorkflowChildOptions, 'compensate' | 'cleanup'>;
 }
 
@@ -88,6 +98,11 @@ export interface ScopeTarget {
     validate: () => CallArguments,
   ): Promise<never>;
   reportProgress(value: unknown): void;
+  now(): number;
+  random(): number;
+  /** @param validate Returns the input, or throws if it is invalid. */
+  requestRestart(validate: () => unknown): Promise<never>;
+  sendReply(replyTo: string, outcome: Outcome): Promise<void>;
   /** Reports an invalid call, and returns the promise for it. */
   refuse(what: string, error: unknown): Promise<never>;
 }
@@ -111,8 +126,35 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
           limits: checkLimits(options),
         };
       });
+  const receive = (
+    name: string,
+    options: WorkflowReceiveOptions = {},
+    more?: Pick<CallArguments, 'wrap'>,
+  ): Promise<never> =>
+    target.call('receive', name, branch, () => ({
+      ...more,
+      isCleanup: isCleanup(options, RECEIVE_OPTIONS),
+      waitMs: options.timeoutMs === undefined ? undefined : durationOf('timeoutMs', options.timeoutMs),
+    }));
+  // The caller is waiting, so a reply goes ahead after a cancellation too.
+  const reply = (name: string, replyTo: string | undefined, outcomeOf: () => Outcome): Promise<void> =>
+    target.call('reply', name, undefined, () => {
+      const outcome = outcomeOf();
+      const work = async (): Promise<void> => {
+        if (replyTo !== undefined) await target.sendReply(replyTo, outcome);
+      };
+      return { isCleanup: true, replyTo, work };
+    });
+  const requestOf = (name: string, value: unknown, replyTo: string | undefined): WorkflowRequest => ({
+    value,
+    reply: (result) => reply(name, replyTo, () => ({ kind: 'done', value: storable('the reply', result) })),
+    reject: (error) => reply(name, replyTo, () => ({ kind: 'failed', error: errorDetailsOf(error) })),
+  });
   return {
     id,
+    now: () => target.now(),
+    random: () => target.random(),
+    restart: (input) => target.requestRestart(() => storable('the input', input)),
     step: step('step'),
     transaction: step('transaction'),
     progress: (value) => target.reportProgress(value),
@@ -121,11 +163,11 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
         isCleanup: isCleanup(options, CALL_OPTIONS),
         waitMs: durationOf('ms', ms),
       })),
-    receive: (name: string, options: WorkflowCallOptions & { readonly timeoutMs?: number | undefined } = {}) =>
-      target.call('receive', name, branch, () => ({
-        isCleanup: isCleanup(options, RECEIVE_OPTIONS),
-        waitMs: options.timeoutMs === undefined ? undefined : durationOf('timeoutMs', options.timeoutMs),
-      })),
+    sleepUntil: (name, time, options = {}) =>
+      target.call('sleep', name, branch, () => ({ isCleanup: isCleanup(options, CALL_OPTIONS), endMs: timeOf(time) })),
+    receive: (name: string, options?: WorkflowReceiveOptions) => receive(name, options),
+    request: (name: string, options?: WorkflowReceiveOptions) =>
+      receive(name, options, { wrap: (value, replyTo) => requestOf(name, value, replyTo) }),
     child: (name, workflow, input, options = {}) =>
       target.call('child', name, branch, () => {
         if (typeof workflow?.start !== 'function')
@@ -135,7 +177,14 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
         const { name, version, limits } = workflow as typeof workflow & { readonly limits?: RunLimits };
         return {
           ...call,
-          child: { workflow: name, version, limits, input: storable('the input', input), options: rest },
+          child: {
+            workflow: name,
+            version,
+            limits,
+            input: storable('the input', input),
+            isCleanup: call.isCleanup,
+            options: rest,
+          },
         };
       }),
     race: (members) => {
@@ -178,3 +227,9 @@ function compensationOf(compensate: unknown): Callback | undefined {
 
 /** A negative duration is a deadline that has passed. */
 const durationOf = (what: string, ms: number): number => (ms < 0 ? 0 : clampDuration(checkFrom(what, ms, 0)));
+
+function timeOf(time: Date | number): number {
+  const ms = typeof time === 'number' || time instanceof Date ? new Date(time).getTime() : Number.NaN;
+  if (!Number.isNaN(ms)) return ms;
+  throw invalid(`the time must be a valid Date, or milliseconds since the Unix epoch, not ${shown(time)}`);
+}

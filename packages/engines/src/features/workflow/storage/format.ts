@@ -35,7 +35,7 @@ export type Entry = WorkflowEntry<ErrorDetails>;
 export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }>;
 export type CallEntry = WorkflowCallEntry<ErrorDetails>;
 export type Message =
-  | WorkflowMessage<ErrorDetails>
+  | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'ignored' }>
   | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number };
 export type Cancellation = Extract<Message, { kind: 'cancel' }>;
 export type Outcome = WorkflowOutcome<ErrorDetails>;
@@ -76,6 +76,40 @@ export const storedLimits = ({ entriesMax, sizeMaxBytes }: RunLimits): RunLimits
     ? undefined
     : { entriesMax, sizeMaxBytes };
 
+/**
+ * Each restart and each such redrive of a run has a higher epoch than those before. It is part of the keys of steps and
+ * of the ids of children, unless it is 0.
+ */
+interface Epoch {
+  readonly epoch: number;
+}
+
+export interface Parent extends Partial<Epoch> {
+  readonly workflow: string;
+  readonly id: string;
+  readonly call: WorkflowCallId;
+}
+
+export interface Restart extends Epoch {
+  /** The number of restarts so far. */
+  readonly count: number;
+  /** The first records of the journal and of the inbox. Entries count the positions of messages from there. */
+  readonly journal: number;
+  readonly inbox: number;
+  /** The digests of the signals that were received last, with and without a `dedupeKey`. */
+  readonly keyed: string;
+  readonly unkeyed: string;
+}
+
+export interface Redrive extends Epoch {
+  /** The number of messages in the inbox. Of those, only the signals still count. */
+  readonly messages: number;
+  /** The call that `fromStep` has named. */
+  readonly rewound?: WorkflowCallId | undefined;
+  /** The epoch of the parent's redrive, if that has caused this one. */
+  readonly parentEpoch?: number | undefined;
+}
+
 export interface RunData {
   readonly format: number;
   readonly id: string;
@@ -88,7 +122,13 @@ export interface RunData {
   /** Set if it has a key with one slot. */
   readonly isOrdered?: true | undefined;
   /** The run that waits for this one, and its call. */
-  readonly parent?: { readonly workflow: string; readonly id: string; readonly call: WorkflowCallId } | undefined;
+  readonly parent?: Parent | undefined;
+  /** When it is cancelled, and the `deadlineMs` from which that follows. */
+  readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
+  /** The latest `wf.restart()`. */
+  readonly restart?: Restart | undefined;
+  /** The latest redrive since then that has changed its journal. */
+  readonly redrive?: Redrive | undefined;
 }
 
 export interface RunFailure {
@@ -120,20 +160,20 @@ export function runJob(
  * The id of a child's run, and in the first format the key of a step. No two calls have the same, because neither the
  * first segment nor the last can contain a slash.
  */
-export function keyOf(workflow: string, id: string, { name, occurrence }: WorkflowCallId): string {
+export function keyOf(workflow: string, id: string, { name, occurrence }: WorkflowCallId, epoch: number = 0): string {
   const segment = name.replace(/[%/~]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
-  return `${workflow}/${id}/${segment}${occurrence === undefined ? '' : `~${occurrence + 1}`}`;
+  return `${workflow}/${id}/${segment}${occurrence === undefined ? '' : `~${occurrence + 1}`}${epoch === 0 ? '' : `~r${epoch}`}`;
 }
 
 /** The idempotency key of a step or a compensation: 32 hexadecimal digits, unless the run has the first format. */
-export function stepKeyOf(workflow: string, { id, token }: RunData, call: WorkflowCallId): string {
-  if (token === undefined) return `${keyOf(workflow, id, call)}${call.type === 'compensation' ? '~undo' : ''}`;
-  return fingerprintOf([JSON.stringify([token, workflowCallKey(call)])]).slice(0, 32);
+export function stepKeyOf(workflow: string, { id, token }: RunData, call: WorkflowCallId, epoch: number = 0): string {
+  if (token === undefined) return `${keyOf(workflow, id, call, epoch)}${call.type === 'compensation' ? '~undo' : ''}`;
+  return fingerprintOf([JSON.stringify([token, workflowCallKey(call), ...(epoch === 0 ? [] : [epoch])])]).slice(0, 32);
 }
 
 /** It is not random, so that a child keeps the keys of its steps if a failover makes its parent start it again. */
-export const childTokenOf = (parent: RunData, call: WorkflowCallId): string | undefined =>
-  parent.token && stepKeyOf('', parent, call);
+export const childTokenOf = (parent: RunData, call: WorkflowCallId, epoch: number): string | undefined =>
+  parent.token && stepKeyOf('', parent, call, epoch);
 
 /** Returns a value as it will be after it has been stored. */
 export const storable = (what: string, value: unknown): unknown =>
@@ -160,12 +200,17 @@ export const cancelMessage = (workflow: string, id: string, atMs: number): Cance
   atMs,
 });
 
-export const resultMessage = (call: WorkflowCallId, outcome: Outcome, atMs: number): Message => ({
+export const resultMessage = (
+  { call, epoch }: Pick<Parent, 'call' | 'epoch'>,
+  outcome: Outcome,
+  atMs: number,
+): Message => ({
   kind: 'result',
   id: workflowCallKey(call),
   call,
   outcome,
   atMs,
+  ...(epoch && { epoch }),
 });
 
 /** Returns how a run has ended, or undefined if it has not. */

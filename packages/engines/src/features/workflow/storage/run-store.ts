@@ -33,6 +33,7 @@ import {
   type Signal,
   signalQueueOf,
 } from './format.ts';
+import { listStartsOf, wasReceived } from './generations.ts';
 import { InboxWriter, type Post, type PostResult } from './inbox-writer.ts';
 import { BATCH, itemsIn, itemText } from './records.ts';
 import { UnreadSignals } from './unread-signals.ts';
@@ -61,6 +62,13 @@ export interface Records {
 export interface RelayedSignal {
   readonly id: string;
   readonly message: Signal;
+}
+
+/** What has become of a run that was to be started. */
+export interface Start {
+  readonly isNew: boolean;
+  /** Set if it exists with another input. */
+  readonly mismatch?: EngineError;
 }
 
 /** Reads the payload of a run without decoding its input. */
@@ -109,30 +117,34 @@ export class RunStore {
     return this.port.completeWithin !== undefined;
   }
 
-  /** Adds the runs that do not exist. Returns for each job an error if its run exists with another input. */
-  async start(jobs: readonly NewQueueJob[], tx?: unknown): Promise<(EngineError | undefined)[]> {
+  /** Adds the runs that do not exist. */
+  async start(jobs: readonly NewQueueJob[], tx?: unknown): Promise<Start[]> {
     const added = await this.jobQueue.addJobs(jobs, tx);
     const read = (id: string): Promise<string | undefined> =>
       tx === undefined ? this.send(() => this.#payloads.add(id), true) : this.port.payloadWithin!(tx, this.queue, id);
     return Promise.all(
       jobs.map(async (job, index) =>
-        added[index] === undefined ? this.#mismatchOf(job, await read(job.id)) : undefined,
+        added[index] === undefined ? this.#startOf(job, await read(job.id)) : { isNew: true },
       ),
     );
   }
 
   /** Like `start`, in a synchronous transaction. */
-  startWithin(tx: unknown, job: NewQueueJob): EngineError | undefined {
+  startWithin(tx: unknown, job: NewQueueJob): Start {
     this.jobQueue.addJobsWithin(tx, [job]);
-    return this.#mismatchOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
+    return this.#startOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
   }
 
-  #mismatchOf(job: NewQueueJob, stored: string | undefined): EngineError | undefined {
-    if (stored === undefined || stored === job.data) return undefined;
-    const { id, input } = runDataOf(this.context.values, job, 'decode');
-    if (isSameValue(input, runDataOf(this.context.values, { data: stored }, 'decode').input)) return undefined;
+  /** The token shows whose run it is, even if an earlier attempt of the same call has added it. */
+  #startOf(job: NewQueueJob, stored: string | undefined): Start {
+    if (stored === undefined || stored === job.data) return { isNew: true };
+    const { id, input, token } = runDataOf(this.context.values, job, 'decode');
+    const existing = runDataOf(this.context.values, { data: stored }, 'decode');
+    // A restart has replaced the input that it was started with.
+    if (existing.restart !== undefined || isSameValue(input, existing.input))
+      return { isNew: existing.token === token };
     const message = `run ${id} of workflow ${this.workflow} was started with another input: use a new id for new work`;
-    return new EngineError('mismatch', message);
+    return { isNew: false, mismatch: new EngineError('mismatch', message) };
   }
 
   /** Returns the length of the inbox, or undefined if the claim has ended or the write does not follow what is stored. */
@@ -167,14 +179,14 @@ export class RunStore {
 
   /** Reads a whole list without its notes, or its first records if they have more than `lengthMax` characters. */
   async readAll<T extends Entry | Message>(
-    id: string,
-    list: JournalRead['list'],
+    job: StoredQueueJob,
+    list: keyof ItemOf,
     lengthMax: number,
     reading: Reading = 'inspect',
   ): Promise<{ items: T[]; isComplete: boolean }> {
     const items: T[] = [];
     let length = 0;
-    for await (const record of this.records(id, list)) {
+    for await (const record of this.records(job.id, list, listStartsOf(job)[list])) {
       if (length > lengthMax) return { items, isComplete: false };
       for (const item of itemsIn<T | Note>(this.context.values, record, reading)) if (!isNote(item)) items.push(item);
       length += record.length;
@@ -182,7 +194,7 @@ export class RunStore {
     return { items, isComplete: true };
   }
 
-  /** Sends a message other than a signal. Returns false if the run does not exist or has finished. */
+  /** Sends a message that does not count as a signal. Returns false if the run does not exist or has finished. */
   async post(id: string, message: Message): Promise<boolean> {
     return (await (message.kind === 'cancel' ? this.cancel(id, message) : this.#write(id, message))) !== 'ended';
   }
@@ -211,11 +223,7 @@ export class RunStore {
     const { values, serverClock } = this.context;
     const { id, parent } = fieldsIn(job.data);
     if (parent === undefined) return;
-    const message = resultMessage(
-      parent.call,
-      outcomeOf(values, this.workflow, id!, job)!,
-      Math.round(serverClock.now()),
-    );
+    const message = resultMessage(parent, outcomeOf(values, this.workflow, id!, job)!, Math.round(serverClock.now()));
     await this.context.state(RunStores).of(parent.workflow).post(jobIdOf(parent.workflow, parent.id), message);
   }
 
@@ -225,8 +233,10 @@ export class RunStore {
    * @param unread Has been given the run's journal.
    */
   async reportUnread(job: StoredQueueJob, unread: UnreadSignals): Promise<void> {
-    for await (const message of this.items(job.id, 'inbox')) unread.addMessage(message);
-    unread.report(this.context, this.workflow, fieldsIn(job.data).id ?? job.id);
+    const data = fieldsIn(job.data);
+    for await (const message of this.items(job.id, 'inbox', data.restart?.inbox))
+      unread.addMessage(message, message.kind === 'signal' && wasReceived(data, message));
+    unread.report(this.context, this.workflow, data.id ?? job.id);
   }
 
   /**
@@ -241,7 +251,10 @@ export class RunStore {
 
   /** Whether the inbox has this signal, or one that it repeats. */
   async hasSignal(id: string, signal: Signal): Promise<boolean> {
-    for await (const message of this.items(id, 'inbox')) if (messageKey(message) === messageKey(signal)) return true;
+    const data = fieldsIn(await this.#payloads.add(id));
+    if (wasReceived(data, signal)) return true;
+    for await (const message of this.items(id, 'inbox', data.restart?.inbox))
+      if (messageKey(message) === messageKey(signal)) return true;
     return false;
   }
 

@@ -18,17 +18,23 @@ export class UnreadSignals {
     return this.#names.size;
   }
 
+  /** Their positions in the inbox. */
+  get positions(): Iterable<number> {
+    return this.#names.keys();
+  }
+
   /** Whether the inbox has this message, or one that it repeats. */
   has(message: Message): boolean {
     return this.#keys.has(messageKey(message));
   }
 
-  addMessage(message: Message): void {
+  /** @param isIgnored Whether an earlier generation has received it. */
+  addMessage(message: Message, isIgnored: boolean = false): void {
     const position = this.#position++;
     const isReceived = this.#received.delete(position);
     if (message.kind !== 'signal' || this.has(message)) return;
     this.#keys.add(messageKey(message));
-    if (!isReceived) this.#names.set(position, message.name);
+    if (!isReceived && !isIgnored) this.#names.set(position, message.name);
   }
 
   addEntry(entry: Entry): void {

@@ -1,0 +1,22 @@
+/** The `deadlineMs` of a run. Its worker enforces it, as a cancellation at that time. */
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
+import { dueOf } from '../queue/new-jobs.ts';
+import type { WorkflowStartOptions } from './options.ts';
+import { abortError, type RunData } from './storage/format.ts';
+
+/** The time counts from when the run is due. */
+export function deadlineOf(
+  nowMs: number,
+  options: Pick<WorkflowStartOptions, 'deadlineMs' | 'delayMs' | 'runAt'>,
+): RunData['deadline'] {
+  if (options.deadlineMs === undefined) return undefined;
+  const ms = clampDuration(checkAbove('deadlineMs', options.deadlineMs, 0));
+  const { delayMs, runAtMs = 0 } = dueOf(options);
+  return { atMs: Math.ceil(Math.max(nowMs + delayMs, runAtMs) + ms), ms };
+}
+
+export function deadlineError(workflow: string, id: string, ms: number): ErrorDetails {
+  const error = abortError('cancelled', workflow, id);
+  return { ...error, message: `${error.message}, because it took longer than its deadlineMs of ${ms}` };
+}

@@ -1,0 +1,32 @@
+/** Answers the calls of a redriven run that had already ended, without executing them again. */
+import { type ContinuedJournal, type WorkflowEffect, workflowCallKey } from '@quorate/patterns/transactions';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import type { CallEntry, Entry } from '../storage/format.ts';
+import type { ClaimedRun, Journal } from './journal.ts';
+
+interface Run extends ClaimedRun {
+  readonly journal: Journal;
+  append(entry: Entry): Promise<void>;
+  attempted(entry: CallEntry): void;
+}
+
+/** Returns false if the effect does not begin such a call. */
+export function recordKept(
+  run: Run,
+  { kept }: ContinuedJournal<ErrorDetails>,
+  effect: WorkflowEffect<ErrorDetails>,
+): boolean {
+  const entry = effect.kind === 'record' ? effect.entry : undefined;
+  const wait = entry?.kind === 'waiting' ? entry : undefined;
+  const call = effect.kind === 'run' || effect.kind === 'spawn' ? effect.call : wait?.call;
+  const outcome = call && kept.get(workflowCallKey(call));
+  if (call === undefined || outcome === undefined) return false;
+  const atMs = Math.floor(run.definition.context.serverClock.now());
+  const again = { ...outcome, atMs, tookMs: 0, message: undefined };
+  if (wait !== undefined) void run.append({ ...wait, untilMs: wait.atMs });
+  else if (effect.kind === 'spawn') {
+    void run.append({ kind: 'waiting', call, workflow: effect.workflow, epoch: run.journal.epochOf(call), atMs });
+    void run.append(again);
+  } else run.attempted(again);
+  return true;
+}

@@ -1,0 +1,34 @@
+import { byteLength } from '../../../runtime/values/size.ts';
+
+/** How much of one list has been read or written. */
+export class ListState {
+  /** The position after the known records, and the last of them. */
+  length: number;
+  last: string | undefined;
+  /** The number of entries or messages, and their size. */
+  count = 0;
+  sizeBytes = 0;
+
+  /** @param first The position of the first record. */
+  constructor(first: number = 0) {
+    this.length = first;
+  }
+
+  /** Passes a record that does not count towards the limits. */
+  skip(record: string): void {
+    this.length++;
+    this.last = record;
+  }
+
+  add(record: string, count: number): void {
+    this.skip(record);
+    this.count += count;
+    this.sizeBytes += byteLength(record);
+  }
+
+  /** A store may return other text for a record than was written. */
+  endsWith(record: string | undefined): boolean {
+    const normalised = (text: string = 'null'): string => JSON.stringify(JSON.parse(text));
+    return record === this.last || normalised(record) === normalised(this.last);
+  }
+}

@@ -1,0 +1,96 @@
+/** Decides what the kernel sees of the inbox, and keeps count of what a restart must carry over or remember. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { WorkflowCallId, WorkflowMessage } from '@quorate/patterns/transactions';
+import { shown } from '../../../runtime/errors/engine-error.ts';
+import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import { byteLength } from '../../../runtime/values/size.ts';
+import { validated } from '../../queue/schema.ts';
+import type { Definition } from '../options.ts';
+import { type Cancellation, type Message, messageKey, type RunData, type Signal, storable } from '../storage/format.ts';
+import { isObsolete } from '../storage/generations.ts';
+import type { Reply } from '../storage/replies.ts';
+import { UnreadSignals } from '../storage/unread-signals.ts';
+
+/** The inbox says that the run is about to be terminated. */
+export class Terminated extends Error {}
+
+export interface MessagesOptions {
+  readonly definition: Definition;
+  readonly data: RunData;
+  epochOf(call: WorkflowCallId): number;
+  reply(replyTo: string, reply: Reply): Promise<void>;
+}
+
+/** Undefined in the place of a signal that its schema has rejected. */
+type Checked = readonly (Message | undefined)[];
+
+export class Messages {
+  readonly unread: UnreadSignals = new UnreadSignals();
+  /** The signals of this generation, without repeats and without their values, by position. */
+  readonly signals: Map<number, Signal> = new Map();
+  /** The part of the inbox's totals that the signals of this generation account for. */
+  readonly totals = { count: 0, sizeBytes: 0 };
+  /** The same for the copies that this generation has made for the next. */
+  readonly copies = { count: 0, sizeBytes: 0 };
+  cancellation: Cancellation | undefined;
+  readonly #options: MessagesOptions;
+  #position = 0;
+
+  constructor(options: MessagesOptions) {
+    this.#options = options;
+  }
+
+  /** Applies the schemas. A sender without the workflow's code has not. */
+  async check(messages: readonly Message[]): Promise<Checked> {
+    const checked = [];
+    for (const message of messages) checked.push(message.kind === 'signal' ? await this.#check(message) : message);
+    return checked;
+  }
+
+  /** Whether a record consists of copies for the next generation. They do not count towards the limits of this one. */
+  isCopy(messages: readonly Message[]): boolean {
+    return messages.every((each) => each.kind === 'signal' && each.isCarried === true && this.unread.has(each));
+  }
+
+  /** Returns the messages of the next record, as the kernel must see them. */
+  add(record: string, messages: readonly Message[], checked: Checked = messages): WorkflowMessage<ErrorDetails>[] {
+    if (messages[0]?.kind === 'signal') {
+      const totals = this.isCopy(messages) ? this.copies : this.totals;
+      totals.count += messages.filter(({ kind }) => kind === 'signal').length;
+      totals.sizeBytes += byteLength(record);
+    }
+    return messages.map((message, index) => this.#add(message, checked[index]));
+  }
+
+  #add(message: Message, checked: Message | undefined): WorkflowMessage<ErrorDetails> {
+    const { data, epochOf } = this.#options;
+    const position = this.#position++;
+    const isIgnored =
+      isObsolete(data, message, position) ||
+      (message.kind === 'result' && (message.epoch ?? 0) !== epochOf(message.call));
+    if (message.kind === 'signal' && !isIgnored && !this.unread.has(message))
+      this.signals.set(position, { ...message, value: undefined });
+    this.unread.addMessage(message, isIgnored);
+    if (isIgnored || checked === undefined) return { kind: 'ignored', id: '', atMs: message.atMs };
+    if (checked.kind === 'terminate') throw new Terminated();
+    if (checked.kind === 'cancel') this.cancellation ??= checked;
+    return { ...checked, id: messageKey(checked) };
+  }
+
+  async #check(signal: Signal): Promise<Signal | undefined> {
+    const { definition, data, reply } = this.#options;
+    const schema = definition.signals?.get(signal.name);
+    if (schema === undefined) return signal;
+    const what = `the signal ${shown(signal.name)}`;
+    try {
+      return { ...signal, value: storable(what, await validated(schema, signal.value, what, 'workflow')) };
+    } catch (error) {
+      const message = `run ${data.id} of workflow ${definition.name} will not receive a signal: ${reasonOf(error)}`;
+      definition.context.warnings.once('QUORATE_WORKFLOW', message, {
+        key: `signal ${definition.name} ${signal.name}`,
+      });
+      if (signal.replyTo !== undefined) await reply(signal.replyTo, { kind: 'failed', error: errorDetailsOf(error) });
+      return undefined;
+    }
+  }
+}

@@ -1,0 +1,35 @@
+/** Starts the function of a run: with the output of its schema, its deadline, and its way of replying. */
+import { isSameValue } from '../../../runtime/values/compare.ts';
+import { validated } from '../../queue/schema.ts';
+import { deadlineError } from '../deadline.ts';
+import type { WorkflowFunction } from '../scope.ts';
+import { storable } from '../storage/format.ts';
+import type { FunctionHost } from './function-host.ts';
+import type { ClaimedRun, Journal } from './journal.ts';
+import { seedOf } from './random.ts';
+
+export async function startFunction(
+  { definition, data, journal }: ClaimedRun & { readonly journal: Journal },
+  host: FunctionHost,
+  run: WorkflowFunction<never, unknown, unknown>,
+): Promise<void> {
+  const { context, name, schema, whenFailed } = definition;
+  const { format, id, deadline } = data;
+  if (deadline !== undefined) host.kernel.setDeadline(deadline.atMs, deadlineError(name, id, deadline.ms));
+  host.nowMs = () => Math.floor(context.serverClock.now());
+  host.sendReply = (replyTo, reply) => journal.reply(replyTo, reply);
+  host.pauses = whenFailed === 'stuck';
+  let { input } = context.values.unpack(data, ['input']);
+  // The schema belongs to the current version. Its output is recorded, so that it need not be the same twice.
+  if (schema !== undefined && data.version === definition.version && !host.kernel.isReplaying) {
+    let output: unknown;
+    try {
+      output = storable('the input', await validated(schema, storable('the input', input), 'the input', 'workflow'));
+    } catch (error) {
+      return void host.refuse('the input', error).catch(() => {});
+    }
+    if (!isSameValue(output, input)) await journal.append({ kind: 'begun', atMs: host.nowMs(), value: output });
+  }
+  input = journal.begun?.value === undefined ? input : journal.begun.value;
+  await host.start(run, { format, id, input, seed: () => seedOf(name, data) });
+}

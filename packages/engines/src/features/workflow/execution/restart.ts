@@ -1,0 +1,78 @@
+/**
+ * Ends a generation of a run. Everything before the release can be repeated, and the release changes the payload and
+ * drops the old records atomically.
+ */
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { Operation } from '../../../runtime/tracing/operation.ts';
+import { checkSize } from '../../../runtime/values/size.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
+import { FORMAT, type Message, type Restart, type RunData, storedLimits } from '../storage/format.ts';
+import { nextEpochOf, remembered } from '../storage/generations.ts';
+import { itemsIn } from '../storage/records.ts';
+import type { FunctionHost } from './function-host.ts';
+import { type ClaimedRun, claimLost, type Journal } from './journal.ts';
+
+const RESTART = new Operation('workflow.restart');
+
+type Run = ClaimedRun & { readonly journal: Journal };
+
+/** Returns the outcome of a run whose function has returned `wf.restart(input)`. */
+export async function restartOutcome(run: Run, host: FunctionHost, input: unknown): Promise<QueueOutcome> {
+  const { definition, data, journal, id } = run;
+  const { context, name, version } = definition;
+  const { messages } = journal;
+  const inboxFrom = journal.seen;
+  // The signals that their schema has rejected come last.
+  const unread = new Set([...host.kernel.unreadSignals, ...messages.unread.positions]);
+  const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
+  const totals = { ...messages.totals };
+  const copiesBefore = { ...messages.copies };
+  const { cancellation } = messages;
+  const unanswered = received.flatMap(({ replyTo }) =>
+    replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
+  );
+  await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
+  if (unread.size > 0 || cancellation !== undefined) {
+    const carried = [...(await signalsAt(run, unread)), ...(cancellation === undefined ? [] : [cancellation])];
+    await journal.persist(() => Promise.all(carried.map((message) => run.store.post(run.jobId, message))));
+    // The checkpoint then proves that a failover has not lost the copies.
+    await journal.refresh();
+    if (journal.seen === inboxFrom || messages.copies.count - copiesBefore.count < unread.size) throw claimLost();
+  }
+  const journalFrom = await journal.checkpoint();
+  const restart: Restart = {
+    epoch: nextEpochOf(data),
+    count: (data.restart?.count ?? 0) + 1,
+    journal: journalFrom,
+    inbox: inboxFrom,
+    ...remembered(data, received),
+  };
+  const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
+  const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };
+  const text = checkSize('the input', JSON.stringify(context.values.pack(next, ['input'])), JOB_MAX_BYTES);
+  const signals = {
+    count: Math.max(0, totals.count - unread.size),
+    sizeBytes: Math.max(0, totals.sizeBytes - (messages.copies.sizeBytes - copiesBefore.sizeBytes)),
+  };
+  if (RESTART.isObserved) RESTART.begin({ engine: context.backend.name, name, id })();
+  const follows = { journal: journalFrom + 1 };
+  return { kind: 'release', delayMs: 0, version, follows, restart: { data: text, journalFrom, inboxFrom, signals } };
+}
+
+/** Reads signals again, because the kernel has only what their schemas have made of them. */
+async function signalsAt({ store, jobId, data, journal }: Run, positions: ReadonlySet<number>): Promise<Message[]> {
+  if (positions.size === 0) return [];
+  const found = new Map<number, Message>();
+  await journal.persist(async () => {
+    let position = 0;
+    for await (const record of store.records(jobId, 'inbox', data.restart?.inbox))
+      for (const message of itemsIn<Message>(store.context.values, record, 'decode'))
+        if (positions.has(position++)) found.set(position - 1, message);
+  });
+  return [...positions].map((position) => {
+    const message = found.get(position);
+    // A failover has changed the inbox.
+    if (message?.kind !== 'signal' || message.id !== journal.messages.signals.get(position)?.id) throw claimLost();
+    return { ...message, isCarried: true };
+  });
+}

@@ -1,0 +1,177 @@
+import { expect, test } from 'vitest';
+import type { WorkflowAttempt, WorkflowScope } from './scope.ts';
+import { permanent, simulated } from './workflow.fixture.ts';
+
+/** Logs each execution as its name and the number of its key, and fails those that are `broken`. */
+class Services {
+  readonly log: string[] = [];
+  readonly broken: Set<string>;
+  readonly #keys = new Map<string, string[]>();
+
+  constructor(...broken: string[]) {
+    this.broken = new Set(broken);
+  }
+
+  step(wf: WorkflowScope, name: string, { undo = false, cleanup = false, as = name } = {}): Promise<string> {
+    const work = ({ key }: WorkflowAttempt): string => {
+      this.log.push(this.#label(as, key));
+      if (this.broken.has(as)) throw permanent(`${as} is down`);
+      return this.log.at(-1)!;
+    };
+    const compensate = ({ undoes }: { undoes: string }): void => void this.log.push(`undo ${this.#label(as, undoes)}`);
+    return wf.step(name, work, { cleanup, compensate: undo ? compensate : undefined });
+  }
+
+  /** Repairs everything, and returns the log so far. */
+  repair(): string[] {
+    this.broken.clear();
+    return this.log.splice(0);
+  }
+
+  #label(name: string, key: string): string {
+    const keys = [...new Set([...(this.#keys.get(name) ?? []), key])];
+    this.#keys.set(name, keys);
+    return `${name} ${keys.indexOf(key) + 1}`;
+  }
+}
+
+const FAILED = { reason: 'run-failed' };
+
+test('a failed run repeats what was compensated with new keys, its failed step with the same, and nothing else', () =>
+  simulated(async ({ shared }) => {
+    const services = new Services('charge');
+    const orders = shared.workflow('orders', async (wf) => {
+      await services.step(wf, 'check');
+      const reservation = await services.step(wf, 'reserve', { undo: true });
+      await services.step(wf, 'mail');
+      await wf.sleep('grace', 40_000);
+      const approval = await wf.receive('approve');
+      await services.step(wf, 'charge');
+      return [reservation, approval];
+    });
+    orders.work();
+    await orders.start('o');
+    await orders.signal('o', 'approve', 'yes');
+    await expect(orders.result('o')).rejects.toMatchObject(FAILED);
+    expect(await orders.redrive('o', { state: 'stuck' })).toBe(false);
+    expect(await orders.redrive('o')).toBe(true);
+    await expect(orders.result('o', { waitMaxMs: 1000 })).rejects.toMatchObject(FAILED);
+    const again = ['reserve 2', 'charge 1', 'undo reserve 2'];
+    expect(services.repair()).toEqual(['check 1', 'reserve 1', 'mail 1', 'charge 1', 'undo reserve 1', ...again]);
+    expect((await Promise.all([orders.redrive('o'), orders.redrive('o')])).sort()).toEqual([false, true]);
+    expect(await orders.result('o', { waitMaxMs: 1000 })).toEqual(['reserve 3', 'yes']);
+    expect(services.log).toEqual(['reserve 3', 'charge 1']);
+    const { steps, redrivenAt, signals } = (await orders.get('o'))!;
+    const current = steps.filter(({ isSuperseded }) => !isSuperseded).map(({ name }) => name);
+    expect(current).toEqual(['check', 'mail', 'grace', 'reserve', 'approve', 'charge']);
+    expect([redrivenAt.length, signals]).toEqual([2, []]);
+    expect((await orders.replay(['o'])).mismatches).toEqual([]);
+    expect(await orders.redrive('o')).toBe(false);
+  }));
+
+test('a handled failure stays handled, and what has cleaned up runs again', () =>
+  simulated(async ({ shared }) => {
+    const services = new Services('optional', 'build');
+    const builds = shared.workflow('builds', async (wf) => {
+      await services.step(wf, 'optional').catch(() => services.step(wf, 'fallback'));
+      try {
+        await services.step(wf, 'build');
+      } catch (cause) {
+        await services.step(wf, 'status', { as: 'bad', cleanup: true });
+        throw new Error('no build', { cause });
+      }
+      await services.step(wf, 'status', { as: 'good' });
+    });
+    builds.work();
+    await builds.start('b');
+    await expect(builds.result('b')).rejects.toMatchObject(FAILED);
+    services.repair();
+    await builds.redrive('b');
+    await builds.result('b');
+    expect(services.log).toEqual(['build 1', 'good 1']);
+  }));
+
+test('of many calls, only those that have failed are repeated', () =>
+  simulated(async ({ shared }) => {
+    const services = new Services('a', 'c');
+    const batches = shared.workflow('batches', async (wf) => {
+      const results = await Promise.allSettled([...'abcd'].map((name) => services.step(wf, name)));
+      if (results.some(({ status }) => status === 'rejected')) throw new Error('some have failed');
+    });
+    batches.work();
+    await batches.start('b');
+    await expect(batches.result('b')).rejects.toMatchObject(FAILED);
+    services.repair();
+    await batches.redrive('b');
+    await batches.result('b');
+    expect(services.log).toEqual(['a 1', 'c 1']);
+  }));
+
+test('a failed child and its cancelled sibling continue, and a compensated child is started under a new id', () =>
+  simulated(async ({ shared }) => {
+    const services = new Services('bad pay');
+    const part = shared.workflow('part', async (wf, [name, after]: string[]) => {
+      await services.step(wf, 'prepare', { as: `${name} prepare` });
+      await wf.sleep('work', name === 'slow' ? 5000 : 1000);
+      await services.step(wf, 'pay', { as: `${name} pay` });
+      return `${wf.id} ${after}`;
+    });
+    const whole = shared.workflow('whole', async (wf) => {
+      const first = await wf.child('first', part, ['first', '-'], { compensate: () => {} });
+      await wf.child('kept', part, ['kept', first]);
+      return Promise.all(['bad', 'slow'].map((name) => wf.child(name, part, [name, first])));
+    });
+    for (const each of [part, whole]) each.work();
+    await whole.start('w');
+    await expect(whole.result('w')).rejects.toMatchObject(FAILED);
+    services.repair();
+    await whole.redrive('w');
+    expect(await whole.result('w')).toEqual(['whole/w/bad whole/w/first~r1 -', 'whole/w/slow whole/w/first~r1 -']);
+    expect(services.log).toEqual(['first prepare 2', 'first pay 2', 'bad pay 1', 'slow pay 1']);
+  }));
+
+test('fromStep rewinds a finished run with new keys, and refuses a name that is unknown or ambiguous', () =>
+  simulated(async ({ shared }) => {
+    const services = new Services();
+    const reports = shared.workflow('reports', async (wf) => {
+      for (const as of ['one', 'two']) await services.step(wf, 'page', { as });
+      await services.step(wf, 'send');
+      return wf.receive('done');
+    });
+    await reports.start('r');
+    await reports.work().stopWhenEmpty();
+    expect(await reports.redrive('r', { fromStep: 'send' })).toBe(false);
+    await reports.cancel('r');
+    reports.work();
+    await expect(reports.result('r')).rejects.toMatchObject({ reason: 'run-cancelled' });
+    services.repair();
+    expect(await reports.redrive('r')).toBe(false);
+    await expect(reports.redrive('r', { fromStep: 'page' })).rejects.toThrow("from 'page#1' to 'page#2'");
+    await expect(reports.redrive('r', { fromStep: 'sent' })).rejects.toThrow("'page', 'send', 'done'");
+    await reports.redrive('r', { fromStep: 'page#2' });
+    await reports.signal('r', 'done', 1);
+    expect(await reports.result('r')).toBe(1);
+    await reports.redrive('r', { fromStep: 'send' });
+    expect(await reports.result('r')).toBe(1);
+    expect(services.log).toEqual(['two 2', 'send 2', 'send 3']);
+  }));
+
+test('whenFailed stuck pauses a run until it is continued or cancelled', () =>
+  simulated(async ({ shared }) => {
+    const services = new Services('charge');
+    const run = async (wf: WorkflowScope): Promise<string> => {
+      await services.step(wf, 'reserve', { undo: true });
+      return services.step(wf, 'charge');
+    };
+    const orders = shared.workflow('orders', run, { whenFailed: 'stuck' });
+    orders.work();
+    for (const id of 'ab') {
+      await orders.start(id);
+      await expect(orders.result(id)).rejects.toThrow('is stuck: the function has failed: charge is down');
+    }
+    expect(services.repair()).toEqual(['reserve 1', 'charge 1', 'reserve 2', 'charge 2']);
+    await orders.cancel('b');
+    expect(await orders.redrive('a')).toBe(true);
+    expect(await orders.result('a')).toBe('charge 1');
+    expect(services.log).toEqual(['undo reserve 2', 'charge 1']);
+  }));

@@ -1,0 +1,152 @@
+/** The caller's side of a request: it sends a signal, and waits for the reply or for the end of the run. */
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { EngineError, isEngineError, shown } from '../../runtime/errors/engine-error.ts';
+import { errorFromDetails } from '../../runtime/errors/error-details.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { checkFrom, checkSignal } from '../../runtime/validation/arguments.ts';
+import type { QueueResultOptions } from '../queue/options.ts';
+import type { WorkflowRequestOptions } from './options.ts';
+import { jobIdOf, type RunData, type Signal } from './storage/format.ts';
+import { wasReceived } from './storage/generations.ts';
+import { Replies, type Reply, replyAddressOf } from './storage/replies.ts';
+import type { RunStore } from './storage/run-store.ts';
+
+const REQUEST = new Operation('workflow.request');
+
+/** The polling interval is this fraction of the time waited so far, within the following bounds. */
+const POLL_FRACTION = 0.1;
+const POLL_MIN_MS = 10;
+const POLL_MAX_MS = 500;
+/** Most replies come sooner, so their callers never read the run. */
+const WATCH_AFTER_MS = 50;
+
+/** What a request needs of its workflow. */
+export interface RequestTarget {
+  readonly store: RunStore;
+  send(signal: Signal): Promise<void>;
+  /** Waits for the end of the run. */
+  result(options: QueueResultOptions): Promise<unknown>;
+}
+
+export class Request {
+  readonly #target: RequestTarget;
+  readonly #id: string;
+  readonly #jobId: string;
+  readonly #signal: Signal;
+  readonly #options: WorkflowRequestOptions;
+  readonly #waitMaxMs: number;
+  readonly #replies: Replies;
+
+  constructor(target: RequestTarget, id: string, signal: Signal, options: WorkflowRequestOptions) {
+    this.#target = target;
+    this.#id = id;
+    this.#jobId = jobIdOf(target.store.workflow, id);
+    this.#signal = signal;
+    this.#options = options;
+    this.#waitMaxMs = checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0);
+    this.#replies = target.store.context.state(Replies);
+    checkSignal(options.signal)?.throwIfAborted();
+  }
+
+  /** Returns the value of the reply. */
+  make(): Promise<unknown> {
+    const { context, workflow: name } = this.#target.store;
+    const make = async (): Promise<unknown> => this.#valueOf(await this.#reply());
+    if (!REQUEST.isObserved) return make();
+    return REQUEST.trace({ engine: context.backend.name, name, id: this.#id, request: this.#signal.name }, make);
+  }
+
+  get #description(): string {
+    return `the request ${shown(this.#signal.name)} to run ${this.#id} of workflow ${this.#target.store.workflow}`;
+  }
+
+  async #reply(): Promise<Reply> {
+    const { store } = this.#target;
+    let replyTo = this.#signal.id;
+    if (this.#options.dedupeKey !== undefined) {
+      const job = await store.send(() => store.job(this.#jobId));
+      const data: Partial<RunData> = JSON.parse(job?.data ?? '{}') ?? {};
+      replyTo = replyAddressOf(data.token, this.#signal);
+      const earlier = job && (await store.send(() => this.#read(replyTo)));
+      if (earlier !== undefined) return earlier;
+      if (wasReceived(data, this.#signal)) return { kind: 'unanswered' };
+    }
+    await this.#target.send({ ...this.#signal, replyTo });
+    return this.#wait(replyTo);
+  }
+
+  async #wait(replyTo: string): Promise<Reply> {
+    const { env, shutdown } = this.#target.store.context;
+    const { signal } = this.#options;
+    const startedAt = env.clock.monotonic();
+    const done = new AbortController();
+    let waker = new AbortController();
+    let isWatching = false;
+    let end: unknown;
+    using _ = this.#replies.listen(this.#jobId, replyTo, () => waker.abort());
+    try {
+      for (;;) {
+        if (waker.signal.aborted) waker = new AbortController();
+        // The run may reply and end during the read, so only a read that begins after its end is the last.
+        const endBefore = end;
+        const reply = await this.#read(replyTo).catch((error: unknown) => {
+          if (!isTransient(error) || endBefore !== undefined) throw error;
+          return undefined;
+        });
+        if (reply !== undefined) return reply;
+        if (endBefore !== undefined) throw endBefore;
+        const waitedMs = env.clock.monotonic() - startedAt;
+        if (!isWatching && waitedMs >= Math.min(WATCH_AFTER_MS, this.#waitMaxMs)) {
+          isWatching = true;
+          void this.#end(Math.max(0, this.#waitMaxMs - waitedMs), done.signal).then((error) => {
+            end = error;
+            waker.abort();
+          });
+        }
+        const pollMs = Math.min(POLL_MAX_MS, Math.max(POLL_MIN_MS, POLL_FRACTION * waitedMs));
+        await sleepUnlessAborted(env, pollMs, waker.signal, signal, shutdown.closing);
+        signal?.throwIfAborted();
+        shutdown.closing.throwIfAborted();
+      }
+    } finally {
+      done.abort();
+    }
+  }
+
+  /** Resolves with the error for a request without a reply, when the run has ended or is stuck, or the time is up. */
+  async #end(waitMaxMs: number, signal: AbortSignal): Promise<unknown> {
+    const cause: unknown = await this.#target.result({ waitMaxMs, signal }).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    if (cause !== undefined && !isEngineError(cause)) return cause;
+    if (cause?.code === 'timed-out') {
+      const message = `${this.#description} has no reply after ${this.#waitMaxMs} ms, and stays with the run: raise waitMaxMs, or repeat it with a dedupeKey`;
+      return new EngineError('timed-out', message, { outcome: 'applied' });
+    }
+    const reason = cause?.reason === 'run-stuck' ? 'run-stuck' : 'run-finished';
+    if (cause !== undefined && !cause.reason?.startsWith('run-') && cause.reason !== 'not-found') return cause;
+    const message = `${this.#description} has no reply, because ${cause?.message ?? 'the run has completed'}`;
+    return new EngineError('refused', message, { reason, outcome: 'applied', cause: cause?.cause });
+  }
+
+  async #read(replyTo: string): Promise<Reply | undefined> {
+    const { store } = this.#target;
+    const found = await store.call(() => this.#replies.get(this.#jobId, replyTo));
+    // Nobody can ask for it again. If this fails, it expires.
+    if (found !== undefined && this.#options.dedupeKey === undefined) store.call(found.remove).catch(() => {});
+    return found?.reply;
+  }
+
+  #valueOf(reply: Reply): unknown {
+    if (reply.kind === 'done') return reply.value;
+    if (reply.kind === 'unanswered') {
+      const message = `${this.#description} was received before the run restarted, and has no reply`;
+      throw new EngineError('refused', message, { reason: 'request-unanswered', outcome: 'applied' });
+    }
+    const message = `${this.#description} was rejected: ${reply.error.message}`;
+    const cause = errorFromDetails(reply.error);
+    throw new EngineError('refused', message, { reason: 'request-rejected', outcome: 'applied', cause });
+  }
+}

@@ -1,0 +1,102 @@
+import { expect, test } from 'vitest';
+import type { WorkflowScope } from './scope.ts';
+import { simulated } from './workflow.fixture.ts';
+
+async function collect(wf: WorkflowScope, seen: unknown[]): Promise<unknown[]> {
+  const value = await wf.receive('item');
+  return value === 'end' ? seen : wf.restart([...seen, value]);
+}
+
+test('unreceived signals keep their order across restarts, and result() waits for the last generation', () =>
+  simulated(async ({ shared, pass, warnings }) => {
+    const lists = shared.workflow('lists', collect);
+    expect([await lists.start('l', []), await lists.start('l', [])]).toEqual([true, false]);
+    await Promise.all([0, 1, 2, 3, 4].map((each) => lists.signal('l', 'item', each)));
+    lists.work();
+    for (const each of [5, 6, 7, 8, 9, 'end']) await lists.signal('l', 'item', each);
+    expect(await lists.result('l')).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    await pass(1000);
+    expect(await lists.start('l', [])).toBe(false);
+    expect(await lists.get('l')).toMatchObject({ restarts: 10, signals: [], steps: [{ result: 'end' }] });
+    expect((await lists.replay(['l'])).mismatches).toEqual([]);
+    expect(warnings).toEqual([]);
+  }));
+
+test('a dedupeKey holds across restarts', () =>
+  simulated(async ({ shared, pass }) => {
+    const lists = shared.workflow('lists', collect);
+    lists.work();
+    await lists.start('l', []);
+    for (const key of ['a', 'a', 'b', 'a', 'end']) {
+      await lists.signal('l', 'item', key, { dedupeKey: key });
+      await pass(1000);
+    }
+    expect(await lists.result('l')).toEqual(['a', 'b']);
+    await expect(lists.signal('l', 'item', 'a', { dedupeKey: 'a' })).resolves.toBeUndefined();
+  }));
+
+test('the limits apply to each generation, and a signal that is never received is carried along once', () =>
+  simulated(async ({ shared, pass }) => {
+    const lists = shared.workflow('lists', collect, { entriesMax: 10, sizeMaxBytes: 2000 });
+    lists.work();
+    await lists.start('l', []);
+    await lists.signal('l', 'other', 7n);
+    for (let turn = 0; turn < 50; turn++) {
+      await lists.signal('l', 'item', turn);
+      await pass(100);
+    }
+    expect(await lists.get('l')).toMatchObject({ restarts: 50, signals: [{ name: 'other', value: 7n }] });
+  }));
+
+test('each generation has its own keys and children, and ignores the late result of an earlier child', () =>
+  simulated(async ({ shared }) => {
+    const keys = new Set<string>();
+    const child = shared.workflow('child', async (wf, turn: number) => {
+      await wf.sleep('work', turn === 0 ? 5000 : 10_000, { cleanup: true });
+      return wf.id;
+    });
+    const parent = shared.workflow('parent', async (wf, turn: number) => {
+      await wf.step('key', ({ key }) => void keys.add(key));
+      if (turn === 1) return wf.child('c', child, turn);
+      await wf.race([wf.child('c', child, turn), wf.sleep('patience', 1000)]);
+      return wf.restart(1);
+    });
+    for (const each of [child, parent]) each.work();
+    await parent.start('p', 0);
+    expect(await parent.result('p')).toBe('parent/p/c~r1');
+    expect((await parent.get('p'))!.steps[1]!.child!.id).toBe('parent/p/c~r1');
+    expect(keys.size).toBe(2);
+  }));
+
+test('a restart takes the newest version', () =>
+  simulated(async ({ shared, open }) => {
+    await shared.workflow('lists', collect).start('l', []);
+    const next = open().shared.workflow('lists', async (_, seen: unknown[]) => `new ${seen}`, {
+      version: 2,
+      before: { 1: collect },
+    });
+    next.work();
+    await next.signal('l', 'item', 1);
+    expect(await next.result('l')).toBe('new 1');
+  }));
+
+test('a cancellation that comes too late for one generation ends the next', () =>
+  simulated(async ({ shared }) => {
+    const lists = shared.workflow('lists', collect);
+    await lists.start('l', []);
+    await lists.work().stopWhenEmpty();
+    await lists.signal('l', 'item', 1);
+    await lists.cancel('l');
+    await lists.work().stopWhenEmpty();
+    expect(await lists.get('l')).toMatchObject({ state: 'cancelled', input: [1] });
+  }));
+
+test('a function that does not return its restart is stuck', () =>
+  simulated(async ({ shared }) => {
+    const forgetful = shared.workflow('forgetful', async (wf) => {
+      await wf.restart();
+    });
+    forgetful.work();
+    await forgetful.start('f');
+    await expect(forgetful.result('f')).rejects.toThrow('must return its result');
+  }));

@@ -1,0 +1,70 @@
+/**
+ * The replies to requests. Each is a record of its own, so that a caller reads it without the journal, which a restart
+ * may have cleared by then.
+ */
+import type { Context } from '../../../runtime/context.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { messageKey, type Outcome, type Signal } from './format.ts';
+import { packItem, unpackItem } from './records.ts';
+
+/** How long a reply is kept. Without a `dedupeKey`, its caller deletes it sooner. */
+export const REPLY_KEEP_MS: number = 7 * 86_400_000;
+
+/** `unanswered` means that the run has received the request, and has restarted without replying. */
+export type Reply = Outcome | { readonly kind: 'unanswered' };
+
+const prefixOf = (jobId: string): string => `workflow-replies/${jobId}/`;
+
+/** Returns the `replyTo` of a request. With the run's token, no later run with the same id has the same. */
+export const replyAddressOf = (token: string | undefined, signal: Signal): string =>
+  fingerprintOf([`${token} ${messageKey(signal)}`]).slice(0, 24);
+
+/** The replies of one coordinator. */
+export class Replies {
+  readonly #context: Context<unknown>;
+  /** By key, the callers in this process. */
+  readonly #listeners = new Map<string, Set<() => void>>();
+
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+  }
+
+  /** Stores a reply, unless the request has one. */
+  async put(jobId: string, replyTo: string, reply: Reply): Promise<void> {
+    const { backend, values } = this.#context;
+    const key = prefixOf(jobId) + replyTo;
+    const text = JSON.stringify(reply.kind === 'unanswered' ? reply : packItem(values, reply));
+    const { ttlApplied } = await backend.records.put(key, new TextEncoder().encode(text), 0n, undefined, REPLY_KEEP_MS);
+    if (!ttlApplied) await backend.records.expire?.(key, REPLY_KEEP_MS);
+    for (const listener of this.#listeners.get(key) ?? []) listener();
+  }
+
+  /** Returns a reply, and a function that deletes it. */
+  async get(jobId: string, replyTo: string): Promise<{ reply: Reply; remove(): Promise<unknown> } | undefined> {
+    const { backend, values } = this.#context;
+    const key = prefixOf(jobId) + replyTo;
+    const record = await backend.records.get(key);
+    if (record === undefined) return undefined;
+    const reply = unpackItem(values, JSON.parse(new TextDecoder().decode(record.value)) as Outcome, 'inspect');
+    return { reply, remove: () => backend.records.put(key, undefined, record.revision) };
+  }
+
+  /** Calls `listener` when this coordinator has stored the reply. */
+  listen(jobId: string, replyTo: string, listener: () => void): Disposable {
+    const key = prefixOf(jobId) + replyTo;
+    const listeners = this.#listeners.get(key) ?? new Set();
+    this.#listeners.set(key, listeners.add(listener));
+    return {
+      [Symbol.dispose]: () => {
+        listeners.delete(listener);
+        if (listeners.size === 0) this.#listeners.delete(key);
+      },
+    };
+  }
+
+  /** Deletes the replies of a run. */
+  async deleteAll(jobId: string): Promise<void> {
+    const { records } = this.#context.backend;
+    for (const { key, revision } of await records.list(prefixOf(jobId))) await records.put(key, undefined, revision);
+  }
+}

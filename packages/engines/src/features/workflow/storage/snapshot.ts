@@ -1,0 +1,39 @@
+/** Reads a run together with its lists. A restart between those requests would drop the records that are being read. */
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { Reading } from '../../../runtime/values/values.ts';
+import type { Entry, Message } from './format.ts';
+import { listStartsOf } from './generations.ts';
+import type { RunStore } from './run-store.ts';
+
+const ATTEMPTS = 3;
+
+export interface Snapshot {
+  readonly job: StoredQueueJob;
+  readonly journal: readonly Entry[];
+  readonly inbox: readonly Message[];
+  readonly isTruncated: boolean;
+}
+
+export interface SnapshotOptions {
+  /** The characters to read of each list. */
+  readonly lengthMax: number;
+  readonly reading: Reading;
+  readonly hasInbox: boolean;
+}
+
+export async function snapshotOf(store: RunStore, first: StoredQueueJob, options: SnapshotOptions): Promise<Snapshot> {
+  const { lengthMax, reading, hasInbox } = options;
+  let job = first;
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const [journal, inbox] = await Promise.all([
+      store.readAll<Entry>(job, 'journal', lengthMax, reading),
+      hasInbox ? store.readAll<Message>(job, 'inbox', lengthMax, reading) : { items: [], isComplete: true },
+    ]);
+    const after = (job.finishedAtMs === undefined && (await store.job(job.id))) || job;
+    if (listStartsOf(after).journal === listStartsOf(job).journal)
+      return { job, journal: journal.items, inbox: inbox.items, isTruncated: !journal.isComplete || !inbox.isComplete };
+    job = after;
+  }
+  // It restarts faster than it can be read. This is how the latest generation has begun.
+  return { job, journal: [], inbox: [], isTruncated: true };
+}
