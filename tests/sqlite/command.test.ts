@@ -36,17 +36,22 @@ describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
     await running;
   });
 
-  test('the command line adds jobs and manages schedules, but stores no plain text beside a codec', async () => {
+  test('the command line adds jobs, starts runs and manages schedules, but stores no plain text beside a codec', async () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { codec: { encode: btoa, decode: atob } });
     const run = (...args: string[]): Promise<string> => quorate(...args, '--engine', url);
     await shared.queue('secret').add('a');
     await Promise.all([
       run('queues', 'add', 'emails', '{"to":"bob"}', '--id', 'first'),
+      run('workflows', 'start', 'orders', 'order-7', '{"total":20}'),
       run('schedules', 'put', 'workflow/reports', 'acme', '--cron', '0 7 * * *', '--input', '[1]'),
       expect(run('queues', 'add', 'secret', '"b"')).rejects.toThrow('--unencoded'),
     ]);
     expect((await shared.queue('emails').get('first'))?.data).toEqual({ to: 'bob' });
+    const orders = shared.workflow('orders', async (_wf, input: unknown) => input);
+    orders.work();
+    expect(await orders.result('order-7')).toEqual({ total: 20 });
+    expect(await run('workflows', 'show', 'orders', 'order-7')).toMatch(/input +"?\[encoded\]/);
     await run('schedules', 'pause', 'workflow/reports', 'acme');
     expect(await shared.admin.workflow('reports').schedules.get('acme')).toMatchObject({ input: [1], isPaused: true });
     const [owners, listed] = await Promise.all([run('schedules'), run('schedules', 'workflow/reports')]);

@@ -122,6 +122,7 @@ export type {
 } from './features/stream/status.ts';
 export type { Stream } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
+export type { AdminWorkflow } from './features/workflow/admin-workflow.ts';
 export type {
   WorkflowOptions,
   WorkflowRedriveOptions,

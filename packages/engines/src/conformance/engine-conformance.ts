@@ -31,6 +31,7 @@ import { workflowListCases } from './workflow-lists.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
 import { workflowStepCases } from './workflow-steps.ts';
 import { workflowStorageCases } from './workflow-storage.ts';
+import { workflowWithoutCodeCases } from './workflow-without-code.ts';
 import { workflowCases } from './workflows.ts';
 
 /**
@@ -75,6 +76,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowListCases,
     ...workflowDeploymentCases,
     ...workflowContinuationCases,
+    ...workflowWithoutCodeCases,
     ...scheduleCases.workflows,
     ...workflowStepCases,
     ...valueCases.workflows,

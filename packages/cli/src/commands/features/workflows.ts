@@ -152,6 +152,18 @@ const actions: readonly Action[] = [
   },
   output,
   {
+    name: 'start',
+    arguments: ['<name>', '<id>', '<json>'],
+    description: 'start a run with this input, unless one with this id exists',
+    async run(shared, [name, id, json], time) {
+      const isNew = await shared.admin.workflow(name!, time).start(id!, parsedJson(json!));
+      return {
+        message: `run ${id} of workflow ${name}: ${isNew ? 'started' : 'exists already'}`,
+        object: { name, id, isNew },
+      };
+    },
+  },
+  {
     name: 'signal',
     arguments: ['<name>', '<id>', '<signal>', '<json>'],
     description: 'send a value to a run',
@@ -196,12 +208,13 @@ const actions: readonly Action[] = [
 
 export const workflows: Listing = {
   name: 'workflows',
-  description: 'list workflows and their runs, or show, signal, cancel, terminate or redrive a run',
+  description: 'list workflows and their runs, or start, show, signal, cancel, terminate or redrive a run',
   argument: ['name', 'list the runs of this workflow, without their inputs'],
   examples: [
     'quorate workflows --engine postgres://app@db.example/shop',
     'quorate workflows orders --state stuck',
     'quorate workflows show orders order-7',
+    `quorate workflows start orders order-7 '{"total":20}'`,
     `quorate workflows signal orders order-7 payment '{"amount":20}'`,
     'quorate workflows output chats chat-7 --follow',
     'quorate workflows redrive orders --all',

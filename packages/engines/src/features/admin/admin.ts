@@ -13,7 +13,7 @@ import type { Problem } from '../problems/check.ts';
 import { listProblems } from '../problems/problems.ts';
 import { Queue } from '../queue/queue.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
-import { WorkflowRuns } from '../workflow/runs.ts';
+import { AdminWorkflow } from '../workflow/admin-workflow.ts';
 
 /** Options of the methods of {@link Admin}. */
 export interface AdminOptions {
@@ -63,9 +63,9 @@ export class Admin {
     return new Queue(this.#context as Context<never>, name, { timeoutMs: timeoutOf('queue', options) });
   }
 
-  /** Returns the runs of a workflow, to inspect, signal, cancel, terminate or redrive them. */
-  workflow(name: string, options?: AdminOptions): WorkflowRuns {
-    return new WorkflowRuns(this.#context, name, timeoutOf('workflow', options));
+  /** Returns the runs of a workflow, to start, inspect, signal, cancel, terminate or redrive them. */
+  workflow(name: string, options?: AdminOptions): AdminWorkflow {
+    return new AdminWorkflow(this.#context, name, timeoutOf('workflow', options));
   }
 
   /** Pauses a job on all instances, like `job.pause()`. A run in progress continues. */

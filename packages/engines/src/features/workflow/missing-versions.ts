@@ -9,6 +9,8 @@ import { queueOf } from './storage/format.ts';
 const AGE_MIN_MS = 2000;
 /** Listing the workers takes a request for each process, so callers that poll share one list for this long. */
 const REUSE_MS = 1000;
+/** Every worker may need the versions all the time. */
+const VERSIONS_REUSE_MS = 5000;
 
 export class MissingVersions {
   readonly #context: Context<unknown>;
@@ -24,16 +26,24 @@ export class MissingVersions {
     if (state !== 'queued' || this.#context.serverClock.now() - startedAt.getTime() < AGE_MIN_MS) return run;
     const workers = await this.#workers();
     const canRun = ({ queue, versions }: QueueWorkerInfo): boolean =>
-      queue === queueOf(workflow) && versions?.includes(version) === true;
+      queue === queueOf(workflow) && (version === 0 || versions?.includes(version) === true);
     if (workers === undefined || workers.some(canRun)) return run;
+    // A run that was started without the code has no version yet.
+    if (version === 0) return { ...run, error: `workflow ${workflow} has no worker: start one, or check the name` };
     const error = `no worker has version ${version} of workflow ${workflow}: start one that has it as its version, or in before`;
     return { ...run, error };
   }
 
+  /** Returns the versions that the running workers of a workflow have, as far as they can be listed. */
+  async versionsOf(workflow: string): Promise<number[]> {
+    const workers = (await this.#workers(VERSIONS_REUSE_MS)) ?? [];
+    return workers.flatMap(({ queue, versions = [] }) => (queue === queueOf(workflow) ? versions : []));
+  }
+
   /** Resolves with undefined if they cannot be listed. */
-  #workers(): Promise<readonly QueueWorkerInfo[] | undefined> {
+  #workers(reuseMs: number = REUSE_MS): Promise<readonly QueueWorkerInfo[] | undefined> {
     const now = this.#context.env.clock.monotonic();
-    if (this.#listed === undefined || now - this.#listed.at >= REUSE_MS)
+    if (this.#listed === undefined || now - this.#listed.at >= reuseMs)
       this.#listed = { at: now, workers: listWorkers(this.#context, REQUEST_TIMEOUT_MS).catch(() => undefined) };
     return this.#listed.workers;
   }

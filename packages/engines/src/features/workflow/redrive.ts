@@ -133,7 +133,7 @@ async function reopen(
   const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });
   const data = JSON.stringify({ ...before, ...input, deadline, redrive });
   return store.send(async (isRepeat) => {
-    const reopening = { id: job.id, before: job.data, data, version: before.version };
+    const reopening = { id: job.id, before: job.data, data, version: before.version || undefined };
     if (await store.call(() => store.port.reopen(store.queue, reopening))) return true;
     const now = isRepeat ? await store.job(job.id) : undefined;
     return now !== undefined && nextEpochOf(JSON.parse(now.data)) > redrive.epoch;

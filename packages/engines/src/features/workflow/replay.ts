@@ -66,6 +66,8 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
     end,
   } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
   if (format > FORMAT) return 'it was written by a newer release of Quorate';
+  // It was started without the code, and has not begun.
+  if (version === 0) return undefined;
   const run = definition.functions.get(version);
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
   const entries = journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode'));

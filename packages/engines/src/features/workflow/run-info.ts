@@ -60,7 +60,7 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly id: string;
   /** The current state. */
   readonly state: WorkflowRunState;
-  /** The version of the function that executes it. */
+  /** The version of the function that executes it. 0 if it was started without the code, until it is claimed. */
   readonly version: number;
   /** The input. */
   readonly input: I;

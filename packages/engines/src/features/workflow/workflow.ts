@@ -5,6 +5,7 @@ import { checkKnown, checkName, type Names } from '../../runtime/validation/argu
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { declareShards } from '../queue/store.ts';
 import type { QueueWorker } from '../queue/worker.ts';
+import { newestVersion } from './any-version.ts';
 import { deadlineOf } from './deadline.ts';
 import { startWorker } from './execution/worker.ts';
 import {
@@ -68,13 +69,19 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
    * @example
    * await orders.start(order.id, order);
    */
-  async start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<boolean> {
+  start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<boolean> {
+    return this.startVersion(this.version, id, input, options);
+  }
+
+  /** The schema of another version is left to its workers. @internal */
+  async startVersion(version: number, id: string, input: I, options: WorkflowStartOptions<Tx>): Promise<boolean> {
     checkKnown('workflow.start', options, { ...RUN_OPTIONS, tx: true });
     const { context, schema } = this.#definition;
     const copy = storable('the input', input);
-    if (schema !== undefined) await validated(schema, storable('the input', copy), 'the input', 'workflow');
+    if (schema !== undefined && version === this.version)
+      await validated(schema, storable('the input', copy), 'the input', 'workflow');
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
-    const [start] = await this.store.start([this.#newRun(id, copy, options)], options.tx);
+    const [start] = await this.store.start([this.#newRun(id, copy, options, version)], options.tx);
     if (start!.mismatch !== undefined) throw start!.mismatch;
     return start!.isNew;
   }
@@ -88,10 +95,15 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     if (mismatch !== undefined) throw mismatch;
   }
 
-  #newRun(id: string, input: unknown, options: Omit<WorkflowStartOptions, 'tx'>): NewQueueJob {
+  #newRun(
+    id: string,
+    input: unknown,
+    options: Omit<WorkflowStartOptions, 'tx'>,
+    version: number = this.version,
+  ): NewQueueJob {
     this.jobId(checkName(id, 'id'));
     const deadline = deadlineOf(this.#definition.context.serverClock.now(), options);
-    const data = { id, version: this.version, limits: this.limits, deadline, input };
+    const data = { id, version, limits: this.limits, deadline, input };
     return runJob(this.#definition.context, this.name, data, options);
   }
 
@@ -104,7 +116,8 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
       this.#definition,
       this.store,
       options,
-      async (id, input, own) => void (await this.start(id, input as I, own)),
+      async (id, input, own) =>
+        void (await this.startVersion(await newestVersion(this.#definition), id, input as I, own)),
     );
   }
 

@@ -8,6 +8,7 @@ import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts
 import type { HeldJob } from '../../queue/attempt.ts';
 import { withCompanions } from '../../queue/companions.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
+import { ANY_VERSION, assignVersion } from '../any-version.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
 import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, type RunData } from '../storage/format.ts';
@@ -68,6 +69,7 @@ function runWorker(
     const data = JSON.parse(claim.job.data) as RunData | null;
     if (typeof data?.format !== 'number') return { kind: 'fail', error: 'this job is not a run of a workflow' };
     if (data.format > FORMAT) return putOff(data);
+    if (data.version === ANY_VERSION) return assignVersion(definition, data);
     const run = definition.functions.get(data.version);
     // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
     if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };

@@ -153,7 +153,7 @@ export function runJob(
   const data: RunData = { format: FORMAT, ...run, token: run.token ?? randomId(env), ...(isOrdered && { isOrdered }) };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
   const job = newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax });
-  return { ...job, id: jobIdOf(workflow, run.id), isNamed: true, version: run.version };
+  return { ...job, id: jobIdOf(workflow, run.id), isNamed: true, version: run.version || undefined };
 }
 
 /**

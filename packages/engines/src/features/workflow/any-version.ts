@@ -1,0 +1,32 @@
+/** Chooses the version of a run whose starter does not have the workflow's code. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { QueueOutcome } from '../../ports/queue-store.ts';
+import { checkSize } from '../../runtime/values/size.ts';
+import { VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
+import { MissingVersions } from './missing-versions.ts';
+import type { Definition } from './options.ts';
+import { type RunData, storedLimits } from './storage/format.ts';
+
+/** The version of such a run until it is claimed. Its job has no version, so any worker may claim it. */
+export const ANY_VERSION = 0;
+
+/** The version of this worker, unless another that is running has a newer one. Never rejects. */
+export async function newestVersion({ context, name, version, functions }: Definition): Promise<number> {
+  const running = await context.state(MissingVersions).versionsOf(name);
+  return Math.max(version, ...running.filter((each) => !functions.has(each)));
+}
+
+/** Rewrites the payload as a start with the code would have stored it, and releases the run to that version. */
+export async function assignVersion(definition: Definition, data: RunData): Promise<QueueOutcome> {
+  const { values } = definition.context;
+  const version = await newestVersion(definition);
+  try {
+    // An input that cannot be decoded stays as it is.
+    const run = { ...values.unpack(data, ['input'], 'inspect'), version, limits: storedLimits(definition) };
+    const text = checkSize('the input', JSON.stringify(values.pack(run, ['input'])), VALUE_MAX_BYTES);
+    const restart = { data: text, journalFrom: 0, inboxFrom: 0, signals: { count: 0, sizeBytes: 0 } };
+    return { kind: 'release', delayMs: 0, version, follows: { journal: 0 }, restart };
+  } catch (error) {
+    return { kind: 'fail', error: values.encodeText(reasonOf(error)) };
+  }
+}
