@@ -5,6 +5,7 @@ import { encodeInstanceRecord, InstanceKeys, instanceRecordName, serviceInstance
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ProcessCluster, type ProcessNode } from '../chaos/process-cluster.ts';
+import { freePorts } from '../free-ports.ts';
 import { path } from './browser.fixture.ts';
 
 describe.skipIf(path === undefined)('the dashboard', () => {
@@ -54,7 +55,8 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     const leader = await cluster.untilLeader(3);
     const [own, other] = cluster.nodes.filter((node) => node !== leader);
     const page = await open(own!);
-    await page.getByRole('link', { name: 'Unhealthy members 0' }).click();
+    await page.getByText('Nothing needs attention.').waitFor();
+    await page.getByRole('link', { name: 'Members', exact: true }).click();
     await member(page, leader.name, 'leader').waitFor();
     await page.getByText('Any one member can be restarted now.').waitFor();
     expect(await page.getByRole('banner').textContent()).toContain(`served by ${own!.name}`);
@@ -183,6 +185,99 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     await page.close();
   });
 
+  test('a new key starts empty, an unsaved edit survives a link, and the history follows edits', async () => {
+    const node = await cluster.untilLeader(3);
+    const page = await open(node);
+    const click = (name: string) => page.getByRole('button', { name, exact: true }).click();
+    await page.getByRole('link', { name: 'Keys' }).click();
+    await click('Enable editing');
+    await click('New key');
+    await page.getByRole('textbox', { name: 'Key', exact: true }).fill('note');
+    await page.getByLabel('Value').fill('first');
+    await click('Create');
+    await click('Show earlier versions');
+    await page.getByText(/^Created at revision/).waitFor();
+    await click('New key');
+    expect(await page.getByLabel('Value').inputValue()).toBe('');
+    await click('Cancel');
+
+    await click('Edit');
+    await page.getByLabel('Value').fill('second');
+    await page.getByRole('link', { name: 'Members', exact: true }).click();
+    await page.goBack();
+    expect(await page.getByLabel('Value').inputValue()).toBe('second');
+    let release = (): void => {};
+    const held = new Promise<void>((resolve) => (release = resolve));
+    await page.route('**/kv/txn', (route) => held.then(() => route.continue()));
+    await click('Save');
+    await page.getByRole('button', { name: 'Saving…', disabled: true }).waitFor();
+    release();
+    await page.getByText('second', { exact: true }).waitFor();
+    expect(await page.getByText('written by').count()).toBe(0);
+    await page.close();
+  });
+
+  test('the history of a new key can be loaded again after the key has changed', async () => {
+    const node = await cluster.untilLeader(3);
+    await post(node, 'kv/put', { key: btoa('young'), value: btoa('one') });
+    const page = await open(node);
+    await page.getByRole('link', { name: 'Keys' }).click();
+    await page.getByRole('link', { name: 'young' }).click();
+    await page.getByRole('button', { name: 'Show earlier versions' }).click();
+    await page.getByText(/^Created at revision/).waitFor();
+    await post(node, 'kv/put', { key: btoa('young'), value: btoa('two') });
+    await page.getByRole('button', { name: 'Reload history' }).click();
+    await expect.poll(() => page.locator('.history pre').allTextContents()).toEqual(['one']);
+    await page.close();
+  });
+
+  test('a put links to its own value, which can be restored, and the back button keeps the events', async () => {
+    const node = await cluster.untilLeader(3);
+    const page = await open(node);
+    await page.getByRole('link', { name: 'Events' }).click();
+    await page.getByText(/^Watching since/).waitFor();
+    for (const value of ['old', 'new']) await post(node, 'kv/put', { key: btoa('flag'), value: btoa(value) });
+    const older = page.getByRole('row', { name: /^put flag old/ }).getByRole('link');
+    await older.click();
+    await page.locator('.entry').getByText('old', { exact: true }).waitFor();
+    await page.goBack();
+    await older.click();
+    const earlier = page.url();
+    await page.getByRole('button', { name: 'Enable editing' }).click();
+    await page.getByRole('button', { name: 'Restore…' }).click();
+    await page.getByText(/^Replaces the value of revision/).waitFor();
+    await page.getByRole('button', { name: 'Restore value' }).click();
+    const modified = await page.getByText(/^\d+ \(version 3\)$/).textContent();
+    await post(node, 'kv/compaction', { revision: Number.parseInt(modified!, 10) });
+    await page.goto(earlier);
+    await page.locator('.entry').getByText('This revision has been compacted').waitFor();
+    await page.close();
+  });
+
+  test('a member that was never started keeps its start command, and its promotion fails plainly', async () => {
+    const page = await open(await cluster.untilLeader(3));
+    const [port] = await freePorts(1);
+    await page.getByRole('link', { name: 'Members', exact: true }).click();
+    await page.getByRole('button', { name: 'Enable editing' }).click();
+    await page.getByLabel('Name').fill('late');
+    await page.getByLabel('Peer address').fill(`127.0.0.1:${port}`);
+    await page.getByRole('button', { name: 'Add…' }).click();
+    await page.getByRole('button', { name: 'Add member' }).click();
+    const card = member(page, 'late', 'unreachable');
+    await card.waitFor();
+    await page.reload();
+    await page.getByRole('button', { name: 'Enable editing' }).click();
+    await page.getByText(/^quorate serve --name late /).waitFor();
+    await card.getByRole('button', { name: 'Promote…' }).click();
+    await card.getByRole('button', { name: 'Promote learner' }).click();
+    expect(await card.getByRole('alert').textContent()).toMatch(/^Failed: /);
+    await card.getByRole('button', { name: 'Cancel' }).click();
+    await card.getByRole('button', { name: 'Remove…' }).click();
+    await card.getByRole('button', { name: 'Remove member' }).click();
+    await card.waitFor({ state: 'detached' });
+    await page.close();
+  });
+
   test('shows the term, lag, request rate and write latency of a member', async () => {
     const leader = await cluster.untilLeader(3);
     const page = await open(leader);
@@ -278,7 +373,20 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     const links = (name: string) => page.getByRole('navigation', { name }).getByRole('link');
     await links('Cluster').first().waitFor();
     expect([await links('Features').allTextContents(), await links('Cluster').allTextContents()]).toEqual([
-      ['Overview', 'Queues', 'Workflows', 'Cron jobs', 'Streams', 'Sagas', 'Locks', 'Services', 'Cells', 'Actors'],
+      [
+        'Overview',
+        'Queues',
+        'Workflows',
+        'Schedules',
+        'Cron jobs',
+        'Streams',
+        'Sagas',
+        'Locks',
+        'Services',
+        'Cells',
+        'Actors',
+        'Instances',
+      ],
       ['Members', 'Keys', 'Leases', 'Events', 'Ranges', 'Replicated stores', 'Backup', 'Lab'],
     ]);
     await links('Cluster').last().click();

@@ -49,6 +49,24 @@ describe.skipIf(path === undefined)('the Raft simulation and the history checker
     await page.close();
   });
 
+  test('only a node that the user has disconnected offers to reconnect', async () => {
+    const page = await lab.open('#nodes=3&do=cut.n1@1500,cut.n2@1500&at=4000');
+    await digestOf(page);
+    for (const [name, offer] of [
+      ['n1', 'Reconnect'],
+      ['n3', 'Disconnect'],
+    ]) {
+      await page.locator(`button[data-node="${name}"]`).click();
+      await page.getByRole('menuitem', { name: offer! }).waitFor();
+      await page.keyboard.press('Escape');
+    }
+    await dragTo(page, 1000);
+    await digestOf(page);
+    await act(page, page.locator('button[data-node="n3"]'), 'Kill');
+    expect((await page.getByText(/^Discarded:/).textContent())!.match(/n1 is/g)).toHaveLength(1);
+    await page.close();
+  });
+
   test('a copied link yields the same digest in another tab and in Node.js', async () => {
     const page = await lab.open('#seed=4&nodes=3&at=1800');
     await act(page, machine(page, 'leader'), 'Disconnect');

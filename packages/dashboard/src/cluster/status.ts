@@ -11,6 +11,8 @@ export interface ClusterStatus extends Members {
   readonly readOnly?: string | null;
   /** Whether connections between nodes use TLS. */
   readonly hasSecurePeers?: boolean;
+  /** The address of the member's CRDT stores, if it hosts them. */
+  readonly dataAddress?: string | undefined;
   /** The member's current or most recent backup. */
   readonly copy?: BackupStatus | null;
 }

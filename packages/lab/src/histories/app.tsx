@@ -1,4 +1,5 @@
 import type { JSX } from 'preact';
+import { countOf } from '../parts/count-of.ts';
 import { HistoryPicture } from '../parts/history-picture.tsx';
 import { PagesMenu } from '../parts/pages-menu.tsx';
 import type { CheckOutcome } from './check.ts';
@@ -77,7 +78,8 @@ function Result({ state, stop }: { readonly state: CheckState; stop(): void }): 
           <p role="status">
             <strong class={state.judged.verdict}>{VERDICTS[state.judged.verdict]}</strong> {because(state.judged)}{' '}
             <span class="hint">
-              {state.judged.operations} operations on {state.judged.of}, checked in {Math.ceil(state.tookMs)} ms.
+              {countOf(state.judged.operations, 'operation', 'operations')} on {state.judged.of}, checked in{' '}
+              {Math.ceil(state.tookMs)} ms.
             </span>
           </p>
           <HistoryPicture html={state.judged.html} />
@@ -102,5 +104,5 @@ function progressOf({ bytes, progress }: Extract<CheckState, { kind: 'busy' }>):
   if (progress === undefined) return `Reading ${(bytes / 1e6).toFixed(1)} MB …`;
   const { operations, parts, decided, steps } = progress;
   const judged = parts === 1 ? '' : ` ${decided} of ${parts} keys are checked.`;
-  return `Searching for an order of ${operations} operations: ${steps.toLocaleString('en')} steps so far.${judged}`;
+  return `Searching for an order of ${countOf(operations, 'operation', 'operations')}: ${steps.toLocaleString('en')} steps so far.${judged}`;
 }

@@ -57,3 +57,7 @@ describe('a link', () => {
     expect(() => readLink(text)).toThrow(`invalid lab link: ${reason}`);
   });
 });
+
+test('a node that does not exist is refused, however it is spelt', () => {
+  for (const node of ['n0', 'n01', 'n6']) expect(() => readLink(`do=kill.${node}@1200`)).toThrow(`kill.${node}@1200`);
+});

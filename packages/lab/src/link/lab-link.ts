@@ -45,7 +45,7 @@ const NODES_MAX = 9;
 const SECONDS_MAX = 3600;
 const INTERVENTIONS_MAX = 200;
 const SEED = /^(\d{1,20}|0x[0-9a-f]{1,16})$/i;
-const INTERVENTION = /^([a-z]+)\.(n\d+)@(\d+(?:\.\d+)?)$/;
+const INTERVENTION = /^([a-z]+)\.(n[1-9]\d*)@(\d+(?:\.\d+)?)$/;
 
 /** Formats a link as a URL fragment, without the `#`. Optional fields with default values are omitted. */
 export function formatLink(link: LabLink): string {
@@ -139,7 +139,7 @@ function interventionsIn(text: string, nodes: number): readonly Intervention[] {
   const list = words.map((word): Intervention => {
     const [, kind, node, atMs] = INTERVENTION.exec(word) ?? [];
     const known = INTERVENTIONS.find((each) => each === kind);
-    if (known === undefined || node === undefined || Number(node.slice(1)) > nodes || node === 'n0')
+    if (known === undefined || node === undefined || Number(node.slice(1)) > nodes)
       throw wrong('do', `has ${JSON.stringify(word)}; expected something like kill.n1@1200`);
     return { atMs: Number(atMs), kind: known, node };
   });

@@ -15,7 +15,6 @@ export function Discarded({ player }: { readonly player: Player }): JSX.Element 
   return (
     <p class="hint" role="status">
       Discarded: {acts.map((act) => `${act.node} is ${WORDS[act.kind]} at ${inSeconds(act.atMs)}`).join(', ')}.{' '}
-      {acts.map((act) => `${act.node} is ${WORDS[act.kind]} at ${inSeconds(act.atMs)}`).join(', ')}.{' '}
       <button type="button" onClick={() => player.undo()}>
         Undo
       </button>

@@ -7,14 +7,17 @@ import type { Point } from './geometry.ts';
 /** The menu of faults and repairs for one node. */
 export function Menu({
   node,
+  isDisconnected,
   ...menu
 }: {
   readonly node: NodeView;
+  /** Whether the user has disconnected this node. It can also be isolated by what happens to the others. */
+  readonly isDisconnected: boolean;
   readonly place: Point;
   act(kind: Intervention['kind']): void;
   close(): void;
 }): JSX.Element {
-  return <ChoiceMenu name={node.name} choices={choicesOf(node)} {...menu} />;
+  return <ChoiceMenu name={node.name} choices={choicesOf(node, isDisconnected)} {...menu} />;
 }
 
 type Act = Choice<Intervention['kind']>;
@@ -23,8 +26,8 @@ const KILL: Act = { kind: 'kill', text: 'Kill', means: 'stop its process immedia
 const PAUSE: Act = { kind: 'pause', text: 'Pause', means: 'suspend it without its knowledge' };
 const CUT: Act = { kind: 'cut', text: 'Disconnect', means: 'partition it from the others' };
 
-function choicesOf({ process, isCutOff }: NodeView): readonly Act[] {
-  const network: Act = isCutOff ? { kind: 'mend', text: 'Reconnect', means: 'end its network partition' } : CUT;
+function choicesOf({ process }: NodeView, isDisconnected: boolean): readonly Act[] {
+  const network: Act = isDisconnected ? { kind: 'mend', text: 'Reconnect', means: 'end its network partition' } : CUT;
   switch (process) {
     case 'down':
       return [{ kind: 'start', text: 'Restart', means: 'recover from its disk' }, network];

@@ -52,6 +52,7 @@ export function Ring({ player, viewState }: { readonly player: Player; readonly 
         {isComputing && <p class="progress">Computing: {inSeconds(nowMs)}</p>}
         {chosenNode !== undefined && (
           <Menu
+            isDisconnected={isDisconnected(player, chosenNode.name)}
             node={chosenNode}
             place={places.get(chosenNode.name)!}
             act={(kind) => {
@@ -103,4 +104,9 @@ function Legend(): JSX.Element {
       <li class="waiting">election timeout</li>
     </ul>
   );
+}
+
+function isDisconnected({ link, shownMs }: Player, name: string): boolean {
+  const own = link.value.interventions.filter(({ node, atMs }) => node === name && atMs <= shownMs);
+  return own.findLast(({ kind }) => kind === 'cut' || kind === 'mend')?.kind === 'cut';
 }

@@ -165,7 +165,10 @@ export class EventLog {
     this.#areTooFew = areTooFew;
     const all = this.#nodes.length;
     const who = `${left === 0 ? 'None' : areTooFew ? `Only ${left}` : left} of ${all} nodes`;
-    const those = `${who} ${left < 2 ? 'is' : 'are'} running and connected`;
+    const those =
+      all === 1
+        ? `The only node is ${left === 0 ? 'not ' : ''}running`
+        : `${who} ${left < 2 ? 'is' : 'are'} running and connected`;
     const text = areTooFew
       ? `${those}. Writes need a quorum of ${Math.floor(all / 2) + 1}.`
       : `${those} again, which is a quorum.`;

@@ -10,6 +10,7 @@ export class LeaderView implements Disposable {
   #leads: boolean;
   #term: number;
   #changes = 0;
+  #countedTerm: number | undefined;
 
   constructor(group: RaftGroup, self: NodeId) {
     this.#self = self;
@@ -47,11 +48,14 @@ export class LeaderView implements Disposable {
   #changed({ role, leader, term }: GroupStatus): void {
     const leads = role === 'leader';
     if (leads === this.#leads && leader === this.#leader && term === this.#term) return;
-    const before = this.leader;
     this.#leads = leads;
     this.#leader = leader;
     this.#term = term;
-    if (this.leader !== undefined && this.leader !== before) this.#changes += 1;
+    // A member can lose sight of a leader and find it again. A term has only one.
+    if (this.leader !== undefined && term !== this.#countedTerm) {
+      this.#changes += 1;
+      this.#countedTerm = term;
+    }
     for (const listener of [...this.#listeners]) listener();
   }
 

@@ -76,3 +76,21 @@ test('a caller that waits long enough learns in one read that a member has timed
   const { answeredBy, members: seen } = await new ClusterView({ members }, ask, () => 0).read(2000);
   expect([answeredBy, seen.map(({ problem }) => problem)]).toEqual([0, members.map(() => 'timed out')]);
 });
+
+test('a paused leader is not safe to restart once it is late, and is unreachable once it is replaced', async () => {
+  let nowMs = 0;
+  let raft: Partial<CoreStatus['raft']> = {};
+  const ask = async ({ id }: MemberStatus): Promise<CoreStatus> =>
+    id === 2 && nowMs > 0 ? new Promise(() => {}) : status(id, id === 2 ? leading : raft);
+  const askHealth = async () => ({ stores: [], stop: { isSafe: true } }) as never;
+  const view = new ClusterView({ members }, ask, () => nowMs, askHealth);
+  const leaderAt = async (atMs: number) => {
+    nowMs = atMs;
+    return (await view.read(1)).members[1];
+  };
+  expect(await leaderAt(0)).toMatchObject({ problem: null, health: { stop: { isSafe: true } } });
+  await leaderAt(1000);
+  expect(await leaderAt(1250)).toMatchObject({ problem: null, health: null });
+  raft = { term: 5, leader: 3 } as never;
+  expect(await leaderAt(2000)).toMatchObject({ problem: 'not responding' });
+});

@@ -109,6 +109,12 @@ export class ClusterView {
       if (answer !== undefined) said.set(id, answer);
       if (problem !== undefined) problems.set(id, problem);
     }
+    // The others may already have replaced a leader that is paused.
+    const latestTerm = Math.max(0, ...[...said.values()].map(({ raft }) => raft.term));
+    for (const [id, { raft }] of said)
+      if (this.#answers.isLate(id) && raft.term < latestTerm && !problems.has(id)) problems.set(id, 'not responding');
+    const isInDoubt = (id: number): boolean =>
+      problems.has(id) || this.#answers.isLate(id) || this.#healths.hasFailed(id);
     const heard = [...said].flatMap(([id, one]) => (problems.has(id) ? [] : one));
     const { term, leaderId } = leaderOf(heard);
     const leader = heard.find(({ memberId, raft }) => memberId === leaderId && raft.role === 'leader');
@@ -126,7 +132,7 @@ export class ClusterView {
         isLearner,
         lag: lags.find((one) => one.id === id)?.lag ?? null,
         said: reportOf(said.get(id), members),
-        health: problems.has(id) || this.#healths.hasFailed(id) ? null : (this.#healths.said(id) ?? null),
+        health: isInDoubt(id) ? null : (this.#healths.said(id) ?? null),
         problem: problems.get(id) ?? null,
       })),
     };

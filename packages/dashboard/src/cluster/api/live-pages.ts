@@ -146,7 +146,9 @@ export class LivePages implements AsyncDisposable {
         json(async (request) => {
           const readOnly = this.#writers.refusal(request, this.#logins.areNeeded) ?? null;
           const hasSecurePeers = port.hasSecurePeers === true;
-          return { readOnly, hasSecurePeers, copy: this.#backups.last, ...(await view.read()) };
+          const processes = data()?.node.ask({ ask: 'members' }) ?? [];
+          const dataAddress = processes.find(({ isSelf }) => isSelf)?.address;
+          return { readOnly, hasSecurePeers, dataAddress, copy: this.#backups.last, ...(await view.read()) };
         }),
       ],
       [
@@ -303,15 +305,15 @@ const BASIC_CHALLENGE = 'Basic realm="Quorate", charset="UTF-8"';
 const JSON_TYPE = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 const TEXT_TYPE = { 'content-type': 'text/plain; charset=utf-8' };
 
-/** Sends an error as JSON. `code` is that of a `CoreError` or `KvError`, so that clients need not parse the message. */
+/** Sends an error as JSON. With the `code` and `outcome` of a `CoreError` or `KvError`, clients need not parse it. */
 function refuse(
   request: IncomingMessage,
   response: ServerResponse,
   status: number,
   message: string,
-  code?: string,
+  { code, outcome }: { readonly code?: string; readonly outcome?: string } = {},
 ): void {
-  send(request, response, status, JSON_TYPE, `${JSON.stringify({ message, code })}\n`);
+  send(request, response, status, JSON_TYPE, `${JSON.stringify({ message, code, outcome })}\n`);
 }
 
 function refuseFor(request: IncomingMessage, response: ServerResponse, error: Error): void {
@@ -320,9 +322,8 @@ function refuseFor(request: IncomingMessage, response: ServerResponse, error: Er
     return refuse(request, response, 401, error.message);
   }
   const coded = error instanceof CoreError || error instanceof KvError ? error : undefined;
-  // The dashboard treats a status below 500 as proof that the request had no effect.
   const isClientError = error instanceof TypeError || (coded?.retryable === false && coded.outcome !== 'unknown');
-  refuse(request, response, isClientError ? 400 : 503, error.message, coded?.code);
+  refuse(request, response, isClientError ? 400 : 503, error.message, coded);
 }
 
 /** Wraps `work` in a handler that sends its result, or its error message, as JSON. */

@@ -7,6 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 const FRESH_MS = 900;
 /** How long `refresh` waits for slow peers. Later responses are cached for the next call. */
 const WAIT_MS = 250;
+/** Slightly less, because a timer can fire early. */
+const LATE_MS = 0.9 * WAIT_MS;
 /** A peer whose request has been pending for this long is reported as not responding. */
 const SILENT_MS = 1500;
 
@@ -43,6 +45,12 @@ export class StatusCache<K, T> {
   /** Whether the last finished request to a peer has failed. */
   hasFailed(peer: K): boolean {
     return this.#asked.get(peer)?.problem !== undefined;
+  }
+
+  /** Whether a peer has let `refresh` wait in vain, so that its status may no longer hold. */
+  isLate(peer: K): boolean {
+    const asked = this.#asked.get(peer);
+    return asked?.pending !== undefined && this.#nowMs() - asked.askedAtMs > LATE_MS;
   }
 
   /** Returns why a peer's status is stale, or undefined if it is current. */

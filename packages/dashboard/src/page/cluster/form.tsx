@@ -1,4 +1,4 @@
-import type { Signal } from '@preact/signals';
+import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 
 interface FieldProps {
@@ -27,6 +27,20 @@ export function Field({ label, text, rows, type, isNumber = false, ...others }: 
       {rows ? <textarea rows={rows} {...common} /> : input}
     </label>
   );
+}
+
+/** Submits a form once at a time. Without a quorum, `send` can take seconds. It must not reject. */
+export function useSubmit(send: () => Promise<void>): { readonly isBusy: boolean; onSubmit(event: Event): void } {
+  const isBusy = useSignal(false);
+  const onSubmit = (event: Event): void => {
+    event.preventDefault();
+    if (isBusy.value) return;
+    isBusy.value = true;
+    void send().finally(() => {
+      isBusy.value = false;
+    });
+  };
+  return { isBusy: isBusy.value, onSubmit };
 }
 
 /** Announces a failure, if there is one. */

@@ -43,6 +43,7 @@ export function Polled<T>({ path, everyMs = 1000, load = () => read(path), child
   return (
     <>
       {problem !== undefined && <Problem text={problem} isStale={value !== undefined} retry={refresh} />}
+      {value === undefined && problem === undefined && <p class="loading">Loading…</p>}
       {value !== undefined && children(value, refresh)}
     </>
   );

@@ -33,7 +33,7 @@ export const experiment: DataExperiment = {
     const lastMs =
       frames.findLast((frame, at) => at > 0 && movedBetween(frames[at - 1]!, frame) > 0)?.atMs ?? BEGINS_MS;
     return {
-      summary: `${percent} of all replicas moved, in ${seconds(lastMs - BEGINS_MS)}. Each process now stores ${Math.min(...kept)} to ${Math.max(...kept)} partitions.`,
+      summary: `${percent} of all replicas moved, in ${seconds(lastMs - BEGINS_MS)}. Each process now stores ${[...new Set([Math.min(...kept), Math.max(...kept)])].join(' to ')} partitions.`,
       figures: [
         [percent, 'of all replicas moved'],
         [seconds(lastMs - BEGINS_MS), 'to rebalance'],

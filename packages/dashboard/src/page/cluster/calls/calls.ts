@@ -7,8 +7,11 @@ export class ResponseError extends Error {
   readonly status: number;
   /** Quorate's error code, such as `permission-denied`. Responses of etcd's API have none. */
   readonly code: string | undefined;
-  constructor(status: number, message: string, code?: string) {
+  /** Whether a write was applied, if the node says so. */
+  readonly outcome: string | undefined;
+  constructor(status: number, message: string, code?: string, outcome?: string) {
     super(message);
+    this.outcome = outcome;
     this.status = status;
     this.code = code;
   }
@@ -30,7 +33,10 @@ export function describeWriteFailure(error: Error): string {
   if (error.message === QUOTA_EXCEEDED) return 'Failed: the storage quota is exceeded. See the alarm under Members.';
   const isOpen =
     error instanceof NoResponseError ||
-    (error instanceof ResponseError && error.status >= 500 && !NOT_BEGUN.test(error.message));
+    (error instanceof ResponseError &&
+      error.status >= 500 &&
+      error.outcome !== 'not-applied' &&
+      !NOT_BEGUN.test(error.message));
   return isOpen
     ? `Outcome unknown: ${error.message}. The change may still take effect, so check before you retry.`
     : `Failed: ${error.message}`;
@@ -41,14 +47,23 @@ const TIMEOUT_MS = 10_000;
 /** The base URL of the node's API. It is relative, so that it works behind a proxy with a path prefix. */
 export const NODE = '..';
 
+const EXPLANATIONS: Readonly<Record<string, string>> = {
+  'mvcc: required revision has been compacted': 'This revision has been compacted, so it can no longer be read.',
+  'mvcc: required revision is a future revision': 'The cluster has not reached this revision yet.',
+};
+
+const explained = (message: string): string =>
+  Object.hasOwn(EXPLANATIONS, message) ? EXPLANATIONS[message]! : message;
+
 async function parseResponse(response: Response): Promise<unknown> {
   // A truncated body makes `json()` reject.
   if (response.ok) return response.json();
-  const { message = `HTTP status ${response.status}`, code } = await response.json().catch(() => ({}));
+  const { message = `HTTP status ${response.status}`, code, outcome } = await response.json().catch(() => ({}));
   throw new ResponseError(
     response.status,
-    String(message).replace(/^etcdserver: /, ''),
+    explained(String(message).replace(/^etcdserver: /, '')),
     typeof code === 'string' ? code : undefined,
+    outcome,
   );
 }
 

@@ -7,6 +7,7 @@ import { type Key, readable, textOf } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { Alert } from '../form.tsx';
 import { formatRoute, type Route } from '../route.ts';
+import { drafts } from './drafts.ts';
 import { Editor } from './editor.tsx';
 import { type Entry, readEntry, remove } from './entry.ts';
 import { HistoryView } from './history-view.tsx';
@@ -29,9 +30,11 @@ export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Elemen
   const { revision = 0 } = route;
   const { shown, refresh } = usePolling(`${revision} ${open}`, EVERY_MS, async () => ({
     entry: await readEntry(open, revision),
+    // A restore replaces the current version. It may be stale here, so that the page works without a quorum.
+    present: revision > 0 ? await readEntry(open, 0, true) : undefined,
   }));
   const section = useRef<HTMLElement>(null);
-  const editing = useSignal<Entry | undefined>(undefined);
+  const editing = useSignal(revision === 0 ? drafts.get(open)?.entry : undefined);
   const { value: found, problem } = shown.value;
   const isRead = found !== undefined;
   // On a phone the panel opens above the list, so it may be out of view.
@@ -57,6 +60,7 @@ export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Elemen
         </a>
       </header>
       <Alert text={problem} />
+      {found === undefined && problem === undefined && <p class="hint">Loading…</p>}
       {found !== undefined && entry === undefined && editing.value === undefined && (
         <p class="hint">
           {revision === 0 ? 'This key does not exist.' : `This key did not exist at revision ${revision}.`}
@@ -68,7 +72,7 @@ export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Elemen
         entry !== undefined && (
           <>
             <ValueText value={entry.value} />
-            {mayWrite && revision > 0 && <RestoreButton version={entry} present={undefined} done={toPresent} />}
+            {mayWrite && revision > 0 && <RestoreButton version={entry} present={found?.present} done={toPresent} />}
             {mayWrite && revision === 0 && (
               <Actions
                 entry={entry}
@@ -97,7 +101,6 @@ function Metadata({ entry }: { readonly entry: Entry }): JSX.Element {
   const facts: Fact[] = [
     ['modified at revision', `${entry.modRevision} (version ${entry.version})`],
     ['lease', entry.lease === 0 ? 'none (the key does not expire)' : lease],
-    ['written by', entry.lease === 0 ? 'not recorded' : 'the lease holder'],
   ];
   return <Facts of={facts} />;
 }

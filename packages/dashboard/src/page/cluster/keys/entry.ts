@@ -44,8 +44,12 @@ export function entryOf(json: EntryJson): Entry {
 const firstOf = ({ kvs = [] }: RangeJson): Entry | undefined => (kvs[0] === undefined ? undefined : entryOf(kvs[0]));
 
 /** Reads a key at a revision (0 for the latest). Returns undefined if it did not exist. */
-export async function readEntry(key: Key, revision = 0): Promise<Entry | undefined> {
-  return firstOf(await call<RangeJson>('kv/range', { key: toBase64(key), revision, serializable: revision > 0 }));
+export async function readEntry(
+  key: Key,
+  revision = 0,
+  mayBeStale: boolean = revision > 0,
+): Promise<Entry | undefined> {
+  return firstOf(await call<RangeJson>('kv/range', { key: toBase64(key), revision, serializable: mayBeStale }));
 }
 
 interface TxnJson {

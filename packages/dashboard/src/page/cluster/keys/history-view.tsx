@@ -36,7 +36,7 @@ export function HistoryView({ entry, mayWrite, done }: Props): JSX.Element {
   return (
     <section class="history" aria-label="Earlier versions">
       {versions.length > 0 && <h3>Before revision {start.value.modRevision}</h3>}
-      {versions.length > 0 && start.value.modRevision !== entry.modRevision && (
+      {(versions.length > 0 || end !== undefined) && start.value.modRevision !== entry.modRevision && (
         <p class="hint">
           The key has changed since then.{' '}
           <button

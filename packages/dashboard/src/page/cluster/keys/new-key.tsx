@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { describeWriteFailure } from '../calls/calls.ts';
 import { bytesOf, type Key, readable, textOf } from '../calls/key.ts';
-import { Alert, Field } from '../form.tsx';
+import { Alert, Field, useSubmit } from '../form.tsx';
 import { formatRoute } from '../route.ts';
 import { write } from './entry.ts';
 
@@ -11,8 +11,7 @@ export function NewKey({ under, done }: { readonly under: Key; readonly done: ()
   const name = useSignal(textOf(under) ?? '');
   const value = useSignal('');
   const problem = useSignal<string | undefined>(undefined);
-  const create = async (event: Event): Promise<void> => {
-    event.preventDefault();
+  const create = async (): Promise<void> => {
     const key = bytesOf(name.value);
     try {
       const outcome = await write(key, bytesOf(value.value), undefined);
@@ -27,6 +26,7 @@ export function NewKey({ under, done }: { readonly under: Key; readonly done: ()
       problem.value = describeWriteFailure(error as Error);
     }
   };
+  const { isBusy, onSubmit } = useSubmit(create);
   if (!isOpen.value) {
     return (
       <button
@@ -35,6 +35,7 @@ export function NewKey({ under, done }: { readonly under: Key; readonly done: ()
         onClick={() => {
           isOpen.value = true;
           name.value = textOf(under) ?? '';
+          value.value = '';
           problem.value = undefined;
         }}
       >
@@ -43,13 +44,13 @@ export function NewKey({ under, done }: { readonly under: Key; readonly done: ()
     );
   }
   return (
-    <form class="editor" onSubmit={(event) => void create(event)}>
+    <form class="editor" onSubmit={onSubmit}>
       <Field label="Key" text={name} required />
       <Field label="Value" text={value} rows={4} />
       <Alert text={problem.value} />
       <div class="actions">
-        <button type="submit" class="main">
-          Create
+        <button type="submit" class="main" disabled={isBusy}>
+          {isBusy ? 'Creating…' : 'Create'}
         </button>
         <button
           type="button"

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { ConfirmButton } from '../confirm-button.tsx';
-import { type Entry, readEntry, write } from './entry.ts';
+import { type Entry, write } from './entry.ts';
 import { useSeen } from './seen.ts';
 
 interface Props {
@@ -18,11 +18,9 @@ export function RestoreButton({ version, present, done }: Props): JSX.Element {
   const seen = useSeen(present, isConfirming);
   const act = async (): Promise<void> => {
     const outcome = await write(version.key, version.value, seen.current);
-    if (!outcome.done && present !== undefined) seen.current = outcome.theirs ?? present;
-    if (!outcome.done && present === undefined && (await readEntry(version.key)) !== undefined)
-      throw new Error('the key exists. Open its current version, and restore from its history');
-    if (!outcome.done) throw new Error('another client changed the key in the meantime. Review it and try again');
-    done();
+    if (outcome.done) return done();
+    seen.current = outcome.theirs;
+    throw new Error('another client changed the key in the meantime. Review it and try again');
   };
   return (
     <ConfirmButton

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { clusterOf, member } from '../../../cluster/cluster.fixture.ts';
-import { addition, isStillJoining, leadershipTransfer, removal, startCommand } from './changes.ts';
+import { addition, leadershipTransfer, removal, startCommand, unstarted } from './changes.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
 const gone = member('n3', { problem: 'gone' });
@@ -34,9 +34,16 @@ test('the start command of a new member lists the existing members', () => {
   expect(startCommand('d', '[fd00::4]:7410', clusterOf([n1]))).toContain('--host fd00::4 --insecure --port 7410');
 });
 
-test('the start command is hidden once the learner is promoted or removed', () => {
-  const isShown = (...more: ReturnType<typeof member>[]) => isStillJoining('n4', clusterOf([n1, ...more]));
-  expect([isShown(member('n4', { isLearner: true })), isShown(member('n4')), isShown()]).toEqual([true, false, false]);
+test('the start command is shown for every learner that has never responded', () => {
+  const learners = [{ ...member('n4', { isLearner: true }), said: null }, member('n5', { isLearner: true })];
+  expect(unstarted(clusterOf([n1, ...learners])).map(({ name }) => name)).toEqual(['n4']);
+});
+
+test('the start command includes the CRDT stores if this member hosts them', () => {
+  const cluster = clusterOf([n1, member('n4')], { dataAddress: '127.0.0.1:7413' });
+  expect(startCommand('n4', '127.0.0.1:7440', cluster)).toMatch(
+    /--data-port 7444 --data-seeds 127.0.0.1:7413 --data-dir DIRECTORY --join 127.0.0.1:7410$/,
+  );
 });
 
 test('the start command quotes the name for the shell', () => {

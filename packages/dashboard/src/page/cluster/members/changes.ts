@@ -54,24 +54,27 @@ export function addition(name: string, address: string, { members }: ClusterStat
   };
 }
 
-/** Whether the member is still a learner. After its promotion or removal, the start command is no longer needed. */
-export function isStillJoining(name: string, { members }: ClusterStatus): boolean {
-  return members.some((member) => member.name === name && member.isLearner);
-}
+/** The learners that have never responded. They still need their start command. */
+export const unstarted = ({ members }: ClusterStatus): Member[] =>
+  members.filter(({ isLearner, said }) => isLearner && said === null);
 
 /** Quotes a string for a POSIX shell, if necessary. */
 const shellQuote = (text: string): string => (/^[\w.,:/@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 /**
  * Builds the command that starts a new member. It sets all ports, because another node on that host may use the
- * defaults.
+ * defaults. If this member hosts CRDT stores, so does the new one.
  */
-export function startCommand(name: string, address: string, { members, hasSecurePeers }: ClusterStatus): string {
+export function startCommand(name: string, address: string, cluster: ClusterStatus): string {
+  const { members, hasSecurePeers, dataAddress } = cluster;
   const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(address) ?? [];
   const bare = host.replace(/^\[(.*)\]$/, '$1');
   const isHere = /^(?:localhost|::1|127\..*)$/.test(bare);
   const plain = isHere ? '' : ' --insecure';
   const ports = `--port ${port} --http-port ${Number(port) + 1} --etcd-port ${Number(port) + 2}`;
-  const join = shellQuote(members.map(({ peerAddress }) => peerAddress).join(','));
-  return `quorate serve --name ${shellQuote(name)} --host ${shellQuote(bare)}${hasSecurePeers ? ' --tls DIRECTORY' : plain} ${ports} --data-dir DIRECTORY --join ${join}`;
+  const peers = members.map(({ peerAddress }) => peerAddress).filter((peer) => peer !== address);
+  const join = shellQuote(peers.join(','));
+  const key = hasSecurePeers ? ' --data-key-file FILE' : '';
+  const data = dataAddress ? ` --data-port ${Number(port) + 4} --data-seeds ${shellQuote(dataAddress)}${key}` : '';
+  return `quorate serve --name ${shellQuote(name)} --host ${shellQuote(bare)}${hasSecurePeers ? ' --tls DIRECTORY' : plain} ${ports}${data} --data-dir DIRECTORY --join ${join}`;
 }

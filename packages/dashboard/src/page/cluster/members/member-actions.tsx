@@ -4,7 +4,7 @@ import { type ClusterStatus, type Member, nameOf } from '../../../cluster/status
 import { post } from '../calls/calls.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { Field } from '../form.tsx';
-import { addition, isStillJoining, leadershipTransfer, removal, startCommand } from './changes.ts';
+import { addition, leadershipTransfer, removal, startCommand, unstarted } from './changes.ts';
 
 interface Props {
   readonly member: Member;
@@ -57,7 +57,6 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
   const isConfirming = useSignal(false);
   const name = useSignal('');
   const address = useSignal('');
-  const added = useSignal<{ readonly name: string; readonly command: string } | undefined>(undefined);
   const given = { name: name.value.trim(), address: address.value.trim() };
   return (
     <section class="card" aria-label="Add a member">
@@ -71,18 +70,14 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
         title="Add…"
         yes="Add member"
         {...addition(given.name, given.address, status)}
-        act={async () => {
-          const command = startCommand(given.name, given.address, status);
-          await post('members', { change: 'add', ...given });
-          added.value = { name: given.name, command };
-        }}
+        act={change({ change: 'add', ...given })}
       />
-      {added.value !== undefined && isStillJoining(added.value.name, status) && (
-        <>
-          <p>Run this on the new member’s host:</p>
-          <pre class="value">{added.value.command}</pre>
-        </>
-      )}
+      {unstarted(status).map((member) => (
+        <div key={member.id}>
+          <p>To start {nameOf(member)}, run this on its host:</p>
+          <pre class="value">{startCommand(member.name || 'NAME', member.peerAddress, status)}</pre>
+        </div>
+      ))}
     </section>
   );
 }

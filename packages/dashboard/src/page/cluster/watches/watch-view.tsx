@@ -1,24 +1,34 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import { parseTypedKey, readable } from '../calls/key.ts';
+import { type Key, parseTypedKey, readable } from '../calls/key.ts';
 import { Field } from '../form.tsx';
 import { List } from '../list.tsx';
 import { formatRoute, type Route, routeToKey } from '../route.ts';
 import { type Connection, EVENTS_MAX, PrefixWatch, type SeenEvent } from './prefix-watch.ts';
 
+/** The last watch rests while another page is open, so that the back button finds its events. */
+let last: { readonly under: Key; readonly watch: PrefixWatch } | undefined;
+
+function watchOf(under: Key): PrefixWatch {
+  if (last?.under === under) return last.watch;
+  last?.watch[Symbol.dispose]();
+  last = { under, watch: new PrefixWatch(under) };
+  void last.watch.run();
+  return last.watch;
+}
+
 /** Shows puts and deletions as they happen. */
 export function WatchView({ route }: { readonly route: Route }): JSX.Element {
   const { under } = route;
-  const watching = useMemo(() => new PrefixWatch(under), [under]);
+  const watching = useMemo(() => watchOf(under), [under]);
   useEffect(() => {
     const follow = (): void => (document.hidden ? watching.rest() : watching.wake());
     document.addEventListener('visibilitychange', follow);
     follow();
-    void watching.run();
     return () => {
       document.removeEventListener('visibilitychange', follow);
-      watching[Symbol.dispose]();
+      watching.rest();
     };
   }, [watching]);
   /** The frozen list while the view is paused. The watch keeps running. */
@@ -78,10 +88,9 @@ export function WatchView({ route }: { readonly route: Route }): JSX.Element {
   );
 }
 
-/** Returns the route to an event's key. A deleted key opens at the revision before its deletion. */
+/** Returns the route to the value that an event has written or deleted. */
 function routeOf({ key, type, revision }: SeenEvent): Route {
-  const route = routeToKey(key);
-  return type === 'put' ? route : { ...route, revision: revision - 1 };
+  return { ...routeToKey(key), revision: type === 'put' ? revision : revision - 1 };
 }
 
 function ConnectionState({ connection }: { readonly connection: Connection }): JSX.Element {
