@@ -129,20 +129,17 @@ export const quorate: Contender = {
     const shared = postgres(pool, { handleSignals: false });
     await shared.prepare();
     const stream = shared.stream<Body>('orders', { partitions: PARTITIONS });
-    await stream.read().next();
     return {
       append: (key, body, isTransactional) =>
         isTransactional
           ? inTransaction(pool, (tx) => stream.append([{ key, body }], { tx }))
           : stream.append([{ key, body }]),
       async fill(from, to) {
-        // Building the indexes afterwards is faster.
-        await pool.query(`drop index quorate_stream_event_pos, quorate_stream_event_part;
-          insert into quorate_stream_event (stream, pos, part, part_pos, time_ms, hash, id, key, headers, body)
-          select 'orders', n, (n - 1) % 16, (n - 1) / 16 + 1, ${Date.now()}, n - 1, lpad(to_hex(n), 24, '0'), 'k' || n % 1024, '', (${BODY})::json
-          from ${series(from, to)};
-          update quorate_stream set head = ${to}, offsets = array_fill(${to / 16}::bigint, array[16])`);
-        await shared.prepare();
+        await pool.query(`select quorate_stream_append('orders', events, bodies, null, ${PARTITIONS}) from (
+          select json_agg(json_build_object('id', lpad(to_hex(n), 24, '0'), 'key', 'k' || n % 1024, 'hash', n % 1024, 'headers', '') order by n) as events,
+            json_agg((${BODY})::json order by n) as bodies
+          from ${series(from, to)} group by n / 1000 order by n / 1000) pages`);
+        await stream.status();
       },
       async consume(group, onEvent, signal, after = 0) {
         const handler = (events: readonly { body: Body }[]): void => {

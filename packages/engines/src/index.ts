@@ -107,20 +107,24 @@ export type {
   StreamEvent,
   StreamHandler,
 } from './features/stream/events.ts';
+export type { StreamSeekResult } from './features/stream/groups.ts';
 export type {
   StreamAppendOptions,
+  StreamBlockOptions,
   StreamConsumeOptions,
   StreamOptions,
   StreamReadOptions,
   StreamStart,
 } from './features/stream/options.ts';
+export type { StreamBrowseOptions, StreamPage } from './features/stream/reading/browse.ts';
 export type {
+  StreamBlockedPartition,
   StreamGroupStatus,
   StreamPartitionStatus,
   StreamProgress,
   StreamStatus,
 } from './features/stream/status.ts';
-export type { Stream } from './features/stream/stream.ts';
+export type { Stream, StreamAdmin } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
 export type { AdminWorkflow } from './features/workflow/admin-workflow.ts';
 export type {
@@ -270,8 +274,12 @@ export type {
   NewStreamEvent,
   StoredStreamEvent,
   StreamAppend,
+  StreamKeySearch,
   StreamRange,
   StreamRecord,
+  StreamRefusal,
+  StreamReminder,
+  StreamSelection,
   StreamState,
   StreamStore,
   StreamWrite,

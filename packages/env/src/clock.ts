@@ -16,6 +16,8 @@ export interface Timers {
    * synchronously. Dispose the result to cancel the timer; disposing it after it has fired has no effect.
    */
   at(when: Instant, fn: () => void): Disposable;
+  /** Like `at`, but the timer does not keep the process alive. Only an environment with a real process has it. */
+  inBackground?(when: Instant, fn: () => void): Disposable;
 }
 
 export interface Tasks {

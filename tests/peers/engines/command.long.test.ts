@@ -74,11 +74,18 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       run('seek', 'orders', 'male', 'latest'),
     ]);
     expect(list.out).toMatch(/orders +16 +3 +3 +1 +3 +1/);
-    expect(groups.out).toMatch(/mail +0 +3 +\d+ +1 +no mail/);
+    expect(groups.out).toMatch(/mail +0 +3 +\d+ +no +1 +no mail/);
     expect(tail.out).toMatch(/^2 +\S+ +ann[ -~]+ 2\n3 .* 3\n$/);
     expect(mistyped).toMatchObject({ status: 1, err: expect.stringContaining('has no group male') });
-    expect(objects(await run('skip', 'orders', 'mail', '--json'))).toMatchObject([{ count: 1 }]);
+    expect((await run('blocked', 'orders', 'mail')).out).toMatch(/stopped +1 +ann\S+ +1 +no mail/);
+    expect((await run('tail', 'orders', '--key', 'ann\u001b', '--limit', '1')).out).toMatch(/^3 .* 3\n$/);
+    expect(await run('skip', 'orders', 'mail', '--position', '2')).toMatchObject({ status: 1 });
+    expect(objects(await run('skip', 'orders', 'mail', '--position', '1', '--json'))).toMatchObject([{ count: 1 }]);
     expect(objects(await run('seek', 'orders', 'mail', '3', '--json'))).toMatchObject([{ position: 2, lag: 1 }]);
+    expect(await run('pause', 'orders', 'mail')).toMatchObject({ status: 0 });
+    expect(objects(await run('groups', 'orders', '--json'))).toMatchObject([{ paused: true }]);
+    expect(await run('delete', 'orders')).toMatchObject({ status: 0 });
+    expect(objects(await run('list', '--json'))).toEqual([]);
   });
 
   test('list and clear the key of an interrupted request', async () => {

@@ -122,15 +122,6 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
     await tx.query('rollback');
     await expect.poll(() => seen, WAIT).toEqual(['other', 'held']);
   });
-
-  test('a sample of format 1 is read', async () => {
-    const { header, cursor, ids, timeMs } = SAMPLE;
-    await pool.query(`insert into quorate_stream values ('sample', 3, ${timeMs}, '{3}');
-      insert into quorate_stream_record values ('sample', 'header', 0, 7, '${header}'), ('sample', 'cursors/mail', 0, 8, '${cursor}');
-      insert into quorate_stream_event (stream, pos, part, part_pos, time_ms, hash, id, key, headers, body) values
-        ${ids.map((id, at) => `('sample', ${at + 2}, 0, ${at + 2}, ${timeMs}, 5, '${id}', 'ann', '', '${at + 2}')`)}`);
-    await expectSample(open('sample'));
-  });
 });
 
 describe.skipIf(redisProgram === undefined)('streams on Redis', () => {
@@ -154,8 +145,8 @@ describe.skipIf(redisProgram === undefined)('streams on Redis', () => {
     await expect(stream.append(entries('three', 'four'))).rejects.toMatchObject({ outcome: 'not-applied' });
     stream.consume('mail', () => {}, QUICK);
     await expect.poll(() => stream.groups(), WAIT).toMatchObject([{ position: 2, lag: 0 }]);
-    await shared.backend.streams!.trim('full', 2);
-    expect(await client.keys('{quorate/stream/full}:*')).toHaveLength(2);
+    await stream.delete();
+    expect(await client.keys('{quorate/stream/full}:*')).toEqual(['{quorate/stream/full}:records']);
   });
 
   test('a sample of format 1 is read, and a later format is refused', async () => {

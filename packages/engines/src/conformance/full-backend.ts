@@ -90,7 +90,7 @@ const streams: Feature = async (subject, { shared }, name) => {
       await consumer.stop();
       await stream.seek('new group', 'earliest');
       await stream.removeGroup('new group');
-      await shared.backend.streams!.trim(name, 20);
+      await stream.delete();
     },
   };
 };

@@ -1,59 +1,15 @@
 /** Cases for event streams: first the port, then the feature on top of it. */
-import type { StreamEvent } from '../features/stream/events.ts';
-import type { Stream } from '../features/stream/stream.ts';
-import type { NewStreamEvent, StreamStore } from '../ports/stream-store.ts';
+import type { NewStreamEvent } from '../ports/stream-store.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { randomId } from '../runtime/random-id.ts';
-import { expectCode, expectEqual, expectThat } from './expect.ts';
-import { type EngineCase, type EngineClient, type EngineSubject, hasOneWriter, withClients } from './subject.ts';
+import { expectEqual, expectThat } from './expect.ts';
+import { streamKeyCases } from './stream-keys.ts';
+import { streamLifeCycleCases } from './stream-life-cycle.ts';
+import { bodiesOf, entries, QUICK, type StreamWorld, streamCase } from './stream-world.ts';
+import { type EngineCase, hasOneWriter, withClients } from './subject.ts';
 
-interface StreamWorld {
-  readonly subject: EngineSubject;
-  readonly client: EngineClient;
-  readonly store: StreamStore<unknown>;
-  /** A stream of four partitions that no other case uses. */
-  readonly stream: Stream<string, unknown>;
-  readonly name: string;
-  until(what: string, condition: () => boolean | Promise<boolean>): Promise<void>;
-}
-
-/** On a backend without streams, the case only checks that `stream()` fails with `unsupported`. */
-const streamCase = (title: string, run: (world: StreamWorld) => Promise<void>): EngineCase => ({
-  name: `stream: ${title}`,
-  run: (subject) =>
-    withClients(subject, 1, async (client) => {
-      const { shared, link } = client;
-      const { env, ttlMs } = subject;
-      const store = shared.backend.streams;
-      if (store === undefined) return expectCode(async () => shared.stream('x'), 'unsupported', 'stream()');
-      const until: StreamWorld['until'] = async (what, condition) => {
-        const deadline = env.clock.monotonic() + 20 * ttlMs;
-        while (!(await condition())) {
-          expectThat(env.clock.monotonic() < deadline, `timed out waiting for ${what}`);
-          await sleep(env, 20);
-        }
-      };
-      const name = `stream ${randomId(env)}`;
-      try {
-        await run({ subject, client, store, name, until, stream: shared.stream(name, { partitions: 4 }) });
-      } finally {
-        link.set('pass');
-        await shared.close({ timeoutMs: 0 });
-      }
-    }),
-});
-
-const QUICK = { pollMs: 50, retryDelayMs: () => 1 };
-const ALL = { after: 0, limit: 1000, sizeMax: 2 ** 20 };
-
-/** The first character of each body is its key. */
-const entries = (...bodies: string[]) => bodies.map((body) => ({ key: body[0]!, body }));
-
-async function bodiesOf(events: AsyncIterable<StreamEvent<string>>): Promise<string[]> {
-  const bodies: string[] = [];
-  for await (const { body } of events) bodies.push(body);
-  return bodies;
-}
+const ALL = { after: 0, limit: 1000 };
+const ANY_SIZE = 2 ** 20;
 
 /** Stores one event for each hash in a stream of two partitions, and numbers them. */
 async function put(
@@ -69,7 +25,7 @@ async function put(
     headers: '',
     ...fields,
   }));
-  const append = { id: randomId(subject.env), partitions: 2, events };
+  const append = { id: randomId(subject.env), mayRepeat: true, partitions: 2, events };
   await store.create(name, 2);
   await store.append(name, append);
   while (await store.sequence?.(name));
@@ -79,19 +35,19 @@ async function put(
 const storeCases: readonly EngineCase[] = [
   streamCase('events are numbered without gaps, and a repeated append is ignored', async (world) => {
     const { store, name } = world;
-    expectEqual(await store.load(name, []), undefined, 'a stream that does not exist');
+    expectEqual((await store.load(name, [])).offsets, [], 'a stream that does not exist');
     await store.append(name, await put(world, [1, 2, 3]));
     await store.create(name, 9);
     await put(world, [2 ** 31 - 1]);
-    const places = (await store.read(name, ALL)).map(({ position, partition, offset }) => [
+    const places = (await store.read(name, [ALL], ANY_SIZE)).map(({ position, partition, offset }) => [
       position,
       partition,
       offset,
     ]);
     expectEqual(places.join(' '), '1,1,1 2,0,1 3,1,2 4,1,3', 'the places');
-    const { head, offsets, hasUnsequenced } = (await store.load(name, []))!;
+    const { head, offsets, hasUnsequenced } = await store.load(name, []);
     expectEqual([head, offsets, hasUnsequenced], [4, [1, 3], false], 'the counters');
-    const [second, ...others] = await store.read(name, { partition: 1, after: 1, limit: 1, sizeMax: 0 });
+    const [second, ...others] = await store.read(name, [{ partition: 1, after: 1, limit: 1 }], 0);
     expectEqual([second?.position, second?.body, others], [3, '', []], 'a range of one partition without bodies');
     expectThat((await store.names()).includes(name), 'the stream is not listed');
   }),
@@ -99,7 +55,11 @@ const storeCases: readonly EngineCase[] = [
   streamCase('keys, headers and bodies are returned unchanged', async (world) => {
     const fields = { key: " ü '😀\n\\ ", headers: '{"a":"\\u0000"}', body: '{"b": "\\u0000\\ud800😀",  "a":1e400}' };
     for (const hashes of [[0], [0, 0]]) await put(world, hashes, fields);
-    const found = (await world.store.read(world.name, ALL)).map(({ key, headers, body }) => ({ key, headers, body }));
+    const found = (await world.store.read(world.name, [ALL], ANY_SIZE)).map(({ key, headers, body }) => ({
+      key,
+      headers,
+      body,
+    }));
     expectEqual(found, [fields, fields, fields], 'the events');
   }),
 
@@ -107,10 +67,54 @@ const storeCases: readonly EngineCase[] = [
     const body = JSON.stringify('x'.repeat(2 ** 20 - 2));
     for (const fields of [{}, {}, { body }, { body }]) await put(world, [0], fields);
     const sizes = async (after: number, partition?: number): Promise<number[]> =>
-      (await world.store.read(world.name, { partition, after, limit: 9, sizeMax: 1000 })).map(
-        (each) => each.body.length,
-      );
+      (await world.store.read(world.name, [{ partition, after, limit: 9 }], 1000)).map((each) => each.body.length);
     expectEqual([await sizes(0), await sizes(2), await sizes(2, 0)], [[1, 1], [2 ** 20], [2 ** 20]], 'the sizes');
+  }),
+
+  streamCase('ranges are read in their order, and a key is found in both directions', async (world) => {
+    const { store, name } = world;
+    await put(world, Array(1100).fill(0));
+    await put(world, [1, 1], { key: 'other' });
+    await put(world, Array(1100).fill(0));
+    const positions = async (...ranges: { partition?: number; after: number; limit: number }[]) =>
+      (await store.read(name, ranges, ANY_SIZE)).map(({ position }) => position);
+    expectEqual(
+      await positions({ after: 2200, limit: 5 }, { after: 255, limit: 2 }),
+      [2201, 2202, 256, 257],
+      'by position',
+    );
+    const inPartitions = await positions(
+      { partition: 1, after: 1, limit: 1 },
+      { partition: 0, after: 1023, limit: 2 },
+      { partition: 0, after: 1099, limit: 2 },
+    );
+    expectEqual(inPartitions, [1102, 1024, 1025, 1100, 1103], 'by offset');
+    const find = (beyond: number, isReversed: boolean, limit: number = 3) =>
+      store.find(name, { key: 'k', hash: 0, beyond, isReversed, limit });
+    expectEqual([await find(1099, false), await find(2201, false)], [[1100, 1103, 1104], [2202]], 'forwards');
+    expectEqual(
+      [await find(1104, true), await find(1026, true), await find(2, true)],
+      [[1103, 1100, 1099], [1025, 1024, 1023], [1]],
+      'backwards',
+    );
+    expectEqual(
+      [(await find(1000, false, 1000)).at(-1), (await find(2203, true, 1000)).at(-1)],
+      [2002, 1203],
+      'whole pages',
+    );
+    for (const through of [1000, 1101]) await store.trim(name, through, 0);
+    expectEqual([await find(0, false), await find(1104, true)], [[1103, 1104, 1105], [1103]], 'after trimming');
+  }),
+
+  streamCase('a reminder is kept once, until it is forgotten', async ({ store, name }) => {
+    const times = async () =>
+      (await store.reminders()).earliest.flatMap(({ stream, atMs }) => (stream === name ? atMs : []));
+    // They are not due, so no coordinator handles them, and earlier than those of other cases.
+    const atMs = (await store.reminders()).nowMs + 30_000;
+    for (const each of [atMs + 1, atMs, atMs]) await store.remind(name, each);
+    expectEqual(await times(), [atMs, atMs + 1], 'the reminders');
+    for (const each of [atMs, atMs + 1]) await store.forget(name, each);
+    expectEqual(await times(), [], 'the reminders afterwards');
   }),
 
   streamCase('a record changes only if it has the expected version', async ({ store, name }) => {
@@ -131,14 +135,19 @@ const storeCases: readonly EngineCase[] = [
     );
     expectEqual(await swap(write(0, 0, 3, 'no'), write(1, 8, 3)), [false, false], 'conflicts');
     expectEqual(await swap(write(0, big, big - 1, ' "\\ '), write(1, 7, 3)), [true, true], 'a change and a deletion');
-    const records = (await store.load(name, ['a/ü']))!.records.map(({ set, slot, version, value }) => [
+    const records = (await store.load(name, [{ set: 'a/ü' }])).records.map(({ set, slot, version, value }) => [
       set,
       slot,
       version,
       value,
     ]);
     expectEqual(records, [['a/ü', 0, big - 1, ' "\\ ']], 'the records');
-    expectEqual((await store.load(name, ['a']))!.records, [], 'the records of another set');
+    expectEqual((await store.load(name, [{ set: 'a' }])).records, [], 'the records of another set');
+    const inSlot = async (slot: number) => (await store.load(name, [{ set: 'a/ü', slots: [slot] }])).records.length;
+    expectEqual(await inSlot(0), 1, 'the records of one slot');
+    expectEqual(await swap(write(1, 0, 4, 'y'), write(2, 0, 5, 'z')), [true, true], 'further creations');
+    expectEqual(await swap(write(1, 9, 6, 'no'), write(2, 5, 6, 'w')), [false, true], 'one of two changes');
+    expectEqual(await swap(write(1, 4, 8), write(2, 5, 8)), [true, false], 'one of two deletions');
     const rivals = await Promise.all([1, 2, 3].map((version) => swap(write(0, big - 1, version, 'w'))));
     expectEqual(rivals.filter(([isApplied]) => isApplied).length, 1, 'the winners among concurrent writes');
   }),
@@ -146,10 +155,11 @@ const storeCases: readonly EngineCase[] = [
   streamCase('trimming deletes the oldest events, and the numbers continue', async (world) => {
     const { store, name } = world;
     await put(world, [0, 1, 0]);
-    for (const _ of [1, 2]) await store.trim(name, 2);
+    await store.trim(name, 3, 7);
+    for (const _ of [1, 2]) await store.trim(name, 2, 0);
     await put(world, [1]);
     const positions = async (partition?: number) =>
-      (await store.read(name, { ...ALL, partition })).map(({ position }) => position);
+      (await store.read(name, [{ ...ALL, partition }], ANY_SIZE)).map(({ position }) => position);
     expectEqual([await positions(), await positions(0), await positions(1)], [[3, 4], [3], [4]], 'the positions');
   }),
 
@@ -158,13 +168,13 @@ const storeCases: readonly EngineCase[] = [
     const produce = async (hash: number): Promise<void> => {
       for (let count = 0; count < 5; count++) {
         const events = [{ id: randomId(subject.env), key: String(hash), hash, body: String(count), headers: '' }];
-        await store.append(name, { id: undefined, partitions: 2, events });
+        await store.append(name, { id: randomId(subject.env), mayRepeat: false, partitions: 2, events });
         await Promise.all([store.sequence?.(name), store.sequence?.(name)]);
       }
     };
     await Promise.all([0, 1].map(produce));
     while (await store.sequence?.(name));
-    const events = await store.read(name, ALL);
+    const events = await store.read(name, [ALL], ANY_SIZE);
     expectEqual(events.map(({ position }) => position).join(), '1,2,3,4,5,6,7,8,9,10', 'the positions');
     const second = events.filter(({ partition }) => partition === 1).map(({ offset, body }) => `${offset}:${body}`);
     expectEqual(second.join(), '1:0,2:1,3:2,4:3,5:4', 'the offsets of one producer');
@@ -190,7 +200,7 @@ const storeCases: readonly EngineCase[] = [
       'the answers',
     );
     const events = [{ id: randomId(world.subject.env), key: 'k', hash: 0, body: '1', headers: '' }];
-    await store.append(name, { id: undefined, partitions: 2, events });
+    await store.append(name, { id: randomId(world.subject.env), mayRepeat: false, partitions: 2, events });
     expectEqual(await isDue(1, sum), true, 'the answer after an append');
   }),
 ];
@@ -290,4 +300,9 @@ const featureCases: readonly EngineCase[] = [
   ),
 ];
 
-export const streamCases: readonly EngineCase[] = [...storeCases, ...featureCases];
+export const streamCases: readonly EngineCase[] = [
+  ...storeCases,
+  ...featureCases,
+  ...streamKeyCases,
+  ...streamLifeCycleCases,
+];

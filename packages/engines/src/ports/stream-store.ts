@@ -1,15 +1,24 @@
 /**
  * The storage of event streams: a log of numbered events, and a few records with compare-and-set. Groups, claims,
- * retries and retention are built on these in `features/stream`. See docs/decisions/0041-event-streams.md.
+ * retries and retention are built on these in `features/stream`. See docs/decisions/0041-event-streams.md and
+ * docs/decisions/0057-stream-life-cycle-and-versions.md.
  */
 
 /** The most events that one request reads, numbers or trims. */
 export const STREAM_PAGE_MAX = 1000;
+/** The bodies of one read stop at this size. */
+export const STREAM_READ_MAX_BYTES: number = 2 ** 20;
+/** The most reminders that one request returns. */
+export const STREAM_REMINDERS_MAX = 100;
+/** The set whose record in slot 0 is the stream's header. Its version guards `trim` and `remove`. */
+export const STREAM_HEADER = 'header';
 
 /** An event as its producer passes it to the store. */
 export interface NewStreamEvent {
-  /** 24 hexadecimal digits. */
+  /** Up to 128 printable ASCII characters, without spaces. */
   readonly id: string;
+  /** If set, the store leaves the event out while it keeps a unique event with this id. */
+  readonly isUnique?: true | undefined;
   /** The ordering key. */
   readonly key: string;
   /** From 0 to 2^31 − 1. The event's partition is the remainder of its division by the stream's partition count. */
@@ -22,48 +31,90 @@ export interface NewStreamEvent {
 
 /** Events that are stored together. */
 export interface StreamAppend {
-  /** Set if the request may be repeated. The store ignores a repetition for as long as it keeps the first event. */
-  readonly id: string | undefined;
-  /** The partition count, for a store that numbers events immediately and finds that the stream does not exist. */
+  /** 24 hexadecimal digits. The first 16 name a producer, and the others increase with each of its appends. */
+  readonly id: string;
+  /** Whether the request may be repeated. The store ignores a repetition for as long as it keeps the first event. */
+  readonly mayRepeat: boolean;
+  /** Only for a store that `pipelines`: the id that the producer's last stored append must have. */
+  readonly follows?: string | undefined;
+  /** The partition count, in case the stream does not exist when the events are numbered. */
   readonly partitions: number;
-  /** At least one event. */
+  /**
+   * A stream is versioned if its first append has true here. All its events then get versions. False means that the
+   * caller has just seen the stream unversioned, so the store need not look.
+   */
+  readonly isVersioned?: boolean | undefined;
+  /** The version that the key must have, unless every event is left out. All events then have the same key. */
+  readonly expectedVersion?: number | undefined;
+  /** At least one event. The unique ones have different ids. */
   readonly events: readonly NewStreamEvent[];
 }
 
-/** A committed event that has been numbered. Neither number has gaps, so a reader can tell that events are missing. */
-export interface StoredStreamEvent extends Omit<NewStreamEvent, 'hash'> {
+/**
+ * Why an append has stored nothing. It leaves the caller's transaction usable, unless the server has ended that.
+ *
+ * - `version`: the key has another version than the expected one.
+ * - `unversioned`: the stream has events without versions.
+ * - `early`: the append that it follows has not been stored.
+ */
+export type StreamRefusal =
+  | { readonly kind: 'version'; readonly version: number | undefined }
+  | { readonly kind: 'unversioned' | 'early' };
+
+/** A committed event that has been numbered. No number has gaps, so a reader can tell that events are missing. */
+export interface StoredStreamEvent extends Omit<NewStreamEvent, 'hash' | 'isUnique'> {
   /** Counts the events of the stream, from 1. */
   readonly position: number;
   /** From 0. */
   readonly partition: number;
   /** Counts the events of the partition, from 1. */
   readonly offset: number;
+  /** Counts the events of the key, from 1. It is 0 unless the stream is versioned. */
+  readonly version: number;
   /** When it was appended, or the time of the previous event if that is later. Milliseconds since the Unix epoch. */
   readonly timeMs: number;
 }
 
-/** The argument of {@link StreamStore.read}. */
+/** Consecutive events of a stream or a partition. */
 export interface StreamRange {
   /** If set, `after` is an offset in this partition. Otherwise it is a position. */
   readonly partition?: number | undefined;
   /** The range starts after this number. */
   readonly after: number;
-  /** The range ends at `after + limit`. At most 1,000. */
+  /** The range ends at `after + limit`. At least 1. */
   readonly limit: number;
-  /** The approximate size limit of the bodies in bytes, which the first may exceed. With 0, all bodies are empty. */
-  readonly sizeMax: number;
+}
+
+/** The argument of {@link StreamStore.find}. */
+export interface StreamKeySearch extends Pick<NewStreamEvent, 'key' | 'hash'> {
+  /** The search starts next to this position. */
+  readonly beyond: number;
+  /** Whether it goes towards the start of the stream. */
+  readonly isReversed: boolean;
+  /** At most 1,000. */
+  readonly limit: number;
 }
 
 /** A small value that belongs to a stream, such as the cursor of one group in one partition. */
 export interface StreamRecord {
   /** The name of the set of records that it belongs to. */
   readonly set: string;
-  /** Its number in the set, from 0. */
+  /** Its number in the set, from 0 to the partition count. */
   readonly slot: number;
   /** A random integer from 1 to 2^44, which the writer chooses for each write. */
   readonly version: number;
   /** ASCII text. */
   readonly value: string;
+}
+
+/** The records of one set that {@link StreamStore.load} returns. It may return more of that set. */
+export interface StreamSelection {
+  /** The name of the set. */
+  readonly set: string;
+  /** Default: all. */
+  readonly slots?: readonly number[] | undefined;
+  /** The caller has the record with this version, so its value may be returned empty. */
+  readonly known?: number | undefined;
 }
 
 /** A conditional write of a record. */
@@ -74,6 +125,8 @@ export interface StreamWrite extends Omit<StreamRecord, 'value'> {
   readonly value: string | undefined;
   /** True if a crash of the server may undo the write, as long as it also undoes all later ones. */
   readonly mayBeLost?: boolean;
+  /** What the caller reads if the write is applied. A store may return those events instead of true. */
+  readonly thenRead?: StreamRange | undefined;
 }
 
 /** The result of {@link StreamStore.load}. */
@@ -82,29 +135,53 @@ export interface StreamState {
   readonly nowMs: number;
   /** The last position that has been assigned, or 0. */
   readonly head: number;
-  /** The last offset of each partition. */
+  /** The last offset of each partition. It is empty if the stream does not exist. */
   readonly offsets: readonly number[];
+  /** Whether its events have versions. */
+  readonly isVersioned: boolean;
   /** Whether committed events are waiting for {@link StreamStore.sequence}. */
   readonly hasUnsequenced: boolean;
-  /** The records of the requested sets, in any order. */
+  /** The selected records, in any order. They can exist without the stream. */
   readonly records: readonly StreamRecord[];
+}
+
+/** A time at which some process should look whether a stream has something to delete. */
+export interface StreamReminder {
+  /** The name of the stream. */
+  readonly stream: string;
+  /** On the store's clock, in whole milliseconds since the Unix epoch. */
+  readonly atMs: number;
 }
 
 /** The storage of event streams. In each method, `stream` is the name of the stream. */
 export interface StreamStore<Tx = never> {
+  /** True if `append` checks `follows`, so that a producer can have two requests in flight. */
+  readonly pipelines?: boolean;
   /** Creates a stream with up to 256 partitions, unless it exists. */
   create(stream: string, partitions: number): Promise<void>;
-  /** Stores all the events or none, in order. With `tx`, only if that commits. It must not wait for other producers. */
-  append(stream: string, append: StreamAppend, tx?: Tx): Promise<void>;
   /**
-   * Numbers the oldest committed events that have no position. Returns true if any that it saw are left. Calls may
-   * overlap. A store in which `append` numbers the events does not have this method.
+   * Stores all the events or none, in order. With `tx`, only if that commits. It may wait only for producers of the same
+   * unique id, or of the same key in a versioned stream.
+   */
+  append(stream: string, append: StreamAppend, tx?: Tx): Promise<StreamRefusal | undefined>;
+  /**
+   * Numbers the oldest committed events that have no position, and creates the stream for them if necessary. Returns
+   * true if any that it saw are left. Calls may overlap. A store in which `append` numbers the events does not have this
+   * method.
    */
   sequence?(stream: string): Promise<boolean>;
-  /** Returns undefined if the stream does not exist. Writes nothing. */
-  load(stream: string, sets: readonly string[]): Promise<StreamState | undefined>;
-  /** Returns the events of a range that still exist, in order. Takes no locks. */
-  read(stream: string, range: StreamRange): Promise<readonly StoredStreamEvent[]>;
+  /** Returns the counters and some records. It creates nothing. */
+  load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState>;
+  /**
+   * Returns the events that still exist, in the order of the ranges. Takes no locks.
+   *
+   * @param ranges Up to 1,000 events in all, without overlaps. Either all have a partition or none has.
+   * @param sizeMax The approximate size limit of the bodies in bytes, which the first may exceed. With 0, all bodies are
+   * empty.
+   */
+  read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]>;
+  /** Returns the positions of a key's events, nearest first. It may include other keys with the same hash. */
+  find(stream: string, search: StreamKeySearch): Promise<readonly number[]>;
   /**
    * Applies each write by itself, and returns whether it was applied. A record that an open transaction has written is
    * skipped without waiting. It must work on a server that is full.
@@ -112,17 +189,47 @@ export interface StreamStore<Tx = never> {
    * @param writes They concern different records.
    * @param wakes Whether to wake the stream's consumers.
    */
-  swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]>;
+  swap(
+    stream: string,
+    writes: readonly StreamWrite[],
+    wakes: boolean,
+  ): Promise<readonly (boolean | readonly StoredStreamEvent[])[]>;
   /**
    * Changes an existing record if `tx` commits. Only a store that can join transactions has this method.
    *
    * @param idleMaxMs If the server can, it ends the transaction when that has been idle for this long.
    */
   swapWithin?(tx: Tx, stream: string, write: StreamWrite, idleMaxMs?: number): Promise<boolean>;
-  /** Atomically deletes the events at the 1,000 positions that end with `through`. */
-  trim(stream: string, through: number): Promise<void>;
-  /** Lists the streams, in any order. */
+  /**
+   * Deletes the events at the 1,000 positions that end with `through`, the last one last. Their ids become free, and a
+   * key that loses its last event has version 0 again. It does nothing unless the header has `headerVersion`, so that a
+   * late request cannot reach a new stream of the same name.
+   */
+  trim(stream: string, through: number, headerVersion: number): Promise<void>;
+  /**
+   * Deletes the counters and the header of a stream that has been trimmed through `head`, unless either has changed.
+   * Returns whether it did.
+   */
+  remove(stream: string, head: number, headerVersion: number): Promise<boolean>;
+  /** Lists the streams, in any order. It may include some that no longer exist. */
   names(): Promise<readonly string[]>;
+  /** Stores a reminder, unless an equal one exists. It must work on a server that is full. */
+  remind(stream: string, atMs: number): Promise<void>;
+  /** Deletes a reminder. */
+  forget(stream: string, atMs: number): Promise<void>;
+  /** Returns the store's time, and the earliest 100 reminders of all streams in order. */
+  reminders(): Promise<{ readonly nowMs: number; readonly earliest: readonly StreamReminder[] }>;
   /** Yields when there may be new events, until `signal` aborts. These are hints, and consumers also poll. */
   wakeups?(stream: string, signal: AbortSignal): AsyncIterable<void>;
+}
+
+/** Returns ranges that cover exactly these numbers, in their order. */
+export function rangesOf(places: readonly { partition?: number | undefined; number: number }[]): StreamRange[] {
+  const ranges: { partition: number | undefined; after: number; limit: number }[] = [];
+  for (const { partition, number } of places) {
+    const last = ranges.at(-1);
+    if (last !== undefined && last.partition === partition && last.after + last.limit + 1 === number) last.limit += 1;
+    else ranges.push({ partition, after: number - 1, limit: 1 });
+  }
+  return ranges;
 }

@@ -9,7 +9,7 @@ import type { JournalWrite } from './journal-store.ts';
 import type { OutboxMessage } from './outbox-store.ts';
 import type { AddedIds, NewQueueJob, QueueClaim } from './queue-store.ts';
 import type { LogStore, RecordStore } from './record-store.ts';
-import type { StreamAppend, StreamWrite } from './stream-store.ts';
+import type { StreamAppend, StreamRefusal, StreamWrite } from './stream-store.ts';
 import type { TransactionCallback } from './transactions.ts';
 
 /** The methods of a store, returning their results directly and throwing their errors. */
@@ -39,7 +39,7 @@ export interface SyncStores {
   /** The writes of `StreamStore`, if the backend has one. */
   readonly streams?: {
     /** Stores events in order. */
-    append(stream: string, append: StreamAppend): void;
+    append(stream: string, append: StreamAppend): StreamRefusal | undefined;
     /** Changes a record. Returns false unless it has the expected version. */
     swap(stream: string, write: StreamWrite): boolean;
   };

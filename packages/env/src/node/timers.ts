@@ -48,6 +48,13 @@ export class NodeTimers implements Timers {
     return timer;
   }
 
+  inBackground(when: Instant, fn: () => void): Disposable {
+    const delayMs = Math.min(TIMEOUT_MAX_MS, Math.max(0, Math.ceil(when - this.#clock.monotonic())));
+    const handle = native.setTimeout(fn, delayMs);
+    handle.unref?.();
+    return { [Symbol.dispose]: () => native.clearTimeout(handle) };
+  }
+
   /** True if a test's `clearAllTimers()` could have silently cancelled the platform timer. */
   get #mayBeCleared(): boolean {
     return this.#armedBy !== native.setTimeout && this.#handle !== undefined && hasFakeClock();

@@ -26,6 +26,12 @@ export async function stream(shared, { stream: { events: stored, dead, groups } 
       stored.find((event) => event.key === key).partition,
     ]),
   );
+  for (const key of ['a', 'b', TEXT])
+    same(
+      'the events of a key',
+      (await all(events.read({ key }))).map(({ id }) => id),
+      [...stored, ...added].filter((event) => event.key === key).map(({ id }) => id),
+    );
   const seen = { half: [], stopped: [], fresh: [] };
   for (const group of Object.keys(seen))
     events.consume(group, (event) => void seen[group].push(event), { ttlMs: 6000, pollMs: 100 });

@@ -22,6 +22,7 @@ export interface ListingFlags {
   readonly delay?: number;
   readonly follow?: boolean;
   readonly after?: string;
+  readonly position?: number;
   readonly unencoded?: boolean;
   readonly fromStep?: string;
   readonly dedupeKey?: string;

@@ -24,8 +24,16 @@ async function existing(
 }
 
 const groupsOf = ({ groups }: StreamStatus): ReturnType<typeof listed> =>
-  listed(['GROUP', 'POSITION', 'LAG', 'SECONDS BEHIND', 'STOPPED', 'LAST ERROR'], groups, (group) => {
-    return [group.name, group.position, group.lag, Math.round(group.lagMs / 1000), group.stopped, group.error];
+  listed(['GROUP', 'POSITION', 'LAG', 'SECONDS BEHIND', 'PAUSED', 'STOPPED', 'LAST ERROR'], groups, (group) => {
+    return [
+      group.name,
+      group.position,
+      group.lag,
+      Math.round(group.lagMs / 1000),
+      group.paused ? 'yes' : 'no',
+      group.stopped,
+      group.error,
+    ];
   });
 
 function startOf(text: string): StreamStart {
@@ -37,9 +45,27 @@ function startOf(text: string): StreamStart {
   );
 }
 
-function lineOf({ position, time, key, body, failure }: StreamEvent): string {
-  const fields = [String(position), time.toISOString(), key, toJsonText(body), ...(failure ? [failure.error] : [])];
+function lineOf({ position, time, key, version, body, failure }: StreamEvent): string {
+  const fields = [String(position), time.toISOString(), key, ...(version > 0 ? [`v${version}`] : []), toJsonText(body)];
+  if (failure !== undefined) fields.push(failure.error);
   return fields.map(withoutControls).join('  ');
+}
+
+/** Returns the position before the last `limit` events, or undefined if the stream keeps no more than those. */
+async function tailStart(
+  stream: Stream,
+  status: StreamStatus,
+  limit: number,
+  key?: string,
+): Promise<number | undefined> {
+  if (key === undefined) return limit < status.events ? status.position - limit : undefined;
+  let from: number | undefined = status.position;
+  for (let left = limit; left > 0 && from !== undefined; ) {
+    const page = await stream.browse({ key, from, reverse: true, limit: Math.min(left, 1000) });
+    left -= page.events.length;
+    from = page.next;
+  }
+  return from;
 }
 
 const tail: Action = {
@@ -48,12 +74,14 @@ const tail: Action = {
   description: 'print the last events, and with --follow those that arrive until Ctrl-C',
   isLong: true,
   hasLimit: true,
-  async run(shared, args, time, { limit = TAIL_DEFAULT, follow = false, json }) {
+  flags: ['key'],
+  async run(shared, args, time, { limit = TAIL_DEFAULT, follow = false, key, json }) {
     const { stream, status } = await existing(shared, args, time);
     const interrupted = new AbortController();
     process.once('SIGINT', () => interrupted.abort());
-    const after = limit < status.events ? status.position - limit : undefined;
-    for await (const event of stream.inspect({ after, follow, signal: interrupted.signal })) {
+    const after = await tailStart(stream, status, limit, key);
+    const options = { after, follow, signal: interrupted.signal, ...(key !== undefined && { key }) };
+    for await (const event of stream.inspect(options)) {
       if (!follow && event.position > status.position) break;
       if (!writeOutput(`${json ? toJsonText(event) : lineOf(event)}\n`)) await once(process.stdout, 'drain');
     }
@@ -67,12 +95,31 @@ function resuming(name: 'redrive' | 'skip', description: string, state: string):
     arguments: ['<name>', '<group>'],
     description,
     isLong: true,
-    async run(shared, args, time) {
-      const [{ stream }, group] = [await existing(shared, args, time), args[1]!];
-      const count = await stream[name](group);
-      if (count === 0) throw new Error(`group ${group} of stream ${stream.name} has no ${state} partition`);
+    flags: ['position'],
+    async run(shared, args, time, { position }) {
+      const { stream } = await existing(shared, args, time);
+      const group = args[1]!;
+      const count = await stream[name](group, { position });
+      const where = position === undefined ? '' : ` at position ${position}`;
+      if (count === 0) throw new Error(`group ${group} of stream ${stream.name} has no ${state} partition${where}`);
       const message = `stream ${stream.name}: group ${group} continues in ${count} partition${count === 1 ? '' : 's'}`;
       return { message, object: { name: stream.name, group, count } };
+    },
+  };
+}
+
+function pausing(name: 'pause' | 'resume', description: string): Action {
+  return {
+    name,
+    arguments: ['<name>', '<group>'],
+    description,
+    isLong: true,
+    async run(shared, args, time) {
+      const { stream } = await existing(shared, args, time);
+      const group = args[1]!;
+      await stream[name](group);
+      const object = { name: stream.name, group, paused: name === 'pause' };
+      return { message: `stream ${stream.name}: ${name}d group ${group}`, object };
     },
   };
 }
@@ -97,10 +144,25 @@ const actions: readonly Action[] = [
     async run(shared, args, time) {
       const [group, to] = [args[1]!, startOf(args[2]!)];
       const { stream } = await existing(shared, args, time);
-      await stream.seek(group, to);
-      const { position, lag } = (await stream.groups()).find(({ name }) => name === group)!;
+      const { position, lag } = await stream.seek(group, to);
       const message = `stream ${stream.name}: group ${group} is after position ${position}, with a lag of ${lag}`;
       return { message, object: { name: stream.name, group, position, lag } };
+    },
+  },
+  pausing('pause', 'pause a group in all processes'),
+  pausing('resume', 'resume a paused group'),
+  {
+    name: 'blocked',
+    arguments: ['<name>', '<group>'],
+    description: 'show the events that a group is retrying or has stopped at',
+    isLong: true,
+    async run(shared, args, time) {
+      const { stream } = await existing(shared, args, time);
+      const head = ['PARTITION', 'STATE', 'POSITION', 'KEY', 'FAILURES', 'ERROR'];
+      const table = listed(head, await stream.blocked(args[1]!), ({ partition, state, event, failures, error }) => {
+        return [partition, state, event?.position, event?.key, failures, error];
+      });
+      return { message: tableOf(table).trimEnd(), object: {}, objects: table.objects };
     },
   },
   resuming('redrive', 'retry the failed events of a group now', 'stopped or retrying'),
@@ -108,7 +170,7 @@ const actions: readonly Action[] = [
   {
     name: 'remove-group',
     arguments: ['<name>', '<group>'],
-    description: 'delete a group, so that retention no longer waits for it',
+    description: 'delete a group and its dead letters, so that retention no longer waits for it',
     isLong: true,
     async run(shared, args, time) {
       const [{ stream }, group] = [await existing(shared, args, time), args[1]!];
@@ -116,11 +178,22 @@ const actions: readonly Action[] = [
       return { message: `stream ${stream.name}: removed group ${group}`, object: { name: stream.name, group } };
     },
   },
+  {
+    name: 'delete',
+    arguments: ['<name>'],
+    description: 'delete a stream with its events, groups and dead letters',
+    isLong: true,
+    async run(shared, args, time) {
+      const { stream, status } = await existing(shared, args, time);
+      await stream.delete();
+      return { message: `deleted stream ${stream.name}`, object: { name: stream.name, events: status.events } };
+    },
+  },
 ];
 
 export const streams: Listing = {
   name: 'streams',
-  description: 'list the event streams and the lag of their groups, print events, or move a group',
+  description: 'list the event streams and the lag of their groups, print events, control a group, or delete a stream',
   argument: ['name', 'list the groups of this stream'],
   examples: [
     'quorate streams --engine postgres://app@db.example/shop',
@@ -132,6 +205,10 @@ export const streams: Listing = {
   options: () => [
     new Option('--limit <count>', `how many past events tail prints (default: ${TAIL_DEFAULT})`).argParser(
       wholeNumber(0),
+    ),
+    new Option('--key <key>', 'make tail print only the events of this key'),
+    new Option('--position <position>', 'redrive or skip only this event, if it still blocks its partition').argParser(
+      wholeNumber(1),
     ),
     new Option('-f, --follow', 'make tail wait for new events'),
   ],

@@ -4,6 +4,7 @@
 const HARMLESS: ReadonlySet<string> = new Set([
   ...['constructor', 'get', 'list', 'counts', 'names', 'read', 'readOf', 'parked', 'load', 'keys', 'held', 'due'],
   ...['wakeups', 'endings', 'watch', 'released', 'renew', 'extend', 'check', 'inspect', 'transact', 'write'],
+  ...['find', 'reminders', 'remind', 'forget'],
 ]);
 
 type Methods = Record<string, (...args: unknown[]) => unknown>;

@@ -74,7 +74,7 @@ function partsOf({
     stream: (queries) =>
       dueIn(
         [
-          `if((select last from ${stream} ${BY_KEY} where name = wanted limit 1) = head, null, 0)`,
+          `if(ifnull((select last from ${stream} ${BY_KEY} where name = wanted limit 1), 0) = head, null, 0)`,
           `if((select coalesce(sum(version), 0) from ${streamRecord} ${BY_KEY} where stream = wanted and name = wanted_set) = versions, null, 0)`,
           `(select 0 from ${streamEvent} force index (by_pos) where stream = wanted and pos is null limit 1)`,
         ],

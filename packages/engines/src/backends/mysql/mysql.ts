@@ -45,7 +45,7 @@ import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
 import { checkDurability, checkProduct, refuseSeveralWriters } from './server-checks.ts';
-import { MysqlStreams } from './streams.ts';
+import { MysqlStreams } from './streams/streams.ts';
 import { MysqlTransactions, poolOf } from './transactions.ts';
 import { LocalWakeups } from './wakeups.ts';
 

@@ -29,6 +29,9 @@ export interface Tables {
   readonly stream: string;
   readonly streamEvent: string;
   readonly streamRecord: string;
+  /** The versions of their keys, and the ids of their unique events. */
+  readonly streamMark: string;
+  readonly streamReminder: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
 }
@@ -61,6 +64,8 @@ export function tablesIn(database: string | undefined): Tables {
     stream: named('stream'),
     streamEvent: named('stream_event'),
     streamRecord: named('stream_record'),
+    streamMark: named('stream_mark'),
+    streamReminder: named('stream_reminder'),
     migration: named('migration'),
   };
 }

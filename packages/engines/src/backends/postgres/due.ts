@@ -59,7 +59,7 @@ function partsOf(tables: Tables): DueParts<Part> {
     stream: (rows) => ({
       columns: 'name text, head bigint, set text, versions numeric',
       rows,
-      select: dueIn(`case when (select s.head from ${tables.stream} s where s.name = q.name) = q.head
+      select: dueIn(`case when coalesce((select s.head from ${tables.stream} s where s.name = q.name), 0) = q.head
     and (select coalesce(sum(version), 0) from ${tables.streamRecord} r where stream = q.name and r.name = q.set) = versions
     then (${unsequenced(tables, 'q.name', '0', 1)}) else 0 end`),
     }),

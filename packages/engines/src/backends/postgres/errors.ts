@@ -175,7 +175,8 @@ export function translateError(error: unknown): EngineError {
   if (state === undefined) return translateConnectionError(error, message);
   if (state === '42P01' || (state === '3F000' && Object(error).routine === 'get_namespace_oid'))
     return missingTable(message, 'if connections change their search_path, set { schema }', error);
-  if (state === UNDEFINED_COLUMN) return missingColumn(message, error);
+  if (state === UNDEFINED_COLUMN || (state === '42883' && message.includes('quorate_')))
+    return missingColumn(message, error);
   if (isReadOnly(error))
     return new EngineError('unavailable', `PostgreSQL: ${message}: ${READ_ONLY_ADVICE}`, {
       cause: error,

@@ -31,10 +31,18 @@ export interface Tables {
   /** The rows of durable actors, and the generation of each of their shards. */
   readonly actor: string;
   readonly actorShard: string;
-  /** The counters, events and records of event streams. */
+  /** The tables of event streams. See `streams/tables.ts`. */
   readonly stream: string;
   readonly streamEvent: string;
   readonly streamRecord: string;
+  readonly streamPending: string;
+  readonly streamPlace: string;
+  readonly streamKey: string;
+  readonly streamVersion: string;
+  readonly streamId: string;
+  readonly streamReminder: string;
+  /** The function that appends to a stream. */
+  readonly streamAppend: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
   /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
@@ -79,6 +87,13 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     stream: named('stream'),
     streamEvent: named('stream_event'),
     streamRecord: named('stream_record'),
+    streamPending: named('stream_pending'),
+    streamPlace: named('stream_place'),
+    streamKey: named('stream_key'),
+    streamVersion: named('stream_version'),
+    streamId: named('stream_id'),
+    streamReminder: named('stream_reminder'),
+    streamAppend: named('stream_append'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
     lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,

@@ -3,7 +3,7 @@ import { checkNotNewer } from '../support/newer-format.ts';
 import type { QuorateClient } from './client.ts';
 import { Directory } from './queues/directory.ts';
 import { FORMAT as QUEUE_FORMAT } from './queues/layout.ts';
-import { FORMAT as STREAM_FORMAT } from './streams.ts';
+import { FORMAT as STREAM_FORMAT } from './streams/layout.ts';
 
 export async function checkFormats(client: QuorateClient, prefix: string): Promise<void> {
   for (const [kind, supported] of Object.entries({ queue: QUEUE_FORMAT, stream: STREAM_FORMAT })) {

@@ -12,7 +12,7 @@ import { ClientKeyspace, type QuorateClient } from './client.ts';
 import { draining } from './draining.ts';
 import { checkFormats } from './formats.ts';
 import { QuorateQueues } from './queues/queues.ts';
-import { QuorateStreams } from './streams.ts';
+import { QuorateStreams } from './streams/streams.ts';
 
 const OPTIONS: Names<QuorateOptions> = { prefix: true, queueBacklogMax: true, ...BACKEND_OPTIONS };
 

@@ -19,7 +19,7 @@ import { WHO } from './one-server.ts';
 import { FORMAT, queueKey } from './queues/layout.ts';
 import type { RedisQueues } from './queues/queues.ts';
 import { dueKeysByTag } from './redis-actors.ts';
-import { streamKeys } from './streams/scripts.ts';
+import { streamKeys } from './streams/layout.ts';
 
 /** Reads keys that share a hash tag. `kind` names its function in the script, which gets the keys and `input`. */
 interface Probe {

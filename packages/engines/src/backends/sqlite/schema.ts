@@ -79,6 +79,16 @@ const MIGRATIONS: readonly Migration[] = [
         'stream_record',
         'stream text not null, name text not null, slot integer not null, version integer not null, value text not null, primary key (stream, name, slot)',
       ),
+      index('stream_event', 'key', '(stream, key, position)'),
+      keyedTable(
+        'stream_version',
+        'stream text not null, position integer not null, version integer not null, primary key (stream, position)',
+      ),
+      keyedTable(
+        'stream_id',
+        'stream text not null, id text not null, position integer not null, primary key (stream, id)',
+      ),
+      keyedTable('stream_reminder', 'at integer not null, stream text not null, primary key (at, stream)'),
       table('kv', `key blob primary key, ${KV_ENTRY}`),
       index('kv', 'expiry', '(expires) where expires is not null'),
       table('kv_history', `ended integer not null, key blob not null, ${KV_ENTRY}`),

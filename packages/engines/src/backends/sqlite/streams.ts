@@ -1,68 +1,110 @@
 /** Event streams in SQLite. There is one writer at a time, so `append` numbers the events itself. */
 import {
+  STREAM_HEADER,
   STREAM_PAGE_MAX,
+  STREAM_REMINDERS_MAX,
   type StoredStreamEvent,
   type StreamAppend,
+  type StreamKeySearch,
   type StreamRange,
   type StreamRecord,
+  type StreamRefusal,
+  type StreamReminder,
+  type StreamSelection,
   type StreamState,
   type StreamStore,
   type StreamWrite,
 } from '../../ports/stream-store.ts';
-import { emptyTail, fitting, numbered, type Tail } from '../support/stream-log.ts';
+import { admit, emptyTail, fitting, numbered, type Tail } from '../support/stream-log.ts';
 import type { Database } from './access/database.ts';
 import type { Sql, SqliteDatabase } from './driver/connection.ts';
 import type { Runner } from './records.ts';
 
 const RECORD_KEY = 'stream = ? and name = ? and slot = ?';
+const VERSION = `coalesce((select version from quorate_stream_version v where v.stream = e.stream and v.position = e.position), 0)`;
+/** Without statistics, the planner would follow the primary key through the whole stream. */
+const OF_KEY = 'quorate_stream_event e indexed by quorate_stream_event_key where stream = ? and key = ?';
 
-function tailOf(sql: Sql, stream: string): Tail | undefined {
+type StoredTail = Tail & { readonly isVersioned?: boolean | undefined };
+
+function tailOf(sql: Sql, stream: string): StoredTail | undefined {
   const row = sql.get<{ tail: string }>('select tail from quorate_stream where name = ?', stream);
   return row && JSON.parse(row.tail);
 }
 
-const putTail = (sql: Sql, stream: string, tail: Tail): unknown =>
+const putTail = (sql: Sql, stream: string, tail: StoredTail): unknown =>
   sql.run('insert or replace into quorate_stream (name, tail) values (?, ?)', stream, JSON.stringify(tail));
 
-export function appendEvents(sql: Sql, stream: string, { id: appendId, partitions, events }: StreamAppend): void {
-  if (appendId !== undefined && sql.get('select 1 from quorate_stream_event where append_id = ?', appendId)) return;
+const recordVersion = (sql: Sql, stream: string, set: string, slot: number): number =>
+  sql.get<{ version: number }>(`select version from quorate_stream_record where ${RECORD_KEY}`, stream, set, slot)
+    ?.version ?? 0;
+
+export function appendEvents(sql: Sql, stream: string, append: StreamAppend): StreamRefusal | undefined {
+  const appendId = append.mayRepeat ? append.id : null;
+  if (appendId && sql.get('select 1 from quorate_stream_event where append_id = ?', appendId)) return undefined;
+  const before: StoredTail = tailOf(sql, stream) ?? emptyTail(append.partitions);
+  const lastVersion = `select ${VERSION} as version from ${OF_KEY} order by position desc limit 1`;
+  const { events, versions, refusal } = admit(append, {
+    isVersioned: before.head === 0 ? undefined : before.isVersioned === true,
+    hasId: (id) => Boolean(sql.get('select 1 from quorate_stream_id where stream = ? and id = ?', stream, id)),
+    versionOf: (key) => sql.get<{ version: number }>(lastVersion, stream, key)?.version ?? 0,
+  });
+  if (events.length === 0) return refusal;
   const { now } = sql;
-  const { places, tail } = numbered(tailOf(sql, stream) ?? emptyTail(partitions), events, () => now);
-  for (const [index, { id, key, headers, body }] of events.entries()) {
+  const { places, tail } = numbered(before, events, () => now);
+  for (const [index, { id, isUnique, key, headers, body }] of events.entries()) {
     const { position, partition, offset, timeMs } = places[index]!;
     sql.run(
       `insert into quorate_stream_event (stream, position, part, part_pos, time, append_id, id, key, headers, body)
        values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
-      ...[stream, position, partition, offset, timeMs, (index === 0 && appendId) || null, id, key, headers, body],
+      ...[stream, position, partition, offset, timeMs, index === 0 ? appendId : null, id, key, headers, body],
     );
+    if (versions) sql.run('insert into quorate_stream_version values (?, ?, ?)', stream, position, versions[index]!);
+    if (isUnique) sql.run('insert into quorate_stream_id values (?, ?, ?)', stream, id, position);
   }
-  putTail(sql, stream, tail);
+  putTail(sql, stream, { ...tail, isVersioned: versions && true });
+  return undefined;
 }
 
 export function swapRecord(sql: Sql, stream: string, { set, slot, expected, version, value }: StreamWrite): boolean {
   const key = [stream, set, slot];
-  const row = sql.get<{ version: number }>(`select version from quorate_stream_record where ${RECORD_KEY}`, ...key);
-  if ((row?.version ?? 0) !== expected) return false;
+  if (recordVersion(sql, stream, set, slot) !== expected) return false;
   if (value === undefined) sql.run(`delete from quorate_stream_record where ${RECORD_KEY}`, ...key);
   else sql.run('insert or replace into quorate_stream_record values (?, ?, ?, ?, ?)', ...key, version, value);
   return true;
 }
 
-function readEvents(sql: Sql, stream: string, range: StreamRange): StoredStreamEvent[] {
-  const { partition, after, limit, sizeMax } = range;
-  const number = partition === undefined ? 'position' : 'part_pos';
-  const from = `from quorate_stream_event where stream = ? ${partition === undefined ? '' : 'and part = ?'}
-    and ${number} > ? and ${number} <= ? order by ${number} limit ?`;
-  const bounds = [stream, ...(partition === undefined ? [] : [partition]), after, after + limit];
-  const sizes =
-    sizeMax === 0
-      ? undefined
-      : sql.all<{ size: number }>(`select octet_length(body) as size ${from}`, ...bounds, limit);
-  return sql.all<StoredStreamEvent>(
-    `select id, key, ${sizeMax === 0 ? "''" : 'body'} as body, headers, position, part as "partition", part_pos as "offset", time as timeMs ${from}`,
-    ...bounds,
-    sizes === undefined ? limit : fitting(sizes, range, ({ size }) => size).length,
-  );
+function readEvents(sql: Sql, stream: string, ranges: readonly StreamRange[], sizeMax: number): StoredStreamEvent[] {
+  const select = <T>(columns: string, { partition, after, limit }: StreamRange, most: number): T[] => {
+    const number = partition === undefined ? 'position' : 'part_pos';
+    const statement = `select ${columns} from quorate_stream_event e
+      where stream = ? ${partition === undefined ? '' : 'and part = ?'} and ${number} > ? and ${number} <= ? order by ${number} limit ?`;
+    return sql.all<T>(statement, stream, ...(partition === undefined ? [] : [partition]), after, after + limit, most);
+  };
+  const sizesOf = (range: StreamRange) => select<{ size: number }>('octet_length(body) as size', range, range.limit);
+  const count = sizeMax === 0 ? STREAM_PAGE_MAX : fitting(ranges.flatMap(sizesOf), sizeMax, ({ size }) => size).length;
+  const columns = `id, key, ${sizeMax === 0 ? "''" : 'body'} as body, headers, position, part as "partition",
+    part_pos as "offset", time as timeMs, ${VERSION} as version`;
+  const events: StoredStreamEvent[] = [];
+  for (const range of ranges) events.push(...select<StoredStreamEvent>(columns, range, count - events.length));
+  return events;
+}
+
+function selectRecords(sql: Sql, stream: string, { set, slots, known = 0 }: StreamSelection): StreamRecord[] {
+  const all = `select name as "set", slot, version, case when version = ? then '' else value end as value
+    from quorate_stream_record where stream = ? and name = ?`;
+  if (slots === undefined) return sql.all<StreamRecord>(all, known, stream, set);
+  const some = `${all} and slot in (select json_each.value from json_each(?))`;
+  return sql.all<StreamRecord>(some, known, stream, set, JSON.stringify(slots));
+}
+
+function trimEvents(sql: Sql, stream: string, through: number): void {
+  const old = 'stream = ? and position > ? and position <= ?';
+  const bounds = [stream, through - STREAM_PAGE_MAX, through];
+  const ids = `select stream, id, position from quorate_stream_event where ${old}`;
+  sql.run(`delete from quorate_stream_id where (stream, id, position) in (${ids})`, ...bounds);
+  sql.run(`delete from quorate_stream_version where ${old}`, ...bounds);
+  sql.run(`delete from quorate_stream_event where ${old}`, ...bounds);
 }
 
 export class SqliteStreams implements StreamStore<SqliteDatabase> {
@@ -78,22 +120,29 @@ export class SqliteStreams implements StreamStore<SqliteDatabase> {
     return this.#database.run((sql) => void (tailOf(sql, stream) ?? putTail(sql, stream, emptyTail(partitions))));
   }
 
-  append(stream: string, append: StreamAppend, tx?: SqliteDatabase): Promise<void> {
-    const work = (sql: Sql): void => appendEvents(sql, stream, append);
+  append(stream: string, append: StreamAppend, tx?: SqliteDatabase): Promise<StreamRefusal | undefined> {
+    const work = (sql: Sql): StreamRefusal | undefined => appendEvents(sql, stream, append);
     return tx === undefined ? this.#database.write(work) : this.#joining(tx)(work);
   }
 
-  load(stream: string, sets: readonly string[]): Promise<StreamState | undefined> {
-    const query = 'select name as "set", slot, version, value from quorate_stream_record where stream = ? and name = ?';
+  load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
     return this.#database.run((sql) => {
-      const tail = tailOf(sql, stream);
-      const records = sets.flatMap((set) => sql.all<StreamRecord>(query, stream, set));
-      return tail && { nowMs: sql.now, head: tail.head, offsets: tail.offsets, hasUnsequenced: false, records };
+      const { head, offsets, isVersioned = false }: StoredTail = tailOf(sql, stream) ?? emptyTail(0);
+      const records = selections.flatMap((selection) => selectRecords(sql, stream, selection));
+      return { nowMs: sql.now, head, offsets, isVersioned, hasUnsequenced: false, records };
     });
   }
 
-  read(stream: string, range: StreamRange): Promise<readonly StoredStreamEvent[]> {
-    return this.#database.run((sql) => readEvents(sql, stream, range));
+  read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
+    return this.#database.run((sql) => readEvents(sql, stream, ranges, sizeMax));
+  }
+
+  find(stream: string, { key, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
+    const direction = isReversed ? '< ? order by position desc' : '> ? order by position';
+    const query = `select position from ${OF_KEY} and position ${direction} limit ?`;
+    return this.#database.run((sql) =>
+      sql.all<{ position: number }>(query, stream, key, beyond, limit).map(({ position }) => position),
+    );
   }
 
   /** It is urgent, because renewals are among these writes. */
@@ -105,9 +154,19 @@ export class SqliteStreams implements StreamStore<SqliteDatabase> {
     return this.#joining(tx)((sql) => swapRecord(sql, stream, write));
   }
 
-  trim(stream: string, through: number): Promise<void> {
-    const statement = 'delete from quorate_stream_event where stream = ? and position > ? and position <= ?';
-    return this.#database.write((sql) => void sql.run(statement, stream, through - STREAM_PAGE_MAX, through));
+  trim(stream: string, through: number, headerVersion: number): Promise<void> {
+    return this.#database.write((sql) => {
+      if (recordVersion(sql, stream, STREAM_HEADER, 0) === headerVersion) trimEvents(sql, stream, through);
+    });
+  }
+
+  remove(stream: string, head: number, headerVersion: number): Promise<boolean> {
+    const header = { set: STREAM_HEADER, slot: 0, expected: headerVersion, version: 1, value: undefined };
+    return this.#database.write((sql) => {
+      if (tailOf(sql, stream)?.head !== head || !swapRecord(sql, stream, header)) return false;
+      sql.run('delete from quorate_stream where name = ?', stream);
+      return true;
+    });
   }
 
   names(): Promise<readonly string[]> {
@@ -116,11 +175,24 @@ export class SqliteStreams implements StreamStore<SqliteDatabase> {
     );
   }
 
+  remind(stream: string, atMs: number): Promise<void> {
+    const statement = 'insert or ignore into quorate_stream_reminder (at, stream) values (?, ?)';
+    return this.#database.write((sql) => void sql.run(statement, atMs, stream));
+  }
+
+  forget(stream: string, atMs: number): Promise<void> {
+    const statement = 'delete from quorate_stream_reminder where at = ? and stream = ?';
+    return this.#database.write((sql) => void sql.run(statement, atMs, stream));
+  }
+
+  reminders(): Promise<{ nowMs: number; earliest: StreamReminder[] }> {
+    const query = `select stream, at as atMs from quorate_stream_reminder order by at limit ${STREAM_REMINDERS_MAX}`;
+    return this.#database.run((sql) => ({ nowMs: sql.now, earliest: sql.all<StreamReminder>(query) }));
+  }
+
   /** The header is probed too, because a seek changes it. */
   wakeups(stream: string, signal: AbortSignal): AsyncIterable<void> {
-    const header = "select version from quorate_stream_record where stream = ? and name = 'header'";
-    const probe = (sql: Sql): string =>
-      `${tailOf(sql, stream)?.head} ${sql.get<{ version: number }>(header, stream)?.version}`;
+    const probe = (sql: Sql): string => `${tailOf(sql, stream)?.head} ${recordVersion(sql, stream, STREAM_HEADER, 0)}`;
     return this.#database.listen(`stream/${stream}`, probe, signal);
   }
 }

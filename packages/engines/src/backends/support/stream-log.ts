@@ -1,6 +1,13 @@
-/** How events are numbered and read, for the stream stores that do it in TypeScript. */
+/** How events are admitted, numbered and read, for the stream stores that do it in TypeScript. */
 import { countFitting } from '../../ports/outbox-store.ts';
-import type { StoredStreamEvent, StreamRange } from '../../ports/stream-store.ts';
+import {
+  type NewStreamEvent,
+  rangesOf,
+  type StoredStreamEvent,
+  type StreamAppend,
+  type StreamRange,
+  type StreamRefusal,
+} from '../../ports/stream-store.ts';
 
 /** The counters of a stream. */
 export interface Tail {
@@ -13,6 +20,38 @@ export interface Tail {
 export type Place = Pick<StoredStreamEvent, 'position' | 'partition' | 'offset' | 'timeMs'>;
 
 export const emptyTail = (partitions: number): Tail => ({ head: 0, timeMs: 0, offsets: Array(partitions).fill(0) });
+
+/** What a store knows when it decides on an append. */
+export interface Stored {
+  /** Undefined if the stream has no events. */
+  readonly isVersioned: boolean | undefined;
+  hasId(id: string): boolean;
+  versionOf(key: string): number;
+}
+
+export interface Admission {
+  /** The events to store, which may be none. */
+  readonly events: readonly NewStreamEvent[];
+  /** The version of each. Undefined unless the stream is versioned. */
+  readonly versions?: readonly number[];
+  readonly refusal?: StreamRefusal;
+}
+
+/** Leaves out repeated events, checks the expected version, and gives the others theirs. */
+export function admit(append: StreamAppend, stored: Stored): Admission {
+  if (append.isVersioned && stored.isVersioned === false) return { events: [], refusal: { kind: 'unversioned' } };
+  const events = append.events.filter(({ id, isUnique }) => !(isUnique && stored.hasId(id)));
+  if (events.length === 0 || !(stored.isVersioned ?? append.isVersioned)) return { events };
+  const latest = new Map<string, number>();
+  const versions = events.map(({ key }) => {
+    const version = (latest.get(key) ?? stored.versionOf(key)) + 1;
+    latest.set(key, version);
+    return version;
+  });
+  const version = versions[0]! - 1;
+  if ((append.expectedVersion ?? version) === version) return { events, versions };
+  return { events: [], refusal: { kind: 'version', version } };
+}
 
 /** Numbers events after `tail`. Returns the place of each, and the new tail. */
 export function numbered<Event extends { readonly hash: number }>(
@@ -30,7 +69,42 @@ export function numbered<Event extends { readonly hash: number }>(
   return { places, tail: { head, timeMs, offsets } };
 }
 
-/** Returns the first of `found` whose bodies fit into the range's `sizeMax`. */
-export function fitting<T>(found: readonly T[], { sizeMax }: StreamRange, sizeOf: (each: T) => number): readonly T[] {
+/** Returns the first of `found` whose bodies fit into `sizeMax`. */
+export function fitting<T>(found: readonly T[], sizeMax: number, sizeOf: (each: T) => number): readonly T[] {
   return sizeMax === 0 ? found : found.slice(0, countFitting(found.map(sizeOf), sizeMax));
 }
+
+/** Returns the positions or offsets of a range. */
+export const numbersOf = ({ after, limit }: StreamRange): number[] =>
+  Array.from({ length: limit }, (_, index) => after + 1 + index);
+
+export interface SizedEvents {
+  readonly events: readonly StoredStreamEvent[];
+  /** The size of each body in bytes. */
+  readonly sizes: readonly number[];
+}
+
+/**
+ * Implements `read` on a server. Small bodies are returned by the first request. If there are larger ones, it yields
+ * their sizes for a second request.
+ *
+ * @param fetch Returns an empty body for each one that is larger than `bodyMax`.
+ */
+export async function readBounded(
+  ranges: readonly StreamRange[],
+  sizeMax: number,
+  fetch: (ranges: readonly StreamRange[], bodyMax: number) => Promise<SizedEvents>,
+): Promise<readonly StoredStreamEvent[]> {
+  const count = ranges.reduce((sum, { limit }) => sum + limit, 0);
+  const share = count === 1 && sizeMax > 0 ? ANY_BYTES : Math.floor(sizeMax / count);
+  const { events, sizes } = await fetch(ranges, share);
+  if (sizeMax === 0 || sizes.every((size) => size <= share)) return events;
+  const places = events
+    .slice(0, countFitting(sizes, sizeMax))
+    .map(({ position, partition, offset }) =>
+      ranges[0]!.partition === undefined ? { number: position } : { partition, number: offset },
+    );
+  return (await fetch(rangesOf(places), ANY_BYTES)).events;
+}
+
+const ANY_BYTES = 2 ** 30;

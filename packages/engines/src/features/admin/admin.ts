@@ -13,6 +13,8 @@ import type { Problem } from '../problems/check.ts';
 import { listProblems } from '../problems/problems.ts';
 import { Queue } from '../queue/queue.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
+import { streamNames } from '../stream/status.ts';
+import { Stream, type StreamAdmin } from '../stream/stream.ts';
 import { AdminWorkflow } from '../workflow/admin-workflow.ts';
 
 /** Options of the methods of {@link Admin}. */
@@ -66,6 +68,16 @@ export class Admin {
   /** Returns the runs of a workflow, to start, inspect, signal, cancel, terminate or redrive them. */
   workflow(name: string, options?: AdminOptions): AdminWorkflow {
     return new AdminWorkflow(this.#context, name, timeoutOf('workflow', options));
+  }
+
+  /** Returns a stream, to browse or delete it, or to pause, move, unblock or remove its groups. */
+  stream(name: string, options?: AdminOptions): StreamAdmin {
+    return Stream.open(this.#context as Context<never>, name, { timeoutMs: timeoutOf('stream', options) });
+  }
+
+  /** Lists the names of the streams in order. Unlike `shared.streams()`, it loads nothing else about them. */
+  async streamNames(options?: AdminOptions): Promise<readonly string[]> {
+    return streamNames(this.#context, timeoutOf('streamNames', options));
   }
 
   /** Pauses a job on all instances, like `job.pause()`. A run in progress continues. */

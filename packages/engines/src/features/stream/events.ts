@@ -16,6 +16,11 @@ export interface StreamEntry<E = unknown> {
   readonly key: string;
   /** Any JSON value of up to 1 MiB. */
   readonly body: E;
+  /**
+   * Up to 128 printable ASCII characters, without spaces. While the stream keeps an event that was given this id, another
+   * one is not appended. Default: a random id.
+   */
+  readonly id?: string | undefined;
 }
 
 /** An event in a stream. */
@@ -26,6 +31,8 @@ export interface StreamEvent<E = unknown> extends StreamEntry<E> {
   readonly position: number;
   /** The partition of its key, from 0. */
   readonly partition: number;
+  /** In a versioned stream, it counts the events of its key from 1. In any other, it is 0. */
+  readonly version: number;
   /** When it was appended. It never decreases along the stream, so a late commit has the time of its predecessor. */
   readonly time: Date;
   /** Only in a stream of dead letters: the event's position in the original stream, and why it failed there. */
@@ -62,7 +69,7 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
 /** Handles one event. If it rejects, or resolves with a `Response` that is not `ok`, the event is retried. */
 export type StreamHandler<E> = (event: StreamDelivery<E>) => unknown;
 
-/** Handles consecutive events of one partition. If it rejects, they are retried one at a time. */
+/** Handles consecutive events of one partition. If it rejects, they are retried, and then in smaller batches. */
 export type StreamBatchHandler<E, Tx = never, Own extends Tx = Tx> = (
   events: readonly StreamEvent<E>[],
   batch: StreamBatch<Tx, Own>,
@@ -76,7 +83,8 @@ interface Headers {
 
 /** A larger trace context is dropped, because it is stored with every event. */
 const TRACE_MAX_LENGTH = 2048;
-const ENTRY_FIELDS = { key: true, body: true } as const;
+const ENTRY_FIELDS = { key: true, body: true, id: true } as const;
+const ID = /^[!-~]{1,128}$/;
 const FAILURE_FIELDS = ['error', 'errorDetails'];
 const NO_HEADERS: Headers = {};
 
@@ -87,13 +95,24 @@ export function newEvents(
   if (!Array.isArray(entries)) throw invalid(`append() takes an array of { key, body }, not ${shown(entries)}`);
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
   const size = new BatchSize('the bodies of one append()');
-  return Array.from(entries, (entry: StreamEntry, index) => {
+  const events = Array.from(entries, (entry: StreamEntry, index): NewStreamEvent => {
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
     const key = checkName(entry.key, `events[${index}].key`);
     const body = values.encode(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
     size.add(body);
-    return { id: randomId(env), key, hash: kafkaHash(key), body, headers: '' };
+    const { id } = entry;
+    if (id === undefined) return { id: randomId(env), key, hash: kafkaHash(key), body, headers: '' };
+    if (typeof id === 'string' && ID.test(id))
+      return { id, isUnique: true, key, hash: kafkaHash(key), body, headers: '' };
+    throw invalid(`events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`);
   });
+  return withoutRepeats(events);
+}
+
+/** Keeps the first of the events that were given the same id. */
+export function withoutRepeats(events: readonly NewStreamEvent[]): NewStreamEvent[] {
+  const ids = new Set<string>();
+  return events.filter(({ id, isUnique }) => !isUnique || (!ids.has(id) && ids.add(id)));
 }
 
 /** JSON text in ASCII. A character that the database's encoding lacks would otherwise fail a write forever. */
@@ -125,14 +144,18 @@ export function deadLetterOf(
 }
 
 export function eventOf(values: Values, stored: StoredStreamEvent, body: unknown): StreamEvent {
-  const { id, key, position, partition, timeMs } = stored;
-  const event = { id, key, body, position, partition, time: new Date(timeMs) };
+  const { id, key, position, partition, version, timeMs } = stored;
+  const event = { id, key, body, position, partition, version, time: new Date(timeMs) };
   const { failure } = headersOf(stored);
   if (failure === undefined) return event;
   const { error, errorDetails, ...others } = values.unpack(failure, FAILURE_FIELDS, 'inspect');
   const readable = { error: readableText(error), errorDetails: errorDetails && readableError(errorDetails) };
   return { ...event, failure: { ...others, ...readable } };
 }
+
+/** An event for tools. A body that cannot be decoded is an `EncodedValue`. */
+export const inspectedEvent = (values: Values, stored: StoredStreamEvent): StreamEvent =>
+  eventOf(values, stored, values.inspect(stored.body));
 
 /** Only a reader that uses this event's body fails, and it can continue with the next event. */
 export function undecodableEvent(values: Values, stored: StoredStreamEvent, error: unknown): StreamEvent {

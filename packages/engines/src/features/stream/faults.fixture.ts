@@ -1,4 +1,4 @@
-/** Runs a stream in simulation with late commits, crashes, pauses, lost messages, seeks and trimming. */
+/** Runs a stream in simulation with late commits, crashes, pauses, lost messages, seeks, trimming and pausing. */
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
 import { expect } from 'vitest';
@@ -7,6 +7,7 @@ import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { Backend } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
+import { Accounts } from './accounts.fixture.ts';
 import type { StreamEvent } from './events.ts';
 import { type Bug, LateCommits, Transaction } from './late-commits.fixture.ts';
 
@@ -17,7 +18,7 @@ const STREAM = { partitions: 2, keepMs: 60_000 };
 const CONSUME = { ttlMs: TTL_MS, pollMs: 500, sizeMax: 3, concurrentMax: 2, retryDelayMs: () => 50 };
 
 /** What happened in a run. A run in which nothing did would pass trivially. */
-export type Coverage = Record<'lateCommits' | 'fenced' | 'seeks' | 'trimmed', number>;
+export type Coverage = Record<'lateCommits' | 'fenced' | 'seeks' | 'trimmed' | 'conflicts' | 'repeats', number>;
 
 interface Applied {
   readonly event: StreamEvent<number>;
@@ -26,7 +27,7 @@ interface Applied {
 
 class Run {
   readonly world: World;
-  readonly coverage: Coverage = { lateCommits: 0, fenced: 0, seeks: 0, trimmed: 0 };
+  readonly coverage: Coverage = { lateCommits: 0, fenced: 0, seeks: 0, trimmed: 0, conflicts: 0, repeats: 0 };
   readonly #dice: ReturnType<World['stream']>;
   readonly #server: SimNode;
   readonly #nodes: readonly SimNode[];
@@ -43,11 +44,13 @@ class Run {
   readonly #applied: Record<'totals' | 'replay', Applied[]> = { totals: [], replay: [] };
   /** The epochs that a finished seek has ended, and the commits in them since. */
   readonly #formerEpochs = new Set<string>();
+  readonly #accounts: Accounts;
   readonly #violations: string[] = [];
 
   constructor(seed: bigint) {
     this.world = new World({ seed });
     this.#dice = this.world.stream('faults');
+    this.#accounts = new Accounts(this.world.stream('accounts'), this.coverage);
     this.#server = this.world.node('server');
     this.#nodes = ['x', 'y'].map((name) => this.world.node(name));
   }
@@ -123,6 +126,7 @@ class Run {
         },
         CONSUME,
       );
+    void this.#accounts.transact(shared, env, () => this.world.nowMs < FAULTS_UNTIL_MS);
     for (; this.world.nowMs < FAULTS_UNTIL_MS; await sleep(env, this.#dice.below(700))) void this.#produce(shared, env);
   }
 
@@ -156,11 +160,15 @@ class Run {
 
   /** Seeks while the faults last. Then waits until every group has caught up, and checks the invariants. */
   async #operate(env: Env): Promise<void> {
-    const stream = new Coordinator<never>(this.#backend, env).stream<number>('s', STREAM);
+    const shared = new Coordinator<never>(this.#backend, env);
+    const stream = shared.stream<number>('s', STREAM);
     for (const group of ['mail', 'totals', 'replay']) await stream.seek(group, 'earliest');
     let from = 1;
     while (this.world.nowMs < FAULTS_UNTIL_MS) {
-      await sleep(env, 500 + this.#dice.below(3000));
+      await sleep(env, 500 + this.#dice.below(2500));
+      await stream.pause('mail');
+      await sleep(env, this.#dice.below(500));
+      await stream.resume('mail');
       const { position, events } = (await stream.status())!;
       const to = position - this.#dice.below(events + 1) + 1;
       const former = this.#applied.replay.map(({ epoch }) => epoch);
@@ -182,9 +190,10 @@ class Run {
       );
     };
     while (await isBusy()) await sleep(env, 500);
+    await this.#accounts.check(shared);
     const { position, events } = (await stream.status())!;
     Object.assign(this.coverage, { trimmed: position - events, lateCommits: this.#store.overtaken });
-    const { records } = (await this.#store.load('s', ['header']))!;
+    const { records } = await this.#store.load('s', [{ set: 'header' }]);
     this.#check(
       position,
       from,

@@ -5,7 +5,7 @@ import type { Bug } from './late-commits.fixture.ts';
 const SEEDS = process.env['QUORATE_TEST_TIER'] === 'long' ? 1000n : 6n;
 
 test('no event is skipped or reordered, and projections are exact, under faults, seeks and trimming', async () => {
-  const total: Coverage = { lateCommits: 0, fenced: 0, seeks: 0, trimmed: 0 };
+  const total: Coverage = { lateCommits: 0, fenced: 0, seeks: 0, trimmed: 0, conflicts: 0, repeats: 0 };
   for (let seed = 1n; seed <= SEEDS; seed++)
     for (const [name, count] of Object.entries(await runWithFaults(seed))) total[name as keyof Coverage] += count;
   expect(
@@ -16,6 +16,7 @@ test('no event is skipped or reordered, and projections are exact, under faults,
 
 test.each<[Bug, RegExp]>([
   ['skips-late-commits', /committed events were skipped/],
+  ['no-key-lock', /the version that its producer expected/],
   ['no-fence', /each position once|after the last seek|the fence of a seek/],
 ])('the simulation finds the bug %s', async (bug, finding) => {
   const search = async (): Promise<void> => {

@@ -1,48 +1,87 @@
-/** Creates, moves and removes consumer groups. */
+/** Creates, moves, pauses and unblocks consumer groups. */
 import type { StoredStreamEvent, StreamWrite } from '../../ports/stream-store.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { deadLetterOf } from './events.ts';
-import type { StreamStart } from './options.ts';
+import type { StreamBlockOptions, StreamStart } from './options.ts';
 import { Handles } from './storage/handle.ts';
-import { type Log, READ_MAX_BYTES, trimmedError } from './storage/log.ts';
+import { type Log, trimmedError } from './storage/log.ts';
 import {
   type Cursor,
   cursorsOf,
   type Failure,
   type Group,
   type Header,
+  idOf,
   movedTo,
-  renewalsOf,
   type Snapshot,
   unpackFailure,
   type Versioned,
   writeOf,
 } from './storage/records.ts';
+import { offsetsAt, positionBefore } from './storage/search.ts';
 
-/** Every consumer reads the header, which has an entry for each group. */
+/** The header has an entry for each group. */
 const GROUPS_MAX = 100;
 
-/** Creates the group unless it exists. */
-export async function join<Tx>(log: Log<Tx>, name: string, from: StreamStart): Promise<void> {
-  await log.open();
-  if ((await log.load()).group(name) !== undefined) return;
-  if (from !== 'earliest') await log.loadLatest();
-  await log.changeHeader((snapshot) => (snapshot.group(name) ? undefined : withGroup(log, snapshot, name, from)));
+/** The result of {@link Stream.seek}. */
+export interface StreamSeekResult {
+  /** The group continues after this position. */
+  readonly position: number;
+  /** The number of events after it. */
+  readonly lag: number;
 }
 
-export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Promise<void> {
+/** Creates the group unless it exists, and returns it. */
+export function join<Tx>(log: Log<Tx>, name: string, from: StreamStart): Promise<Group> {
+  return create(log, name, async (snapshot) => (await placed(log, snapshot, name, from)).group);
+}
+
+/**
+ * Creates a group again that a failover has lost. The numbers before its start may have been lost too and used for new
+ * events, so it starts no later than at the time at which it did.
+ */
+export function rejoin<Tx>(log: Log<Tx>, lost: Group): Promise<Group> {
+  return create(log, lost.name, async (snapshot) => {
+    const { floors } = snapshot.header.value;
+    const byTime = await offsetsAt(log, snapshot, await positionBefore(log, snapshot, lost.sinceMs ?? 0));
+    const known = lost.start.length === floors.length ? lost.start : floors;
+    const start = floors.map((floor, partition) => Math.max(floor, Math.min(known[partition]!, byTime[partition]!)));
+    return { ...lost, id: idOf(lost), epoch: randomId(log.context.env), start };
+  });
+}
+
+async function create<Tx>(log: Log<Tx>, name: string, make: (snapshot: Snapshot) => Promise<Group>): Promise<Group> {
+  await log.open();
+  let group = (await log.loadLatest()).group(name);
+  if (group !== undefined) return group;
+  await log.changeHeader(async (snapshot) => {
+    group = snapshot.group(name);
+    if (group !== undefined) return undefined;
+    group = await make(snapshot);
+    return withGroup(log, snapshot, group);
+  });
+  return group!;
+}
+
+export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Promise<StreamSeekResult> {
+  await log.load();
   await log.open();
   await log.loadLatest();
-  await log.changeHeader((snapshot) => {
-    if (snapshot.group(name) !== undefined) checkNotTrimmed(log.name, snapshot.header.value, to);
-    return withGroup(log, snapshot, name, to);
+  let result!: StreamSeekResult;
+  await log.changeHeader(async (snapshot) => {
+    const former = snapshot.group(name);
+    if (former !== undefined) checkNotTrimmed(log.name, snapshot.header.value, to);
+    const { group, position } = await placed(log, snapshot, name, to);
+    result = { position, lag: snapshot.state.head - position };
+    return withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused: former?.isPaused });
   });
-  // A transaction checks only its cursor, so the claims of the former epoch end with these writes.
+  // A transaction checks only its cursor, so the batches of the former epoch are fenced by these writes.
   await changeCursors(log, name, (cursor, snapshot) => {
     const stored = snapshot.record<Cursor>(cursor.set, cursor.slot).value;
     return stored?.epoch === cursor.value.epoch ? undefined : cursor.value;
   });
+  return result;
 }
 
 /** A view that is rebuilt from the remaining events would be wrong, without any sign of it. */
@@ -53,99 +92,118 @@ function checkNotTrimmed(stream: string, { trimmed, trimmedMs = -Infinity }: Hea
   throw new EngineError('refused', message, { reason: 'trimmed' });
 }
 
-export async function removeGroup<Tx>(log: Log<Tx>, name: string): Promise<boolean> {
-  const existed = (await log.find())?.group(name) !== undefined;
-  if (!existed) return false;
-  await log.changeHeader(({ header: { value } }) => ({ ...value, groups: without(value, name) }));
-  const sets = [cursorsOf(name), renewalsOf(name)];
-  await log.change(sets, (snapshot) =>
-    snapshot.state.records
-      .filter(({ set }) => sets.includes(set) && snapshot.group(name) === undefined)
-      .map((record) => writeOf(log.context.env, record, undefined)),
-  );
-  return true;
+export function setPaused<Tx>(log: Log<Tx>, name: string, isPaused: boolean): Promise<void> {
+  return log.changeHeader((snapshot) => {
+    const group = existing(log, snapshot, name);
+    if ((group.isPaused === true) === isPaused) return undefined;
+    return withGroup(log, snapshot, { ...group, isPaused: isPaused || undefined });
+  });
 }
 
 /** Lets the stopped and retrying partitions try again now. Returns their number. */
-export function redrive<Tx>(log: Log<Tx>, name: string): Promise<number> {
-  return changeCursors(log, name, ({ value }) => {
-    const { epoch, offset, singleThrough, error, isStopped, retryAtMs } = value;
-    return isStopped || retryAtMs !== undefined ? { epoch, offset, singleThrough, error } : undefined;
+export async function redrive<Tx>(log: Log<Tx>, name: string, options: StreamBlockOptions): Promise<number> {
+  const isChosen = await chooser(log, options);
+  return changeCursors(log, name, (cursor, snapshot) => {
+    const { epoch, offset, singleThrough, sizeMax, error, isStopped, retryAtMs } = cursor.value;
+    if (!isChosen(cursor, snapshot) || (!isStopped && retryAtMs === undefined)) return undefined;
+    return { epoch, offset, singleThrough, sizeMax, error };
   });
 }
 
 /** Moves each stopped partition past its failed event, or past the events that were deleted. Returns their number. */
-export function skip<Tx>(log: Log<Tx>, name: string): Promise<number> {
+export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockOptions): Promise<number> {
+  const isChosen = await chooser(log, options);
   return changeCursors(log, name, async (cursor, snapshot) => {
     const { slot: partition, value } = cursor;
+    if (!isChosen(cursor, snapshot)) return undefined;
     if (snapshot.isBehind(cursor)) return movedTo(value, snapshot.header.value.floors[partition]!);
     if (!value.isStopped) return undefined;
-    const [event] = await log.read({ partition, after: value.offset, limit: 1, sizeMax: READ_MAX_BYTES });
+    const [event] = await log.read([{ partition, after: value.offset, limit: 1 }]);
     if (event !== undefined) await deadLetter(log, name, event, unpackFailure(log.context.values, value.error!));
     return movedTo(value, value.offset + 1);
   });
 }
 
-export function deadLetter<Tx>(log: Log<Tx>, group: string, event: StoredStreamEvent, error: Failure): Promise<void> {
+/** Returns whether a cursor is the one that the caller has seen blocked. */
+async function chooser<Tx>(
+  log: Log<Tx>,
+  { partition, position }: StreamBlockOptions,
+): Promise<(cursor: Versioned<Cursor>, snapshot: Snapshot) => boolean> {
+  const [event] = await log.peek(position === undefined ? [] : [{ after: position - 1 }]);
+  return (cursor, snapshot) => {
+    const { slot, value } = cursor;
+    if ((partition ?? slot) !== slot) return false;
+    if (position === undefined) return true;
+    // The status of such a partition has its offset as the position.
+    if (snapshot.isBehind(cursor)) return partition !== undefined && position === value.offset + 1;
+    return event?.partition === slot && event.offset === value.offset + 1;
+  };
+}
+
+export async function deadLetter<Tx>(
+  log: Log<Tx>,
+  group: string,
+  event: StoredStreamEvent,
+  error: Failure,
+): Promise<void> {
   const { message, details = { name: 'Error', message } } = error;
   const { appender } = log.context.state(Handles<Tx>).deadLetters(log, group);
-  return appender.append([deadLetterOf(log.context.values, event, message, details)]);
+  await appender.append({ events: [deadLetterOf(log.context.values, event, message, details)] });
+}
+
+export function existing<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string): Group {
+  const group = snapshot.group(name);
+  if (group !== undefined) return group;
+  throw new EngineError('refused', `stream ${log.name} has no group named ${name}`, { reason: 'not-found' });
 }
 
 /** Returns the number of changed cursors. */
-async function changeCursors<Tx>(
+function changeCursors<Tx>(
   log: Log<Tx>,
   name: string,
   next: (cursor: Versioned<Cursor>, snapshot: Snapshot) => Cursor | undefined | Promise<Cursor | undefined>,
 ): Promise<number> {
-  const changed = new Set<number>();
-  await log.change([cursorsOf(name)], async (snapshot) => {
-    const group = snapshot.group(name);
-    if (group === undefined)
-      throw new EngineError('refused', `stream ${log.name} has no group named ${name}`, { reason: 'not-found' });
+  return log.change([cursorsOf(name)], async (snapshot) => {
     const writes: StreamWrite[] = [];
-    for (const cursor of snapshot.cursors(group)) {
+    for (const cursor of snapshot.cursors(existing(log, snapshot, name))) {
       const value = await next(cursor, snapshot);
-      if (value === undefined) continue;
-      changed.add(cursor.slot);
-      writes.push(writeOf(log.context.env, cursor, value));
+      if (value !== undefined) writes.push(writeOf(log.context.env, cursor, value));
     }
     return writes;
   });
-  return changed.size;
 }
 
-const without = ({ groups }: Header, name: string): Group[] => groups.filter((group) => group.name !== name);
-
-async function withGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, to: StreamStart): Promise<Header> {
-  const others = without(snapshot.header.value, name);
+function withGroup<Tx>(log: Log<Tx>, { header, exists }: Snapshot, group: Group): Header {
+  if (!exists)
+    throw new EngineError('unavailable', `stream ${log.name} has just been deleted`, { outcome: 'not-applied' });
+  const others = header.value.groups.filter(({ name }) => name !== group.name);
   if (others.length >= GROUPS_MAX)
     throw invalid(`stream ${log.name} already has ${GROUPS_MAX} groups: remove those that are no longer used`);
-  const group = { name, epoch: randomId(log.context.env), start: await offsetsBefore(log, snapshot, to) };
-  return { ...snapshot.header.value, groups: [...others, group] };
+  return { ...header.value, groups: [...others, group] };
 }
 
-async function offsetsBefore<Tx>(log: Log<Tx>, snapshot: Snapshot, to: StreamStart): Promise<readonly number[]> {
-  const { floors, trimmed } = snapshot.header.value;
-  const { offsets, head } = snapshot.state;
-  if (to === 'earliest') return floors;
-  if (to === 'latest') return offsets;
-  if (typeof to === 'number' && to <= trimmed) throw trimmedError(log.name, `position ${to}`, trimmed + 1);
-  if (typeof to === 'number' && to > head + 1)
-    throw invalid(`stream ${log.name} ends at position ${head}, so a group cannot continue at ${to}`);
-  const isBefore = ({ position, timeMs }: StoredStreamEvent): boolean =>
-    typeof to === 'number' ? position < to : timeMs < to.getTime();
-  // Positions and times both increase along a partition, so a binary search needs no further index.
-  const found: number[] = [];
-  for (const [partition, floor] of floors.entries()) {
-    let [low, high] = [floor, offsets[partition]!];
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      const event = await log.peek(partition, middle);
-      if (event === undefined || isBefore(event)) low = middle + 1;
-      else high = middle;
-    }
-    found.push(low);
-  }
-  return found;
+/** Returns a group that starts at `to`, and the position before that. */
+async function placed<Tx>(
+  log: Log<Tx>,
+  snapshot: Snapshot,
+  name: string,
+  to: StreamStart,
+): Promise<{ group: Group; position: number }> {
+  const { env } = log.context;
+  const position = await positionOf(log, snapshot, to);
+  // The caller's clock decides what is in the future. If the store's is behind it, `new Date()` must not skip events.
+  const notBeforeMs = typeof to === 'object' && to.getTime() > Math.ceil(env.clock.wall()) ? to.getTime() : undefined;
+  const start = await offsetsAt(log, snapshot, position);
+  return { group: { name, epoch: randomId(env), start, sinceMs: snapshot.state.nowMs, notBeforeMs }, position };
+}
+
+async function positionOf<Tx>(log: Log<Tx>, snapshot: Snapshot, to: StreamStart): Promise<number> {
+  const { trimmed } = snapshot.header.value;
+  const { head } = snapshot.state;
+  if (to === 'earliest') return trimmed;
+  if (to === 'latest') return head;
+  if (typeof to === 'object') return positionBefore(log, snapshot, to.getTime());
+  if (to <= trimmed) throw trimmedError(log.name, `position ${to}`, trimmed + 1);
+  if (to > head + 1) throw invalid(`stream ${log.name} ends at position ${head}, so a group cannot continue at ${to}`);
+  return to - 1;
 }

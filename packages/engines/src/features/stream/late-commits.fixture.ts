@@ -1,19 +1,29 @@
 /** A simulated SQL database: the memory store, with transactions that stay invisible until they commit. */
 import type { Clock } from '@quorate/env';
 import { MemoryStreams } from '../../backends/memory/memory-streams.ts';
-import type { StreamAppend, StreamState, StreamWrite } from '../../ports/stream-store.ts';
+import { admit } from '../../backends/support/stream-log.ts';
+import type {
+  StreamAppend,
+  StreamRefusal,
+  StreamSelection,
+  StreamState,
+  StreamWrite,
+} from '../../ports/stream-store.ts';
 
 /**
  * - `skips-late-commits`: the sequencer continues after the last row that it has numbered.
  * - `no-fence`: a transaction writes its cursor whatever the version.
+ * - `no-key-lock`: a producer checks its version without waiting for the open transactions of its key.
  */
-export type Bug = 'skips-late-commits' | 'no-fence';
+export type Bug = 'skips-late-commits' | 'no-fence' | 'no-key-lock';
 
 export class Transaction {
   state: 'open' | 'committed' | 'rolled-back' = 'open';
   /** The record that it has changed, and so locked. */
   write: { readonly stream: string; readonly write: StreamWrite } | undefined;
   onCommit: (() => void) | undefined;
+  /** Those that wait for its locks. */
+  readonly waiting: (() => void)[] = [];
 }
 
 interface Row {
@@ -29,6 +39,8 @@ export class LateCommits extends MemoryStreams {
   readonly #bug: Bug | undefined;
   readonly #locking = new Set<Transaction>();
   #rows: Row[] = [];
+  /** Also those that have been numbered. */
+  readonly #allRows: Row[] = [];
   #inserted = 0;
   #numbered = 0;
 
@@ -37,8 +49,25 @@ export class LateCommits extends MemoryStreams {
     this.#bug = bug;
   }
 
-  override async append(stream: string, append: StreamAppend, tx?: Transaction): Promise<void> {
-    this.#rows.push({ seq: ++this.#inserted, stream, append, tx });
+  override async append(stream: string, append: StreamAppend, tx?: Transaction): Promise<StreamRefusal | undefined> {
+    const rows = (state: Transaction['state']): Row[] =>
+      this.#allRows.filter((row) => row.stream === stream && (row.tx?.state ?? 'committed') === state);
+    const locks = append.isVersioned && this.#bug !== 'no-key-lock';
+    const holderOfKey = (): Transaction | undefined =>
+      rows('open').find((row) => locks && row.tx !== tx && row.append.events[0]!.key === append.events[0]!.key)?.tx;
+    while (holderOfKey() !== undefined) await new Promise<void>((resolve) => holderOfKey()!.waiting.push(resolve));
+    if (rows('committed').some((row) => row.append.id === append.id)) return undefined;
+    const stored = rows('committed').flatMap((row) => row.append.events);
+    const { events, refusal } = admit(append, {
+      isVersioned: undefined,
+      hasId: (id) => stored.some((event) => event.id === id),
+      versionOf: (key) => stored.filter((event) => event.key === key).length,
+    });
+    if (events.length === 0) return refusal;
+    const row = { seq: ++this.#inserted, stream, append: { ...append, events, expectedVersion: undefined }, tx };
+    this.#rows.push(row);
+    this.#allRows.push(row);
+    return undefined;
   }
 
   #visible(stream: string): Row[] {
@@ -59,10 +88,9 @@ export class LateCommits extends MemoryStreams {
     return false;
   }
 
-  override async load(stream: string, sets: readonly string[]): Promise<StreamState | undefined> {
+  override async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
     const hasUnsequenced = this.#visible(stream).length > 0;
-    const state = await super.load(stream, sets);
-    return state && { ...state, hasUnsequenced };
+    return { ...(await super.load(stream, selections)), hasUnsequenced };
   }
 
   #isLocked({ set, slot }: StreamWrite): boolean {
@@ -77,7 +105,7 @@ export class LateCommits extends MemoryStreams {
   }
 
   async swapWithin(tx: Transaction, stream: string, write: StreamWrite): Promise<boolean> {
-    const { records } = (await super.load(stream, [write.set]))!;
+    const { records } = await super.load(stream, [{ set: write.set }]);
     const expected = records.find(({ slot }) => slot === write.slot)?.version ?? 0;
     if (this.#isLocked(write) || (expected !== write.expected && this.#bug !== 'no-fence')) return false;
     tx.write = { stream, write: { ...write, expected } };
@@ -89,6 +117,7 @@ export class LateCommits extends MemoryStreams {
     if (tx.state !== 'open') return;
     tx.state = state;
     this.#locking.delete(tx);
+    for (const resolve of tx.waiting) resolve();
     if (state === 'rolled-back') return;
     if (tx.write !== undefined) void super.swap(tx.write.stream, [tx.write.write], false);
     tx.onCommit?.();

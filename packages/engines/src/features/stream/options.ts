@@ -13,6 +13,7 @@ import {
   checkFunction,
   checkKnown,
   checkName,
+  checkSignal,
   clampDuration,
   type Names,
 } from '../../runtime/validation/arguments.ts';
@@ -35,6 +36,11 @@ export interface StreamOptions<In = unknown, E = In> {
   readonly keepMs?: number | undefined;
   /** A hard limit: older events are deleted even if a group has not read them. Stored like `keepMs`. Default none. */
   readonly keepMaxMs?: number | undefined;
+  /**
+   * Numbers the events of each key, and allows `expectedVersion`. The first append decides it for the stream. Such a
+   * stream keeps all its events, so it refuses `keepMs` and `keepMaxMs`. Default: the stream's, or false.
+   */
+  readonly versioned?: boolean | undefined;
   /** Any Standard Schema. `append()` refuses a body that does not match, and readers get the schema's output. */
   readonly schema?: QueueSchema<In, E> | undefined;
   /** The timeout of each request, in milliseconds. `append()` gets it for every 1,000 events. Default 5,000. */
@@ -45,6 +51,11 @@ export interface StreamOptions<In = unknown, E = In> {
 export interface StreamAppendOptions<Tx = never> {
   /** An open transaction of the application. The events are appended only if it commits. */
   readonly tx?: Tx | undefined;
+  /**
+   * In a versioned stream: the version of the key's last event, or 0 if it has none. With any other, the call is refused
+   * with the reason `version-conflict`. All events must have the same key.
+   */
+  readonly expectedVersion?: number | undefined;
 }
 
 /** Options of {@link Stream.read}. */
@@ -54,10 +65,20 @@ export interface StreamReadOptions {
    * given the position to another event. Default: the earliest event that is kept.
    */
   readonly after?: number | { readonly position: number; readonly id: string } | undefined;
+  /** Reads only the events of this key, in a time that depends on their number. */
+  readonly key?: string;
   /** Waits for new events instead of ending. It survives outages. Default false. */
   readonly follow?: boolean | undefined;
   /** Ends the iteration, without an error. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of {@link Stream.redrive} and {@link Stream.skip}. Without them, these apply to all blocked partitions. */
+export interface StreamBlockOptions {
+  /** Applies only to this partition. */
+  readonly partition?: number | undefined;
+  /** Applies only if the event at this position is still the one that blocks its partition. */
+  readonly position?: number | undefined;
 }
 
 /** Where a group continues: at a position, at the first event that is not older than a time, or at either end. */
@@ -96,7 +117,14 @@ export const PARTITIONS_MAX = 256;
 /** A repeated `append` is recognised by its first event, which must outlive the retries. */
 const KEEP_MIN_MS = 60_000;
 
-const STREAM: Names<StreamOptions> = { partitions: true, keepMs: true, keepMaxMs: true, schema: true, timeoutMs: true };
+const STREAM: Names<StreamOptions> = {
+  partitions: true,
+  keepMs: true,
+  keepMaxMs: true,
+  versioned: true,
+  schema: true,
+  timeoutMs: true,
+};
 const CONSUME: Names<StreamConsumeOptions> = {
   from: true,
   concurrentMax: true,
@@ -119,7 +147,11 @@ export function streamSettings(options: StreamOptions): StreamSettings {
     const ms = options[name];
     return ms === undefined ? undefined : clampDuration(ms === Infinity ? ms : checkFrom(name, ms, KEEP_MIN_MS));
   };
+  const versioned = checkBoolean('versioned', options.versioned ?? false) || undefined;
+  if (versioned && hasRetention(options))
+    throw invalid('a versioned stream needs all events of each key, so it cannot have keepMs or keepMaxMs');
   return {
+    versioned,
     partitions: partitions === undefined ? undefined : checkInteger('partitions', partitions, 1, PARTITIONS_MAX),
     keepMs: duration('keepMs'),
     keepMaxMs: duration('keepMaxMs'),
@@ -128,7 +160,38 @@ export function streamSettings(options: StreamOptions): StreamSettings {
   };
 }
 
+export const hasRetention = ({
+  keepMs = Infinity,
+  keepMaxMs = Infinity,
+}: Pick<StreamOptions, 'keepMs' | 'keepMaxMs'>): boolean => Math.min(keepMs, keepMaxMs) < clampDuration(Infinity);
+
+export function checkBoolean(name: string, value: boolean): boolean {
+  if (typeof value === 'boolean') return value;
+  throw invalid(`${name} must be true or false, not ${shown(value)}`);
+}
+
+export type ReadSettings = Omit<StreamReadOptions, 'key'> & { readonly key: string | undefined };
+
+export function readSettings(options: StreamReadOptions): ReadSettings {
+  checkKnown('stream.read', options, { after: true, key: true, follow: true, signal: true });
+  const { after, key, follow = false, signal } = options;
+  if (after !== undefined) checkInteger('after', typeof after === 'object' ? after?.position : after, 0);
+  // A variable that is undefined by mistake would otherwise return the events of all keys.
+  if ('key' in options) checkName(key!, 'key');
+  checkSignal(signal);
+  return { after, key, follow: checkBoolean('follow', follow), signal };
+}
+
+export function checkBlockOptions(call: 'redrive' | 'skip', options: StreamBlockOptions): StreamBlockOptions {
+  checkKnown(`stream.${call}`, options, { partition: true, position: true });
+  if (options.partition !== undefined) checkInteger('partition', options.partition, 0, PARTITIONS_MAX - 1);
+  if (options.position !== undefined) checkInteger('position', options.position, 1);
+  return options;
+}
+
 export interface ConsumeSettings {
+  /** Whether the handler gets several events at once. */
+  readonly isBatched: boolean;
   readonly from: StreamStart;
   readonly concurrentMax: number;
   readonly sizeMax: number;
@@ -156,6 +219,7 @@ export function consumeSettings(
   const retryDelayMs = boundOption(options, 'retryDelayMs') ?? defaultDelayMs;
   checkFunction('retryDelayMs', retryDelayMs);
   return {
+    isBatched: call === 'consumeBatches',
     from: checkStart('from', options.from ?? 'earliest'),
     concurrentMax: checkInteger('concurrentMax', concurrentMax, 1),
     sizeMax: checkInteger('sizeMax', options.sizeMax ?? 100, 1, STREAM_PAGE_MAX),

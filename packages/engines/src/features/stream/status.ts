@@ -1,9 +1,11 @@
 /** What `stream.groups()` and `shared.streams()` report. */
+import type { StoredStreamEvent } from '../../ports/stream-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { isOutage } from '../../runtime/errors/classify.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { inspectedEvent, type StreamEvent } from './events.ts';
+import { existing } from './groups.ts';
 import { Log, streamStoreOf, trimmedError } from './storage/log.ts';
 import {
   type Cursor,
@@ -47,12 +49,20 @@ export interface StreamPartitionStatus extends StreamProgress {
   readonly failures: number;
 }
 
+/** A partition as listed by {@link Stream.blocked}. */
+export interface StreamBlockedPartition extends StreamPartitionStatus {
+  /** The event that has failed, with its unvalidated body. Undefined if retention has deleted it. */
+  readonly event: StreamEvent | undefined;
+}
+
 /** A consumer group as listed by {@link Stream.groups}. */
 export interface StreamGroupStatus extends StreamProgress {
   /** The name of the group. */
   readonly name: string;
   /** The number of partitions that are `stopped` or `behind`. They wait for an operator. */
   readonly stopped: number;
+  /** Whether `pause()` has paused it. */
+  readonly paused: boolean;
   /** Every partition, in order. */
   readonly partitions: readonly StreamPartitionStatus[];
 }
@@ -63,6 +73,8 @@ export interface StreamStatus {
   readonly name: string;
   /** The number of partitions. */
   readonly partitions: number;
+  /** Whether its events have versions. */
+  readonly versioned: boolean;
   /** The number of events that are kept. */
   readonly events: number;
   /** The position of the last event, or 0. */
@@ -71,40 +83,89 @@ export interface StreamStatus {
   readonly groups: readonly StreamGroupStatus[];
 }
 
+/** These requests share the application's pool. */
+const LISTING_CONCURRENCY = 4;
+
+/** Sorted. It can include streams that have just been deleted. */
+export async function streamNames<Tx>(context: Context<Tx>, timeoutMs: number = REQUEST_TIMEOUT_MS): Promise<string[]> {
+  const store = streamStoreOf(context);
+  return (await withTimeout(context.env, timeoutMs, 'listing streams', () => store.names())).toSorted();
+}
+
 export async function listStreams<Tx>(
   context: Context<Tx>,
   timeoutMs: number = REQUEST_TIMEOUT_MS,
 ): Promise<StreamStatus[]> {
-  const store = streamStoreOf(context);
-  const statuses: StreamStatus[] = [];
-  for (const name of (await withTimeout(context.env, timeoutMs, 'listing streams', () => store.names())).toSorted()) {
-    const status = await statusOf(new Log(context, name, { timeoutMs }));
-    if (status !== undefined) statuses.push(status);
+  const names = await streamNames(context, timeoutMs);
+  const statuses: (StreamStatus | undefined)[] = [];
+  for (let from = 0; from < names.length; from += LISTING_CONCURRENCY) {
+    const logs = names.slice(from, from + LISTING_CONCURRENCY).map((name) => new Log(context, name, { timeoutMs }));
+    statuses.push(...(await Promise.all(logs.map(statusOf))));
   }
-  return statuses;
+  return statuses.filter((status) => status !== undefined);
 }
+
+const setsOf = (group: string): string[] => [cursorsOf(group), renewalsOf(group)];
 
 /** Returns undefined if the stream does not exist. */
 export async function statusOf<Tx>(log: Log<Tx>): Promise<StreamStatus | undefined> {
-  const first = await log.find();
-  if (first === undefined) return undefined;
-  const sets = first.header.value.groups.flatMap(({ name }) => [cursorsOf(name), renewalsOf(name)]);
-  // A user that may only read cannot number events, and sees those that others have numbered.
-  const snapshot = await log
-    .loadLatest(sets)
-    .catch((error) => (isOutage(error) ? Promise.reject(error) : log.load(sets)));
-  const { head, offsets } = snapshot.state;
+  const first = await log.inspect();
+  const sets = first.header.value.groups.flatMap(({ name }) => setsOf(name));
+  const snapshot = sets.length === 0 ? first : await log.load(sets);
+  if (!snapshot.exists) return undefined;
+  const { head, isVersioned } = snapshot.state;
   const { trimmed, groups: all } = snapshot.header.value;
-  const groups: StreamGroupStatus[] = [];
-  for (const group of all.toSorted((a, b) => (a.name < b.name ? -1 : 1)))
-    groups.push(await groupStatus(log, snapshot, group));
-  return { name: log.name, partitions: offsets.length, events: head - trimmed, position: head, groups };
+  const sorted = all.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const partitions = await partitionStatuses(
+    log,
+    snapshot,
+    sorted.flatMap((group) => snapshot.cursors(group)),
+  );
+  const groups = sorted.map((group) => groupStatus(group, partitions.splice(0, snapshot.partitions)));
+  return {
+    name: log.name,
+    partitions: snapshot.partitions,
+    versioned: isVersioned,
+    events: head - trimmed,
+    position: head,
+    groups,
+  };
 }
 
-async function groupStatus<Tx>(log: Log<Tx>, snapshot: Snapshot, group: Group): Promise<StreamGroupStatus> {
-  const partitions: StreamPartitionStatus[] = [];
-  // One at a time, because the requests share the application's pool.
-  for (const cursor of snapshot.cursors(group)) partitions.push(await partitionStatus(log, snapshot, cursor));
+export async function blockedOf<Tx>(log: Log<Tx>, group: string): Promise<StreamBlockedPartition[]> {
+  const snapshot = await log.load(setsOf(group));
+  const cursors = snapshot.cursors(existing(log, snapshot, group));
+  const blocked = cursors.filter(
+    (cursor) => cursor.value.isStopped || cursor.value.failures || snapshot.isBehind(cursor),
+  );
+  const events = new Map<number, StoredStreamEvent>();
+  let ranges = blocked.map(({ slot, value }) => ({ partition: slot, after: value.offset, limit: 1 }));
+  while (ranges.length > 0) {
+    const page = await log.read(ranges);
+    for (const event of page) events.set(event.partition, event);
+    ranges = ranges.filter(({ partition }) => partition > (page.at(-1)?.partition ?? Infinity));
+  }
+  return (await partitionStatuses(log, snapshot, blocked)).map((status) => {
+    const event = events.get(status.partition);
+    return { ...status, event: event && inspectedEvent(log.context.values, event) };
+  });
+}
+
+async function partitionStatuses<Tx>(
+  log: Log<Tx>,
+  snapshot: Snapshot,
+  cursors: readonly Versioned<Cursor>[],
+): Promise<StreamPartitionStatus[]> {
+  const { floors } = snapshot.header.value;
+  const lagging = cursors.filter(({ slot, value }) => value.offset < snapshot.state.offsets[slot]!);
+  const found = await log.peek(
+    lagging.map(({ slot, value }) => ({ partition: slot, after: Math.max(floors[slot]!, value.offset) })),
+  );
+  const next = new Map(lagging.map((cursor, index) => [cursor, found[index]]));
+  return cursors.map((cursor) => partitionStatus(log, snapshot, cursor, next.get(cursor)));
+}
+
+function groupStatus(group: Group, partitions: readonly StreamPartitionStatus[]): StreamGroupStatus {
   const stopped = partitions.filter(({ state }) => state === 'stopped' || state === 'behind');
   const timeOf = ({ errorAt }: StreamProgress): number => errorAt?.getTime() ?? 0;
   const [latest] = (stopped.length > 0 ? stopped : partitions).toSorted((a, b) => timeOf(b) - timeOf(a));
@@ -115,6 +176,7 @@ async function groupStatus<Tx>(log: Log<Tx>, snapshot: Snapshot, group: Group): 
     lag: partitions.reduce((sum, { lag }) => sum + lag, 0),
     lagMs: Math.max(...partitions.map(({ lagMs }) => lagMs)),
     stopped: stopped.length,
+    paused: group.isPaused === true,
     error,
     errorAt,
     errorDetails,
@@ -122,17 +184,17 @@ async function groupStatus<Tx>(log: Log<Tx>, snapshot: Snapshot, group: Group): 
   };
 }
 
-async function partitionStatus<Tx>(
+function partitionStatus<Tx>(
   log: Log<Tx>,
   snapshot: Snapshot,
   cursor: Versioned<Cursor>,
-): Promise<StreamPartitionStatus> {
+  next: StoredStreamEvent | undefined,
+): StreamPartitionStatus {
   const { nowMs, head, offsets } = snapshot.state;
   const { slot: partition, value } = cursor;
   const floor = snapshot.header.value.floors[partition]!;
   const isBehind = snapshot.isBehind(cursor);
   const lag = offsets[partition]! - value.offset;
-  const next = lag === 0 ? undefined : await log.peek(partition, Math.max(floor, value.offset));
   const failure = value.error && unpackFailure(log.context.values, value.error);
   const missed = isBehind ? trimmedError(log.name, `${floor - value.offset} unread events`).message : undefined;
   return {

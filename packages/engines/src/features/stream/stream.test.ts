@@ -234,15 +234,15 @@ describe('consumers', () => {
         { attemptsMax: 3 },
       );
       await wait(HOUR);
-      expect(await stream.groups()).toMatchObject([{ position: 1, lag: 2, stopped: 1, error: 'refused 4' }]);
+      expect(await stream.groups()).toMatchObject([{ position: 1, lag: 2, stopped: 1, error: 'refused 6' }]);
       expect(warnings.at(-1)).toContain('has stopped partition');
       expect(await stream.redrive('g')).toBe(1);
       await wait(HOUR);
-      expect([attempts, await stream.skip('g')]).toEqual([7, 1]);
+      expect([attempts, await stream.skip('g')]).toEqual([9, 1]);
       await wait(1000);
       expect(done.toSorted()).toEqual(['a1', 'a3', 'b1']);
       expect(await all(stream.deadLetters('g').read())).toMatchObject([
-        { body: 'a poison', failure: { position: 2, error: 'refused 7' } },
+        { body: 'a poison', failure: { position: 2, error: 'refused 9' } },
       ]);
     },
   );
@@ -315,15 +315,14 @@ describe('consumers', () => {
     ]);
   });
 
-  scenario('an idle consumer writes nothing', async ({ open, wait }) => {
+  scenario('an idle consumer leaves its stream alone', async ({ open, wait }) => {
     const { stream, requests } = open();
     stream.consume('g', () => {});
     await stream.append(entries('a1'));
     await wait(MINUTE);
     requests.length = 0;
     await wait(3 * HOUR);
-    expect(new Set(requests)).toEqual(new Set(['load', 'read']));
-    expect(requests.length).toBeLessThan(12);
+    expect(requests).toEqual([]);
   });
 
   test('the Kafka and webhook targets are handlers', async () => {
@@ -405,7 +404,6 @@ describe('retention', () => {
   scenario('a trim that races with a new group deletes nothing', async ({ open, wait, backend }) => {
     const { stream } = open({ keepMs: MINUTE });
     await stream.append(entries('a1'));
-    await wait(2 * MINUTE);
     const { streams } = backend as Required<Backend>;
     const swap = streams.swap;
     streams.swap = async (...request) => {
@@ -414,7 +412,7 @@ describe('retention', () => {
       return streams.swap(...request);
     };
     await stream.append(entries('a2'));
-    await wait(1000);
+    await wait(3 * MINUTE);
     expect(await stream.status()).toMatchObject({ events: 2, groups: [{ name: 'late', lag: 2 }] });
   });
 });

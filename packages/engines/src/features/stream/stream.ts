@@ -1,10 +1,11 @@
 import { OwnContext } from '@quorate/patterns/base';
 import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
 import type { Context } from '../../runtime/context.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import { randomId } from '../../runtime/random-id.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { checkFunction, checkKnown, checkSignal } from '../../runtime/validation/arguments.ts';
+import { checkFunction, checkKnown } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
@@ -13,6 +14,7 @@ import type { ConsumerConfig } from './consuming/batch.ts';
 import { Consumer, type StreamConsumer } from './consuming/consumer.ts';
 import {
   eventOf,
+  inspectedEvent,
   newEvents,
   type StreamBatchHandler,
   type StreamEntry,
@@ -21,23 +23,34 @@ import {
   undecodableEvent,
   withTrace,
 } from './events.ts';
-import { redrive, removeGroup, seek, skip } from './groups.ts';
+import { redrive, type StreamSeekResult, seek, setPaused, skip } from './groups.ts';
 import {
+  checkBlockOptions,
   checkShortName,
   checkStart,
   consumeSettings,
   type StreamAppendOptions,
+  type StreamBlockOptions,
   type StreamConsumeOptions,
   type StreamOptions,
   type StreamReadOptions,
   type StreamStart,
   streamSettings,
 } from './options.ts';
-import { readPages } from './reader.ts';
-import { type StreamGroupStatus, type StreamStatus, statusOf } from './status.ts';
+import { browse, type StreamBrowseOptions, type StreamPage } from './reading/browse.ts';
+import { readEvents } from './reading/pages.ts';
+import {
+  blockedOf,
+  type StreamBlockedPartition,
+  type StreamGroupStatus,
+  type StreamStatus,
+  statusOf,
+} from './status.ts';
+import { appendOf, type Call, throwIfRefused } from './storage/appender.ts';
 import { type Handle, Handles } from './storage/handle.ts';
 import { noTransactions } from './storage/log.ts';
-import { PendingWrites } from './storage/upkeep.ts';
+import { PendingWrites } from './storage/pending-writes.ts';
+import { deleteStream, removeGroup } from './storage/removal.ts';
 
 const APPEND = new Operation('stream.append');
 
@@ -79,18 +92,31 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    *
    * @example
    * await orders.append([{ key: order.id, body: { type: 'paid' } }], { tx });
+   * await accounts.append([{ key: 'ann', body: withdrawal }], { expectedVersion: 7 });
    */
   async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
-    checkKnown('stream.append', options, { tx: true });
-    const events = newEvents(this.#context, entries);
-    if (events.length > 0) await this.#context.state(PendingWrites).track(this.#append(events, options.tx));
+    checkKnown('stream.append', options, { tx: true, expectedVersion: true });
+    const call = this.#callOf(entries, options);
+    if (call.events.length > 0) await this.#context.state(PendingWrites).track(this.#append(call, options.tx));
   }
 
-  async #append(events: readonly NewStreamEvent[], tx: Tx | undefined): Promise<void> {
+  #callOf(entries: readonly StreamEntry<In>[], { expectedVersion }: StreamAppendOptions<Tx>): Call {
+    const events = newEvents(this.#context, entries);
+    if (expectedVersion === undefined) return { events };
+    checkInteger('expectedVersion', expectedVersion, 0);
+    if (!this.#handle.log.settings.versioned)
+      throw invalid(`expectedVersion needs a versioned stream: pass { versioned: true } to shared.stream()`);
+    if (events.some(({ key }) => key !== events[0]!.key))
+      throw invalid('with expectedVersion, all events must have the same key: append each key separately');
+    return { events, expectedVersion };
+  }
+
+  async #append(call: Call, tx: Tx | undefined): Promise<void> {
+    const { events } = call;
     if (this.#schema !== undefined) await this.#validate(this.#schema, events);
-    if (!APPEND.isObserved) return this.#write(events, tx);
-    const call = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
-    return APPEND.trace(call, () => this.#write(withTrace(events, call.traceContext), tx));
+    if (!APPEND.isObserved) return this.#write(call, tx);
+    const traced = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
+    return APPEND.trace(traced, () => this.#write({ ...call, events: withTrace(events, traced.traceContext) }, tx));
   }
 
   #validate(schema: QueueSchema, events: readonly NewStreamEvent[]): Promise<void> {
@@ -103,36 +129,42 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /** A call in a transaction waits for no other request, which might need the transaction's connection. */
-  async #write(events: readonly NewStreamEvent[], tx: Tx | undefined): Promise<void> {
+  async #write(call: Call, tx: Tx | undefined): Promise<void> {
     const { log, appender, upkeep } = this.#handle;
-    if (tx === undefined) return appender.append(events);
+    if (tx === undefined) return void (await appender.append(call));
     if (log.store.swapWithin === undefined) throw noTransactions(this.#context);
-    await log.store.append(this.name, { id: undefined, partitions: log.partitions, events }, tx);
+    const append = appendOf(log, randomId(this.#context.env), false, call);
+    throwIfRefused(this.name, call, await log.store.append(this.name, append, tx));
     // On a single connection, the maintenance would become part of the application's transaction.
-    if (tx !== this.#context.backend.transactions?.client) void upkeep.run();
+    if (tx !== this.#context.backend.transactions?.client) upkeep.afterAppendWithin();
   }
 
   /** @internal */
-  appendWithin(tx: Tx, entries: readonly StreamEntry<In>[]): void {
+  appendWithin(tx: Tx, entries: readonly StreamEntry<In>[], options: Omit<StreamAppendOptions, 'tx'> = {}): void {
+    checkKnown('append', options, { expectedVersion: true });
     const { log, upkeep } = this.#handle;
     const { streams } = syncStoresOf(this.#context, tx);
     if (streams === undefined) throw noTransactions(this.#context);
-    const events = newEvents(this.#context, entries);
+    const { events, expectedVersion } = this.#callOf(entries, options);
     if (events.length === 0) return;
     if (this.#schema !== undefined)
       for (const { body } of events)
         validateSynchronously(this.#schema, this.#context.values.decode(body), 'body', 'stream');
-    const call = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
-    const endTrace = APPEND.isObserved ? APPEND.begin(call) : undefined;
+    const traced = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
+    const endTrace = APPEND.isObserved ? APPEND.begin(traced) : undefined;
     try {
-      const traced = withTrace(events, call.traceContext);
-      streams.append(this.name, { id: undefined, partitions: log.partitions, events: traced });
+      const call = { events: withTrace(events, traced.traceContext), expectedVersion };
+      throwIfRefused(
+        this.name,
+        call,
+        streams.append(this.name, appendOf(log, randomId(this.#context.env), false, call)),
+      );
       endTrace?.();
     } catch (error) {
       endTrace?.(error);
       throw error;
     }
-    void upkeep.run();
+    upkeep.afterAppendWithin();
   }
 
   /**
@@ -189,59 +221,55 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Iterates over the events by position, without a group. It ends after those that were committed before the call,
+   * Iterates over the events, or those of one `key`, by position and without a group. It ends after those that were committed before the call,
    * unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the next event. If an
    * event cannot be decoded, reading its `body` throws.
    *
    * @example
    * for await (const event of orders.read({ after: lastSeen, follow: true })) show(event);
    */
-  async *read(options: StreamReadOptions = {}): AsyncGenerator<StreamEvent<E>, void> {
+  read(options: StreamReadOptions = {}): AsyncGenerator<StreamEvent<E>, void> {
+    return readEvents(this.#handle, options, (stored) => this.#eventOf(stored)) as AsyncGenerator<StreamEvent<E>, void>;
+  }
+
+  #eventOf(stored: StoredStreamEvent): StreamEvent | Promise<StreamEvent> {
     const { values } = this.#context;
-    for await (const page of this.#pages(options))
-      for (const stored of page) {
-        if (options.signal?.aborted) return;
-        let body: unknown;
-        try {
-          body = values.decode(stored.body);
-        } catch (error) {
-          yield undecodableEvent(values, stored, error) as StreamEvent<E>;
-          continue;
-        }
-        if (this.#schema !== undefined)
-          body = await validated(this.#schema, body, `the event at ${stored.position}`, 'stream');
-        yield eventOf(values, stored, body) as StreamEvent<E>;
-      }
+    let body: unknown;
+    try {
+      body = values.decode(stored.body);
+    } catch (error) {
+      return undecodableEvent(values, stored, error);
+    }
+    if (this.#schema === undefined) return eventOf(values, stored, body);
+    const valid = validated(this.#schema, body, `the event at ${stored.position}`, 'stream');
+    return valid.then((output) => eventOf(values, stored, output));
   }
 
   /**
    * Like `read()`, for tools. A body that cannot be decoded is an `EncodedValue`.
    * @internal
    */
-  async *inspect(options: StreamReadOptions = {}): AsyncGenerator<StreamEvent, void> {
-    const { values } = this.#context;
-    for await (const page of this.#pages(options))
-      for (const stored of page) {
-        if (options.signal?.aborted) return;
-        yield eventOf(values, stored, values.inspect(stored.body));
-      }
+  inspect(options: StreamReadOptions = {}): AsyncGenerator<StreamEvent, void> {
+    return readEvents(this.#handle, options, (stored) => inspectedEvent(this.#context.values, stored));
   }
 
-  #pages(options: StreamReadOptions): AsyncIterable<readonly StoredStreamEvent[]> {
-    checkKnown('stream.read', options, { after: true, follow: true, signal: true });
-    const { after, follow = false, signal } = options;
-    if (after !== undefined) checkInteger('after', typeof after === 'object' ? after?.position : after, 0);
-    if (typeof follow !== 'boolean') throw invalid(`follow must be true or false, not ${shown(follow)}`);
-    checkSignal(signal);
-    return readPages(this.#handle.log, { after, follow, signal });
+  /**
+   * Returns one page of events, from a position or a time and in either direction. It is for display: unlike `read()`, it
+   * passes over events that retention deletes between two pages.
+   *
+   * @example
+   * const { events, next } = await orders.browse({ key: 'ann', reverse: true, limit: 20 });
+   */
+  browse(options: StreamBrowseOptions = {}): Promise<StreamPage> {
+    return browse(this.#handle.log, options);
   }
 
   /**
    * Moves a group, and creates it if necessary. With a position, that event is the next one. Batches that are running
-   * can no longer commit once this has resolved. Moving an existing group to `earliest` or a time is refused with the
+   * can no longer commit once this has resolved, and end before the replay starts. Moving an existing group to `earliest` or a time is refused with the
    * reason `trimmed` if retention has deleted events that it would have read.
    */
-  async seek(group: string, to: StreamStart): Promise<void> {
+  async seek(group: string, to: StreamStart): Promise<StreamSeekResult> {
     return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to));
   }
 
@@ -250,27 +278,59 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return (await this.status())?.groups ?? [];
   }
 
-  /** Returns the stream's size and groups, or undefined if it has never been used. */
+  /** Returns the stream's size and groups, or undefined if it does not exist. */
   status(): Promise<StreamStatus | undefined> {
     return statusOf(this.#handle.log);
   }
 
+  /** Lists the partitions of a group that are retrying or stopped, each with the event that blocks it. */
+  async blocked(group: string): Promise<readonly StreamBlockedPartition[]> {
+    return blockedOf(this.#handle.log, checkShortName(group, 'group'));
+  }
+
   /** Retries the failed events of a group now, with a fresh count of attempts. Returns the number of partitions. */
-  async redrive(group: string): Promise<number> {
-    return redrive(this.#handle.log, checkShortName(group, 'group'));
+  async redrive(group: string, options: StreamBlockOptions = {}): Promise<number> {
+    return redrive(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions('redrive', options));
   }
 
   /**
    * Continues the stopped partitions of a group: a failed event becomes a dead letter, and events that `keepMaxMs` has
    * deleted are passed over. Returns the number of partitions.
    */
-  async skip(group: string): Promise<number> {
-    return skip(this.#handle.log, checkShortName(group, 'group'));
+  async skip(group: string, options: StreamBlockOptions = {}): Promise<number> {
+    return skip(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions('skip', options));
   }
 
-  /** Deletes a group, so that retention no longer waits for it. Its consumers stop. Returns whether it existed. */
+  /** Pauses a group in all processes. Running batches finish. An unknown group is refused with the reason `not-found`. */
+  async pause(group: string): Promise<void> {
+    return setPaused(this.#handle.log, checkShortName(group, 'group'), true);
+  }
+
+  /** Resumes a paused group. */
+  async resume(group: string): Promise<void> {
+    return setPaused(this.#handle.log, checkShortName(group, 'group'), false);
+  }
+
+  /**
+   * Deletes a group and its dead letters, so that retention no longer waits for it. Its consumers stop. Returns whether it
+   * existed.
+   */
   async removeGroup(group: string): Promise<boolean> {
-    return removeGroup(this.#handle.log, checkShortName(group, 'group'));
+    const existed = await removeGroup(this.#handle.log, checkShortName(group, 'group'));
+    if (existed) this.#handle.upkeep.afterRemoval();
+    return existed;
+  }
+
+  /**
+   * Deletes the stream with its events, groups and dead letters. Its consumers stop, and a later append starts a new
+   * stream. If the call fails, some events may be left, so repeat it. Returns whether the stream existed.
+   */
+  async delete(): Promise<boolean> {
+    const { log, upkeep } = this.#handle;
+    await upkeep.settled();
+    const existed = await deleteStream(log);
+    if (existed) upkeep.afterRemoval();
+    return existed;
   }
 
   /**
@@ -282,3 +342,12 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return new Stream(handles.deadLetters(this.#handle.log, checkShortName(group, 'group')), undefined);
   }
 }
+
+/** A stream for tools, from `shared.admin.stream()`. It has every method that needs no application code. */
+export type StreamAdmin = Omit<
+  Stream,
+  'append' | 'appendWithin' | 'consume' | 'consumeBatches' | 'read' | 'deadLetters'
+> & {
+  /** Returns the dead letters of a group. */
+  deadLetters(group: string): StreamAdmin;
+};

@@ -13,6 +13,7 @@ import type { QueueEntry, QueueJobOptions } from '../queue/options.ts';
 import type { Queue } from '../queue/queue.ts';
 import type { Schedules, SchedulesWithin } from '../schedule/schedules.ts';
 import type { StreamEntry } from '../stream/events.ts';
+import type { StreamAppendOptions } from '../stream/options.ts';
 import type { Stream } from '../stream/stream.ts';
 import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/options.ts';
 import type { WorkflowRuns } from '../workflow/runs.ts';
@@ -54,8 +55,12 @@ export class Within<Tx = never> {
   }
 
   /** Appends events, like {@link Stream.append}. A schema must validate synchronously. */
-  append<E, Own extends Tx, In>(stream: Stream<E, Tx, Own, In>, events: readonly StreamEntry<NoInfer<In>>[]): void {
-    expecting(stream, 'appendWithin', 'a result of shared.stream()').appendWithin(this.#tx, events);
+  append<E, Own extends Tx, In>(
+    stream: Stream<E, Tx, Own, In>,
+    events: readonly StreamEntry<NoInfer<In>>[],
+    options?: Omit<StreamAppendOptions, 'tx'>,
+  ): void {
+    expecting(stream, 'appendWithin', 'a result of shared.stream()').appendWithin(this.#tx, events, options);
   }
 
   /** Writes messages to an outbox, like {@link Outbox.send}. */

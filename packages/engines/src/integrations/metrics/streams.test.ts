@@ -8,11 +8,13 @@ test('a scrape reports the size of each stream and the lag of each group', async
   const metrics = measureStreams(registry, shared);
   await shared.stream('orders').append(['a', 'b', 'c'].map((key) => ({ key, body: 1 })));
   await shared.stream('orders').seek('mail', 2);
+  await shared.admin.stream('orders').pause('mail');
   expect((await registry.metrics()).split('\n')).toEqual(
     expect.arrayContaining([
       'quorate_stream_events{stream="orders"} 3',
       'quorate_stream_lag{stream="orders",group="mail"} 2',
       'quorate_stream_stopped_partitions{stream="orders",group="mail"} 0',
+      'quorate_stream_paused{stream="orders",group="mail"} 1',
       'quorate_stream_up 1',
     ]),
   );

@@ -51,6 +51,8 @@ export type EngineErrorCode =
  * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
  * - `job-postponed`: thrown by `job.postpone()`, to end the handler.
  * - `trimmed`: the events of a stream, or the chunks of a run's output, that the reader needs next are gone.
+ * - `version-conflict`: the key of a stream no longer has the expected version.
+ * - `group-stopped`: a consumer group cannot catch up, because a partition waits for an operator.
  * - `no-instances`: the service has no healthy instance.
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `call-cycle`: an actor call would wait for itself, or its chain of calls is too long.
@@ -87,6 +89,8 @@ export type EngineErrorReason =
   | 'job-postponed'
   | 'job-stopping'
   | 'trimmed'
+  | 'version-conflict'
+  | 'group-stopped'
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'

@@ -2,15 +2,17 @@
 import type { MemoryBackend } from '../../backends/memory/memory-engine.ts';
 import { MemoryJobTable } from '../../backends/memory/memory-job-table.ts';
 import type { MemoryQueues } from '../../backends/memory/memory-queues.ts';
+import type { MemoryStreams } from '../../backends/memory/memory-streams.ts';
 import type { PostgresClient } from '../../backends/postgres/client.ts';
 import { dedupePrefix, rangeOf } from '../../backends/queue-model/job-table.ts';
 import { appended, payload } from '../../backends/queue-model/journals.ts';
 import { QueueModel } from '../../backends/queue-model/queue-model.ts';
+import { type Admission, admit } from '../../backends/support/stream-log.ts';
 import type { Fence, LogStore, RecordStore, StoredRecord, TransactionalStore } from '../../ports/backend.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import { putResult } from '../../ports/put-result.ts';
 import type { NewQueueJob, QueueStore } from '../../ports/queue-store.ts';
-import type { StreamStore } from '../../ports/stream-store.ts';
+import type { StreamAppend, StreamRefusal, StreamStore } from '../../ports/stream-store.ts';
 import type { CommitLog } from './commit-log.ts';
 
 type Tx = PostgresClient;
@@ -18,6 +20,7 @@ type Tx = PostgresClient;
 /** What a transaction has written, for its own later reads. */
 export type Note =
   | { readonly kind: 'jobs'; readonly name: string; readonly jobs: readonly NewQueueJob[] }
+  | { readonly kind: 'events'; readonly name: string; readonly admission: Admission }
   | { readonly kind: 'record'; readonly name: string; readonly record: StoredRecord | undefined }
   | { readonly kind: 'log'; readonly name: string; readonly entry: Uint8Array | undefined };
 
@@ -124,20 +127,44 @@ export class JoinedStores implements TransactionalStore<Tx> {
   get streams(): Partial<StreamStore<Tx>> {
     const { streams } = this.#backend;
     return {
-      append: (stream, events, tx) =>
-        tx === undefined
-          ? streams.append(stream, events)
-          : this.#write(tx, undefined, () => streams.append(stream, events)),
+      append: (stream, append, tx) => this.#appendToStream(stream, append, tx),
       swapWithin: (tx, stream, write) =>
         this.#log.defer(tx, {
           locks: [lockName('streams', stream)],
           check: async () => {
-            const state = await streams.load(stream, [write.set]);
-            return state?.records.find(({ slot }) => slot === write.slot)?.version === write.expected;
+            const state = await streams.load(stream, [{ set: write.set }]);
+            return state.records.find(({ slot }) => slot === write.slot)?.version === write.expected;
           },
           apply: () => streams.swap(stream, [write], false),
         }),
     };
+  }
+
+  /** A transaction locks the versioned keys and the ids that it appends, as on a server. */
+  async #appendToStream(stream: string, append: StreamAppend, tx: Tx | undefined): Promise<StreamRefusal | undefined> {
+    const streams = this.#backend.streams as MemoryStreams;
+    const locksKeys = append.isVersioned ?? streams.inspect(stream).isVersioned;
+    const locks = append.events
+      .flatMap(({ key, id, isUnique }) => [...(locksKeys ? [`key ${key}`] : []), ...(isUnique ? [`id ${id}`] : [])])
+      .map((name) => lockName(`events of ${stream}`, name));
+    if (tx === undefined) {
+      const blocker = (): Promise<unknown> | undefined => locks.map((name) => this.#log.blocker(name)).find(Boolean);
+      while (blocker() !== undefined) await blocker();
+      return streams.append(stream, append);
+    }
+    const own = (await this.#notes(tx, 'events', stream)).flatMap(({ admission }) => admission.events);
+    const note = { kind: 'events' as const, name: stream, admission: { events: [] } as Admission };
+    const check = (): boolean => {
+      const stored = streams.inspect(stream);
+      note.admission = admit(append, {
+        isVersioned: stored.isVersioned,
+        hasId: (id) => stored.hasId(id) || own.some((event) => event.id === id),
+        versionOf: (key) => stored.versionOf(key) + own.filter((event) => event.key === key).length,
+      });
+      return note.admission.refusal === undefined;
+    };
+    await this.#log.defer(tx, { locks, check, note, apply: () => streams.append(stream, append) });
+    return note.admission.refusal;
   }
 
   async #write(tx: Tx, under: Fence | undefined, apply: () => Promise<unknown>, note?: Note): Promise<void> {

@@ -4,7 +4,7 @@ import { firstColumn, type Migration, type MigrationStep, unqualified } from '..
 import { ACTOR_COLUMNS } from '../actors.ts';
 import { withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
-import { STREAM_COLUMNS } from '../streams.ts';
+import { STREAM_COLUMNS, STREAM_EVENT_CHANGES } from '../streams/columns.ts';
 
 /** The first of `columns` must belong to the primary key. */
 const table = (name: string, columns: string): MigrationStep => ({
@@ -165,6 +165,13 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
         sql: withoutSafeUpdates(`update ${tables.queueJob} set inbox = cast(progress as signed), progress = null
   where not exists (select 1 from ${tables.migration} done where done.version = 9)
     and progress is not null and id in (select job from ${tables.queueList} where list = 'inbox')`),
+      },
+      table(tables.streamMark, STREAM_COLUMNS.streamMark),
+      table(tables.streamReminder, STREAM_COLUMNS.streamReminder),
+      alteration(tables.streamEvent, 'version bigint not null default 0', STREAM_EVENT_CHANGES),
+      {
+        sql: `insert ignore into ${tables.streamReminder} (at_ms, stream) select 0, name from ${tables.stream}
+  where not exists (select 1 from ${tables.migration} done where done.version = 9)`,
       },
     ],
   },

@@ -1,118 +1,104 @@
-/**
- * The tables and statements of event streams. Producers insert rows without a position, and lock nothing that they
- * share. `sequence` numbers the rows that have become visible, so a transaction that commits late cannot be skipped.
- */
-import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
-import { type MigrationStep, unqualified } from '../../sql/migrations.ts';
-import { countFitting } from '../bounded-read.ts';
-import { index, table } from '../migrations/steps.ts';
+/** The statements of event streams. `tables.ts` has the stored format. */
+import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_REMINDERS_MAX } from '../../../ports/stream-store.ts';
 import type { Tables } from '../schema.ts';
+import { insertPlaces, RUN_MAX } from './tables.ts';
 
-export const streamSchema = ({ stream, streamEvent, streamRecord }: Tables): MigrationStep[] => [
-  table(
-    stream,
-    `name text collate "C" primary key,
-    head bigint not null default 0,
-    time_ms bigint not null default 0,
-    offsets bigint[] not null`,
-    { fillfactor: 50 },
-  ),
-  table(
-    streamEvent,
-    `seq bigint generated always as identity primary key,
-    pos bigint,
-    part_pos bigint,
-    time_ms bigint not null default floor(extract(epoch from clock_timestamp()) * 1000),
-    hash int not null,
-    part smallint,
-    stream text collate "C" not null,
-    append_id text collate "C",
-    id text not null,
-    key text not null,
-    headers text not null,
-    body text not null`,
-  ),
-  {
-    sql: '-- The table has created the sequence of its identity column.',
-    creates: `${unqualified(streamEvent)}_seq_seq`,
-  },
-  index('quorate_stream_event_new', streamEvent, '(stream, seq) where pos is null'),
-  index('quorate_stream_event_pos', streamEvent, '(stream, pos) where pos is not null'),
-  index('quorate_stream_event_part', streamEvent, '(stream, part, part_pos) where part is not null'),
-  index('quorate_stream_event_append', streamEvent, '(append_id) where append_id is not null', true),
-  table(
-    streamRecord,
-    `stream text collate "C",
-    name text collate "C",
-    slot int,
-    version bigint not null,
-    value text not null,
-    primary key (stream, name, slot)`,
-    { fillfactor: 50 },
-  ),
-];
+const NOW_MS = 'floor(extract(epoch from clock_timestamp()) * 1000)::bigint';
 
 /** The order makes the planner use the index, even if its statistics say that such rows are common. */
-export const unsequenced = ({ streamEvent }: Tables, name: string, columns: string, limit: number): string =>
-  `select ${columns} from ${streamEvent} where stream = ${name} and pos is null order by seq limit ${limit}`;
+export const unsequenced = ({ streamPending }: Tables, name: string, columns: string, limit: number): string =>
+  `select ${columns} from ${streamPending} where stream = ${name} order by seq limit ${limit}`;
+
+/**
+ * The events of the range `r`, which has a `lane`, and goes from `after` through `through`. Each step is a lateral
+ * subquery with a limit, so that the plan and its cost do not depend on statistics.
+ */
+const eventsIn = ({ stream, streamPlace, streamEvent }: Tables, limit: string): string => `lateral (
+  select seqs[n] as seq, times[n] as time_ms,
+    case lane when -1 then last - size + n else others[n] end as pos, case lane when -1 then others[n] else last - size + n end as part_pos
+  from (
+    select *, cardinality(seqs) as size from ${streamPlace}
+    where stream = $1 and lane = r.lane and last > r.after and last < r.through + ${RUN_MAX} order by last
+  ) run, generate_series(greatest(1, r.after + 1 - last + size)::int, least(size, r.through - last + size)::int) n limit ${limit}
+) p, lateral (
+  select id, key, hash, version, is_unique, headers, body, hash % (select cardinality(offsets) from ${stream} where name = $1) as part
+  from ${streamEvent} where seq = p.seq limit 1
+) e`;
 
 /**
  * In each statement, `$1` is the name of the stream. Lists are sent as JSON, which `pg` and postgres.js encode alike.
  */
 export class StreamStatements {
   readonly create: string;
-  readonly appendOne: string;
   readonly append: string;
   readonly sequence: string;
   readonly load: string;
+  /** `$2` and `$3` are the number of ranges and the longest one's limit. A body is empty if it is larger than `$5`. */
+  readonly read: string;
+  readonly findAfter: string;
+  readonly findBefore: string;
   readonly swap: string;
   /** Like `swap`, without waiting for the disk. */
   readonly swapLazily: string;
   readonly swapWithin: string;
   readonly trim: string;
+  readonly remove: string;
   readonly names: string;
-  readonly #events: string;
+  readonly remind: string;
+  readonly forget: string;
+  readonly reminders: string;
 
   constructor(tables: Tables) {
-    const { stream, streamEvent, streamRecord } = tables;
-    this.#events = streamEvent;
+    const { stream, streamEvent, streamRecord, streamPending, streamPlace, streamKey, streamVersion } = tables;
+    const { streamId, streamReminder } = tables;
     this.create = `insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[$2::int])
 where not exists (select from ${stream} where name = $1) on conflict do nothing`;
-    const insert = `insert into ${streamEvent} (stream, append_id, id, key, hash, headers, body)`;
-    this.appendOne = `${insert} values ($1, null, $2, $3, $4::int, $5, $6)`;
-    // Bodies are sent separately, because PostgreSQL cannot extract a field from JSON that contains `\u0000`.
-    this.append = `${insert}
-select $1, case when n = 1 then $2::text end, id, key, hash, headers, body::text
-from rows from (json_to_recordset($3::text::json) as (id text, key text, hash int, headers text), json_array_elements($4::text::json))
-  with ordinality as given (id, key, hash, headers, body, n)
-where $2::text is null or (select 1 from ${streamEvent} where append_id = $2::text order by append_id limit 1) is null order by n`;
-    // It takes effect only if the counter still has the value in its snapshot, so it needs no lease. The places are
-    // looked up in one JSON object, because a join can compare every event with every place if the statistics are old.
+    this.append = `select ${tables.streamAppend}($1::text, $2::text::json, $3::text::json, $4::text, $5::int, $6::text::boolean, $7::text::bigint)::text as refusal`;
+    // It takes effect only if the counter still has the value in its snapshot, so it needs no lease.
     this.sequence = `with tail as materialized (select head, time_ms, offsets from ${stream} where name = $1),
-fresh as materialized (
-  select seq, time_ms, hash % (select cardinality(offsets) from tail) as part
-  from (${unsequenced(tables, '$1', 'seq, time_ms, hash', STREAM_PAGE_MAX)}) f where exists (select from tail)
+seen as materialized (
+  select *, sum(cardinality(seqs)) over (order by seq) <= ${STREAM_PAGE_MAX} as fits from (${unsequenced(tables, '$1', '*', STREAM_PAGE_MAX)}) p
+), created as (
+  insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[partitions]) from seen
+  where not exists (select from tail) order by seq limit 1 on conflict do nothing
+), fresh as materialized (
+  select stream, e.seq, hash, part, head + row_number() over w as pos,
+    offsets[part + 1] + row_number() over (partition by part order by e.seq) as part_pos, greatest(tail.time_ms, max(seen.time_ms) over w) as time_ms
+  from tail, seen, unnest(seqs, hashes) e (seq, hash), lateral (select hash % cardinality(offsets) as part) p
+  where fits window w as (order by e.seq)
 ), advanced as (
-  update ${stream} set head = head + (select count(*) from fresh), time_ms = greatest(time_ms, (select max(time_ms) from fresh)),
-    offsets = array(select o + (select count(*) from fresh where part = i - 1) from unnest(offsets) with ordinality u (o, i) order by i)
+  update ${stream} set head = (select max(pos) from fresh), time_ms = (select max(time_ms) from fresh), offsets = array(
+    select max(o) from (select o, i from unnest(offsets) with ordinality u (o, i) union all select part_pos, part + 1 from fresh) a group by i order by i)
   where name = $1 and head = (select head from tail) and exists (select from fresh) returning 1
-), places as materialized (
-  select jsonb_object_agg(seq, place) as by_seq from (
-    select seq, array[head + row_number() over (order by seq), part, offsets[part + 1] + row_number() over (partition by part order by seq),
-      greatest(tail.time_ms, max(fresh.time_ms) over (order by seq))] as place from fresh, tail
-  ) p
-), numbered as (
-  update ${streamEvent} e set (pos, part, part_pos, time_ms) = (
-    select (p -> 0)::bigint, (p -> 1)::smallint, (p -> 2)::bigint, (p -> 3)::bigint
-    from (select (select by_seq from places) -> e.seq::text as p offset 0) found
-  ) where seq = any (array(select seq from fresh)) and exists (select from advanced)
+), placed as (
+  ${insertPlaces(tables, '(select * from fresh where exists (select from advanced)) f')}
+), keyed as (
+  insert into ${streamKey} (hash, stream, pos) select hash, stream, pos from fresh where exists (select from advanced)
+), taken as (
+  delete from ${streamPending} where stream = $1 and seq = any (array(select seq from seen where fits)) and exists (select from advanced)
 )
-select count(*) = ${STREAM_PAGE_MAX} or (count(*) > 0 and not exists (select from advanced)) as more from fresh`;
-    this.load = `select json_build_object('nowMs', floor(extract(epoch from clock_timestamp()) * 1000)::bigint, 'head', head, 'offsets', offsets,
+select count(*) > 0 and (count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits) or not exists (select from advanced)) as more from seen`;
+    this.load = `select json_build_object('nowMs', ${NOW_MS}, 'head', coalesce(head, 0), 'offsets', coalesce(offsets, '{}'),
+  'isVersioned', (select 1 from ${streamVersion} where stream = $1 order by key limit 1) is not null,
   'hasUnsequenced', (${unsequenced(tables, '$1', '1', 1)}) is not null,
-  'records', array(select json_build_object('set', r.name, 'slot', slot, 'version', version, 'value', value) from ${streamRecord} r
-    where stream = $1 and r.name = any (array(select json_array_elements_text($2::text::json))))
-)::text as state from ${stream} where name = $1`;
+  'records', array(
+    select json_build_object('set', set, 'slot', slot, 'version', version, 'value', case when version = known then '' else value end)
+    from json_to_recordset($2::text::json) as wanted (set text, slots int[], known bigint), lateral (
+      select * from ${streamRecord} r where stream = $1 and r.name = set and slots is null
+      union all select * from ${streamRecord} r where stream = $1 and r.name = set and slot = any (slots) limit 257
+    ) found)
+)::text as state from (select) one left join ${stream} on name = $1`;
+    // One row with a list in each column costs the server and the driver much less than a row for each event. JSON text
+    // cannot contain the separator.
+    this.read = `select array_agg(pos)::text as positions, array_agg(part)::text as partitions, array_agg(part_pos)::text as offsets,
+  array_agg(time_ms)::text as times, array_agg(coalesce(version, 0))::text as versions, array_agg(octet_length(body))::text as sizes,
+  string_agg(id, ' ') as ids, to_json(array_agg(key))::text as keys, string_agg(headers, chr(1)) as headers,
+  string_agg(case when octet_length(body) <= $5::int then body else '' end, chr(1)) as bodies
+from (select * from json_to_recordset($4::text::json) as given (lane int, after bigint, through bigint) limit $2::int) r, ${eventsIn(tables, '$3::int')}`;
+    const find = (direction: string): string => `select to_json(array(
+  select pos from ${streamKey} where hash = $2::int and stream = $1 and pos ${direction} limit $4::int))::text as positions`;
+    this.findAfter = find('> $3::bigint order by pos');
+    this.findBefore = find('< $3::bigint order by pos desc');
     const isGiven = 'r.stream = $1 and r.name = g.set and r.slot = g.slot';
     this.swap = `with given as materialized (
   select * from json_to_recordset($2::text::json) as g (set text, slot int, expected bigint, version bigint, value text) limit $3::int
@@ -134,34 +120,28 @@ select set, slot::text from locked union all select set, slot::text from absent 
     this.swapWithin = `update ${streamRecord} set version = $5::bigint, value = $6 where stream = $1 and name = $2 and slot = $3::int and version = $4::bigint
 returning case when current_setting(${timeout})::interval not between '1ms' and $7::text::interval and $7::text is not null
   then set_config(${timeout}, $7::text, true) end as timeout`;
-    this.trim = `delete from ${streamEvent} where ${tables.lockTimeout} and stream = $1 and pos > $2::bigint - ${STREAM_PAGE_MAX} and pos <= $2::bigint`;
+    const isHeader = `stream = $1 and name = '${STREAM_HEADER}' and slot = 0`;
+    const isGuarded = `${tables.lockTimeout} and coalesce((select version from ${streamRecord} where ${isHeader}), 0) = $3::bigint`;
+    // Rows are looked up one by one, because a join can scan the whole stream if the statistics are old.
+    const deleteFound = (table: string, found: string, source: string = 'old'): string =>
+      `delete from ${table} where ctid = any (array(select t.ctid from ${source}, lateral (select ctid from ${table} t where t.stream = $1 and ${found} offset 0) t))`;
+    this.trim = `with old as materialized (
+  select seq, pos, part, part_pos, id, key, hash, version, is_unique
+  from (select -1 as lane, $2::bigint - ${STREAM_PAGE_MAX} as after, $2::bigint as through where ${isGuarded}) r, ${eventsIn(tables, String(STREAM_PAGE_MAX))}
+), lanes as (
+  select -1 as lane, min(pos) as low, max(pos) as high from old union all select part, min(part_pos), max(part_pos) from old group by part
+), places as (${deleteFound(streamPlace, 't.lane = lanes.lane and last between low and high', 'lanes')}),
+keys as (${deleteFound(streamKey, 't.hash = old.hash and t.pos = old.pos')}),
+ids as (${deleteFound(streamId, 'is_unique and t.id = old.id')}),
+versions as (${deleteFound(streamVersion, 'old.version is not null and t.key = old.key and t.version = old.version')})
+delete from ${streamEvent} where seq = any (array(select seq from old))`;
+    this.remove = `with removed as (delete from ${stream} where name = $1 and head = $2::bigint and ${isGuarded} returning name),
+header as (delete from ${streamRecord} where ${isHeader} and exists (select from removed))
+select name from removed`;
     this.names = `select name from ${stream}`;
-  }
-
-  /**
-   * Returns a range as one row with a list in each column, which costs the server and the driver much less than a row
-   * for each event. `$2` and `$3` are the ends of the range.
-   *
-   * - `none`: the bodies are empty.
-   * - `small`: a body is empty if it is larger than `$4`.
-   * - `fitting`: the range ends when its bodies exceed `$4`.
-   */
-  read(partition: number | undefined, bodies: 'none' | 'small' | 'fitting'): string {
-    const number = partition === undefined ? 'pos' : 'part_pos';
-    const found = `select pos, part, part_pos, time_ms, id, key, headers, body from ${this.#events}
-  where stream = $1 ${partition === undefined ? '' : `and part = ${partition}`} and ${number} > $2::bigint and ${number} <= $3::bigint
-  order by ${number} limit ${STREAM_PAGE_MAX}`;
-    const body = {
-      none: "''",
-      small: "case when octet_length(body) <= $4::bigint then body else '' end",
-      fitting: 'body',
-    }[bodies];
-    // JSON text cannot contain the separator.
-    const select = `select array_agg(pos)::text as positions, array_agg(part)::text as partitions, array_agg(part_pos)::text as offsets,
-  array_agg(time_ms)::text as times, string_agg(id, ' ') as ids, to_json(array_agg(key))::text as keys,
-  string_agg(headers, chr(1)) as headers, string_agg(${body}, chr(1)) as bodies`;
-    if (bodies !== 'fitting') return `${select} from (${found}) f`;
-    return `with found as materialized (${found})
-${select} from (select * from found order by pos limit (${countFitting('$4::bigint')})) f`;
+    this.remind = `insert into ${streamReminder} (stream, at_ms) values ($1, $2::bigint) on conflict do nothing`;
+    this.forget = `delete from ${streamReminder} where stream = $1 and at_ms = $2::bigint`;
+    this.reminders = `select json_build_object('nowMs', ${NOW_MS}, 'earliest', array(
+  select json_build_object('stream', stream, 'atMs', at_ms) from ${streamReminder} order by at_ms limit ${STREAM_REMINDERS_MAX}))::text as found`;
   }
 }

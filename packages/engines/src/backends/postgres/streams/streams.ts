@@ -1,13 +1,18 @@
-/** Event streams in PostgreSQL. `statements.ts` has the SQL and the stored format. */
+/** Event streams in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
 
 import type {
   StoredStreamEvent,
   StreamAppend,
+  StreamKeySearch,
   StreamRange,
+  StreamRefusal,
+  StreamReminder,
+  StreamSelection,
   StreamState,
   StreamStore,
   StreamWrite,
 } from '../../../ports/stream-store.ts';
+import { readBounded, type SizedEvents } from '../../support/stream-log.ts';
 import type { PostgresClient, Query, Row } from '../client.ts';
 import type { QueryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
@@ -32,28 +37,32 @@ export interface PostgresStreamOptions {
 /** An append is usually the last statement of its transaction, so the commit follows closely. */
 const AFTER_TRANSACTION_MS: readonly number[] = [1, 0, 30, 200];
 
-function eventsOf(row: Row): StoredStreamEvent[] {
-  if (isNull(row['ids'])) return [];
+function eventsOf(row: Row): SizedEvents {
+  if (isNull(row['ids'])) return { events: [], sizes: [] };
   const text = (column: string): string => row[column] as string;
   const numbers = (column: string): number[] => JSON.parse(`[${text(column).slice(1, -1)}]`);
-  const [positions, partitions, offsets, times] = ['positions', 'partitions', 'offsets', 'times'].map(numbers);
-  const [keys, headers, bodies] = [
-    JSON.parse(text('keys')),
-    text('headers').split('\u0001'),
-    text('bodies').split('\u0001'),
-  ];
-  return text('ids')
+  const positions = numbers('positions');
+  const partitions = numbers('partitions');
+  const offsets = numbers('offsets');
+  const versions = numbers('versions');
+  const times = numbers('times');
+  const keys: string[] = JSON.parse(text('keys'));
+  const headers = text('headers').split('\u0001');
+  const bodies = text('bodies').split('\u0001');
+  const events = text('ids')
     .split(' ')
     .map((id, at) => ({
       id,
-      key: keys[at],
+      key: keys[at]!,
       body: bodies[at]!,
       headers: headers[at]!,
-      position: positions![at]!,
-      partition: partitions![at]!,
-      offset: offsets![at]!,
-      timeMs: times![at]!,
+      position: positions[at]!,
+      partition: partitions[at]!,
+      offset: offsets[at]!,
+      version: versions[at]!,
+      timeMs: times[at]!,
     }));
+  return { events, sizes: numbers('sizes') };
 }
 
 export class PostgresStreams implements StreamStore<PostgresClient> {
@@ -71,38 +80,59 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     await this.#query(this.#sql.create, [stream, partitions]);
   }
 
-  async append(stream: string, append: StreamAppend, tx?: PostgresClient): Promise<void> {
+  async append(stream: string, append: StreamAppend, tx?: PostgresClient): Promise<StreamRefusal | undefined> {
     const { query, within, wakeups } = this.#options;
-    await (tx === undefined ? query : within(tx))(...this.#insertion(stream, append));
+    const { events, expectedVersion } = append;
+    const parameters = [
+      stream,
+      JSON.stringify(events.map(({ id, isUnique, key, hash, headers }) => ({ id, isUnique, key, hash, headers }))),
+      `[${events.map((event) => event.body)}]`,
+      append.mayRepeat ? append.id : null,
+      append.partitions,
+      append.isVersioned ? 'true' : null,
+      expectedVersion === undefined ? null : String(expectedVersion),
+    ];
+    let refusal: unknown;
+    try {
+      refusal = (await (tx === undefined ? query : within(tx))(this.#sql.append, parameters))[0]?.['refusal'];
+    } catch (error) {
+      // Above `read committed`, this is how the server reports that the key has changed since the snapshot.
+      if (expectedVersion !== undefined && isConcurrentUpdate(error)) return { kind: 'version', version: undefined };
+      throw error;
+    }
+    if (!isNull(refusal))
+      return refusal === '-1' ? { kind: 'unversioned' } : { kind: 'version', version: Number(refusal) };
     if (tx === undefined) wakeups.notify(streamTopic(stream));
     else wakeups.notifyAfterTransaction(streamTopic(stream), AFTER_TRANSACTION_MS);
-  }
-
-  #insertion(stream: string, { id: appendId, events }: StreamAppend): Parameters<Query> {
-    const { id, key, hash, headers, body } = events[0]!;
-    if (events.length === 1 && appendId === undefined)
-      return [this.#sql.appendOne, [stream, id, key, hash, headers, body]];
-    const fields = JSON.stringify(events.map(({ body: _, ...others }) => others));
-    return [this.#sql.append, [stream, appendId ?? null, fields, `[${events.map((event) => event.body)}]`]];
+    return undefined;
   }
 
   async sequence(stream: string): Promise<boolean> {
     return (await this.#query(this.#sql.sequence, [stream]))[0]?.['more'] === true;
   }
 
-  async load(stream: string, sets: readonly string[]): Promise<StreamState | undefined> {
-    const [row] = await this.#query(this.#sql.load, [stream, JSON.stringify(sets)]);
-    return row && JSON.parse(row['state'] as string);
+  async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
+    const [row] = await this.#query(this.#sql.load, [stream, JSON.stringify(selections)]);
+    return JSON.parse(row!['state'] as string);
   }
 
-  async read(stream: string, { partition, after, limit, sizeMax }: StreamRange): Promise<readonly StoredStreamEvent[]> {
-    const read = async (bodies: 'none' | 'small' | 'fitting', ...size: number[]): Promise<StoredStreamEvent[]> => {
-      const bounds = [after, after + limit, ...size].map(String);
-      return eventsOf((await this.#query(this.#sql.read(partition, bodies), [stream, ...bounds]))[0]!);
-    };
-    if (sizeMax === 0) return read('none');
-    const events = await read('small', Math.floor(sizeMax / limit));
-    return events.some(({ body }) => body === '') ? read('fitting', sizeMax) : events;
+  read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
+    return readBounded(ranges, sizeMax, async (wanted, bodyMax) => {
+      const given = wanted.map(({ partition = -1, after, limit }) => ({
+        lane: partition,
+        after,
+        through: after + limit,
+      }));
+      const longest = Math.max(...wanted.map(({ limit }) => limit));
+      const [row] = await this.#query(this.#sql.read, [stream, given.length, longest, JSON.stringify(given), bodyMax]);
+      return eventsOf(row!);
+    });
+  }
+
+  async find(stream: string, { hash, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
+    const statement = isReversed ? this.#sql.findBefore : this.#sql.findAfter;
+    const [row] = await this.#query(statement, [stream, hash, String(beyond), limit]);
+    return JSON.parse(row!['positions'] as string);
   }
 
   async swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
@@ -126,8 +156,24 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     }
   }
 
-  async trim(stream: string, through: number): Promise<void> {
-    await this.#query(this.#sql.trim, [stream, String(through)]);
+  async trim(stream: string, through: number, headerVersion: number): Promise<void> {
+    await this.#query(this.#sql.trim, [stream, String(through), String(headerVersion)]);
+  }
+
+  async remove(stream: string, head: number, headerVersion: number): Promise<boolean> {
+    return (await this.#query(this.#sql.remove, [stream, String(head), String(headerVersion)])).length > 0;
+  }
+
+  async remind(stream: string, atMs: number): Promise<void> {
+    await this.#options.query(this.#sql.remind, [stream, String(atMs)]);
+  }
+
+  async forget(stream: string, atMs: number): Promise<void> {
+    await this.#options.query(this.#sql.forget, [stream, String(atMs)]);
+  }
+
+  async reminders(): Promise<{ nowMs: number; earliest: StreamReminder[] }> {
+    return JSON.parse((await this.#options.query(this.#sql.reminders))[0]!['found'] as string);
   }
 
   async names(): Promise<readonly string[]> {

@@ -34,6 +34,8 @@ export interface ScanOptions {
   readonly from?: string | undefined;
   readonly to?: string | undefined;
   readonly isReversed?: boolean;
+  /** Orders the keys by their creation, and those of one request by name. */
+  readonly isByAge?: boolean;
   /** Reads the state at this revision instead of the latest. */
   readonly revision?: number;
 }
@@ -97,11 +99,12 @@ export class Directory {
   }
 
   /** Reads keys that start with `prefix`. */
-  async scan(prefix: string, { limit, from = '', to, isReversed, revision: at }: ScanOptions): Promise<Page> {
+  async scan(prefix: string, { limit, from = '', to, isReversed, isByAge, revision: at }: ScanOptions): Promise<Page> {
     const end = to === undefined ? endOf(this.#prefix + prefix) : this.#bytes(prefix + to);
     const options = {
       ...(limit === 0 ? { countOnly: true } : { limit }),
       ...(isReversed && { order: 'descend' as const }),
+      ...(isByAge && { sortBy: 'create' as const }),
       ...(at !== undefined && { revision: at }),
     };
     const range = { from: this.#bytes(prefix + from), to: end };

@@ -1,127 +1,188 @@
-/**
- * The stored format of a stream, and its scripts. A stream has five keys under one hash tag:
- *
- * - `tail`: a hash of `head`, `time`, and `offsets` as JSON.
- * - `events`: a hash. `<partition> <offset>` maps to `<position> <time> <id> <key>`, the headers and the body,
- *   separated by NUL. Keys and JSON text never contain that character.
- * - `order`: a hash. A position maps to the event's field, followed by the id of the append that it is the first of.
- * - `appends`: a set of those ids.
- * - `records`: a hash. `<slot> <set>` maps to `<version> <value>`.
- *
- * A hash takes a whole batch in one command. A Redis stream would need one `XADD` for each event and each index.
- */
-import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
+/** The scripts of event streams. `layout.ts` has the stored format. */
+import { STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES, STREAM_REMINDERS_MAX } from '../../../ports/stream-store.ts';
 import { type Script, scriptOf } from '../client.ts';
+import { OUTDATED, READER, streamScript, WRITER } from './layout.ts';
 
-/** A brace in the name shortens the hash tag, but does so for all keys alike. */
-export const streamKeys = (prefix: string, stream: string): string[] =>
-  ['tail', 'events', 'order', 'appends', 'records'].map((suffix) => `{${prefix}/stream/${stream}}:${suffix}`);
-
-const streamScript = (body: string): Script =>
-  scriptOf(`
-local TAIL, EVENTS, ORDER, APPENDS, RECORDS = unpack(KEYS)
-local function nowMs()
-  local time = redis.call('time')
-  return time[1] * 1000 + math.floor(time[2] / 1000)
-end
--- A full server refuses a script only until its first write, and never refuses a deletion. Consumers must go on.
-local function allowWhenFull() redis.call('hdel', TAIL, '') end
-local function zeros(count) return '[' .. string.rep('0,', count - 1) .. '0]' end
-${body}`);
+const UNLESS_OUTDATED = `if isOutdated() then return '${OUTDATED}' end`;
 
 /** ARGV: the partition count. Returns 1 if the stream is new. */
-export const CREATE: Script = streamScript(`return redis.call('hsetnx', TAIL, 'offsets', zeros(tonumber(ARGV[1])))`);
-
-/** ARGV: the wake-up channel, the stream, the append's id, the partition count, and each event's hash and text. */
-export const APPEND: Script = streamScript(`
-local id = ARGV[3]
-if id ~= '' and redis.call('sismember', APPENDS, id) == 1 then return 0 end
-local head, time, offsets = unpack(redis.call('hmget', TAIL, 'head', 'time', 'offsets'))
-head, time = tonumber(head) or 0, string.format('%d', math.max(tonumber(time) or 0, nowMs()))
-offsets = cjson.decode(offsets or zeros(tonumber(ARGV[4])))
-local suffix = id == '' and '' or ' ' .. id
--- Lua can pass about 8,000 arguments.
-for from = 5, #ARGV, 4000 do
-  local events, order, n = {}, {}, 0
-  for i = from, math.min(#ARGV, from + 3999), 2 do
-    local partition = tonumber(ARGV[i]) % #offsets
-    local offset = offsets[partition + 1] + 1
-    head, offsets[partition + 1], n = head + 1, offset, n + 2
-    local field, position = string.format('%d %d', partition, offset), string.format('%d', head)
-    events[n - 1], events[n] = field, position .. ' ' .. time .. ' ' .. ARGV[i + 1]
-    order[n - 1], order[n] = position, i == 5 and field .. suffix or field
-  end
-  redis.call('hset', EVENTS, unpack(events))
-  redis.call('hset', ORDER, unpack(order))
-end
-if id ~= '' then redis.call('sadd', APPENDS, id) end
-redis.call('hset', TAIL, 'head', string.format('%d', head), 'time', time, 'offsets', cjson.encode(offsets))
--- If this user may not publish, consumers poll.
-redis.pcall('publish', ARGV[1], ARGV[2])
-return 1`);
-
-/** ARGV: the sets. Returns one text with the time, the head, the offsets, and the field and value of each record. */
-export const LOAD: Script = streamScript(`
-local head, offsets = unpack(redis.call('hmget', TAIL, 'head', 'offsets'))
-if not offsets then return '' end
-local reply, wanted = {string.format('%d', nowMs()), head or '0', offsets}, {}
-for _, set in ipairs(ARGV) do wanted[set] = true end
-for _, field in ipairs(redis.call('hkeys', RECORDS)) do
-  if wanted[string.match(field, '^%d+ (.*)$')] then
-    reply[#reply + 1] = field
-    reply[#reply + 1] = redis.call('hget', RECORDS, field)
-  end
-end
-return table.concat(reply, '\\0')`);
+export const CREATE: Script = streamScript(`return call('hsetnx', TAIL, 'offsets', zeros(tonumber(ARGV[1])))`);
 
 /**
- * ARGV: the partition or nothing, \`after\`, \`limit\` and \`sizeMax\`. Returns one text with the field and the value
- * of each event. It fetches a few at a time, so that large bodies are not all loaded.
+ * ARGV: the wake-up channel, the stream, the append's id, the id that it follows, the partition count, whether it is
+ * versioned, the expected version, and each event's hash and text. Returns `stored`, `created`, a refusal, or the
+ * version that conflicts. It reads everything before it writes, so a full server refuses it whole.
  */
-export const READ: Script = streamScript(`
-local partition, after, limit, sizeMax = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])
-local fields = {}
-for i = 1, limit do fields[i] = string.format(partition == '' and '%s%d' or '%s %d', partition, after + i) end
-if partition == '' then
-  for i, entry in ipairs(redis.call('hmget', ORDER, unpack(fields))) do fields[i] = entry and string.match(entry, '^%d+ %d+') or '' end
+export const APPEND: Script = streamScript(`${UNLESS_OUTDATED}${WRITER}
+local id, follows, expected = ARGV[3], ARGV[4], tonumber(ARGV[7])
+local producer, number = string.sub(id, 1, 16), string.sub(id, 17)
+local last = id ~= '-' and call('get', named('producer', producer))
+if last and tonumber(last, 16) >= tonumber(number, 16) then return 'stored' end
+if follows ~= '' and follows ~= producer .. (last or '') then return 'early' end
+local head, time, stored, isVersioned = unpack(call('hmget', TAIL, 'head', 'time', 'offsets', 'versioned'))
+if not head then isVersioned = ARGV[6] == '1'
+elseif ARGV[6] == '1' and not isVersioned then return 'unversioned' end
+head, time = tonumber(head) or 0, format('%d', math.max(tonumber(time) or 0, nowMs()))
+local offsets, marker, versions, ids = cjson.decode(stored or zeros(tonumber(ARGV[5]))), id, {}, {}
+local first = head + 1
+for i = 8, #ARGV, 2 do
+  local unique, eventId, key = string.match(ARGV[i + 1], '^(.) (%S+) (%Z*)')
+  if unique == '-' or call('exists', named('id', eventId)) == 0 then
+    local version = 0
+    if isVersioned then
+      version = versions[key] or tonumber(call('get', named('version', key))) or 0
+      if expected and head < first and version ~= expected then return format('%d', version) end
+      version = version + 1
+      versions[key] = version
+    end
+    if unique ~= '-' then ids[#ids + 1] = eventId end
+    local partition = tonumber(ARGV[i]) % #offsets
+    local offset = offsets[partition + 1] + 1
+    head, offsets[partition + 1] = head + 1, offset
+    add(head, partition, offset, format('%d %d %s %d %s ', partition, offset, time, version, marker), ARGV[i + 1], key)
+    marker = '-'
+  end
 end
-local reply, n, size = {}, 0, 0
-for from = 1, limit, 32 do
-  for i, value in ipairs(redis.call('hmget', EVENTS, unpack(fields, from, math.min(limit, from + 31)))) do
+if head < first then return 'stored' end
+flush()
+for key, version in pairs(versions) do call('set', named('version', key), format('%d', version)) end
+for _, eventId in ipairs(ids) do call('set', named('id', eventId), '1') end
+if id ~= '-' then call('set', named('producer', producer), number) end
+if isVersioned and first == 1 then call('hset', TAIL, 'versioned', '1') end
+call('hset', TAIL, 'head', format('%d', head), 'time', time, 'offsets', cjson.encode(offsets))
+-- If this user may not publish, consumers poll.
+redis.pcall('publish', ARGV[1], ARGV[2])
+return stored and 'stored' or 'created'`);
+
+/** Moves the oldest events of format 1, as many as take a few milliseconds. Returns 1 if more are left. */
+export const UPGRADE: Script = streamScript(`${WRITER}
+allowWhenFull()
+local head, size, moved = tonumber(call('hget', TAIL, 'head')) or 0, 0, {}
+for position = head - call('hlen', OLD_ORDER) + 1, head do
+  local entry = call('hget', OLD_ORDER, format('%d', position))
+  local field, partition, offset, appendId = string.match(entry, '^((%d+) (%d+)) ?(.*)$')
+  local time, text = string.match(call('hget', OLD_EVENTS, field), '^%d+ (%d+) (.*)$')
+  add(position, tonumber(partition), tonumber(offset), field .. ' ' .. time .. ' 0 - ', '- ' .. text, string.match(text, '^%S+ (%Z*)'))
+  moved[#moved + 1], size = {format('%d', position), field, appendId}, size + #text
+  if #moved == ${STREAM_PAGE_MAX} or size > ${STREAM_READ_MAX_BYTES} then break end
+end
+flush()
+for _, each in ipairs(moved) do
+  call('hdel', OLD_ORDER, each[1])
+  call('hdel', OLD_EVENTS, each[2])
+  call('srem', OLD_APPENDS, each[3])
+end
+return call('exists', OLD_ORDER)`);
+
+/**
+ * ARGV: the selections as JSON. Returns one text with the time, the head, the offsets, whether the stream is versioned,
+ * and the field and value of each record.
+ */
+export const LOAD: Script = streamScript(`${UNLESS_OUTDATED}
+local head, offsets, isVersioned = unpack(call('hmget', TAIL, 'head', 'offsets', 'versioned'))
+local reply = {format('%d', nowMs()), head or '0', offsets or '[]', isVersioned or '0'}
+for _, wanted in ipairs(cjson.decode(ARGV[1])) do
+  local fields, known = {}, format('%d ', wanted.known or 0)
+  if wanted.slots then
+    for i, slot in ipairs(wanted.slots) do fields[i] = format('%d ', slot) .. wanted.set end
+  else
+    for slot = 0, #cjson.decode(offsets or '[]') do fields[slot + 1] = format('%d ', slot) .. wanted.set end
+  end
+  for i, value in ipairs(#fields > 0 and call('hmget', RECORDS, unpack(fields)) or {}) do
     if value then
-      local headerEnd = string.find(value, '\\0', string.find(value, '\\0', 1, true) + 1, true)
-      size = size + #value - headerEnd
-      if sizeMax == 0 then value = string.sub(value, 1, headerEnd)
-      elseif size > sizeMax and n > 0 then return table.concat(reply, '\\0') end
-      reply[n + 1], reply[n + 2], n = fields[from + i - 1], value, n + 2
+      reply[#reply + 1] = fields[i]
+      reply[#reply + 1] = string.sub(value, 1, #known) == known and known or value
     end
   end
 end
 return table.concat(reply, '\\0')`);
 
-/** ARGV: the wake-up channel or nothing, the stream, and each write's field, expected version and text. */
-export const SWAP: Script = streamScript(`
-allowWhenFull()
-local applied = {}
-for i = 3, #ARGV, 3 do
-  local isExpected = string.match(redis.call('hget', RECORDS, ARGV[i]) or '0', '^%d+') == ARGV[i + 1]
-  if isExpected and ARGV[i + 2] == '' then redis.call('hdel', RECORDS, ARGV[i])
-  elseif isExpected then redis.call('hset', RECORDS, ARGV[i], ARGV[i + 2]) end
-  applied[#applied + 1] = isExpected and '1' or '0'
-end
-if ARGV[1] ~= '' then redis.pcall('publish', ARGV[1], ARGV[2]) end
-return table.concat(applied)`);
+/** ARGV: `sizeMax`, and each range's partition or nothing, `after` and `limit`. Returns one text. */
+export const READ: Script = streamScript(`${UNLESS_OUTDATED}${READER}
+local positions, reply = {}, {}
+for i = 2, #ARGV, 3 do addPositions(positions, ARGV[i], tonumber(ARGV[i + 1]), tonumber(ARGV[i + 2])) end
+read(reply, positions, tonumber(ARGV[1]))
+return table.concat(reply, '\\0')`);
 
-/** ARGV: the last position. */
-export const TRIM: Script = streamScript(`
-local positions, fields = {}, {''}
-for i = 1, ${STREAM_PAGE_MAX} do positions[i] = string.format('%d', tonumber(ARGV[1]) + 1 - i) end
-for _, entry in ipairs(redis.call('hmget', ORDER, unpack(positions))) do
-  if entry then
-    local field, id = string.match(entry, '^(%d+ %d+) ?(.*)$')
-    fields[#fields + 1] = field
-    if id ~= '' then redis.call('srem', APPENDS, id) end
+/** ARGV: the key, `beyond`, `limit`, and 1 to go backwards. Returns the positions, separated by commas. */
+export const FIND: Script = streamScript(`${UNLESS_OUTDATED}
+local key, beyond, limit, step = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3]), ARGV[4] == '1' and -1 or 1
+local directory, found = named('keys', key), {}
+-- Only the oldest of the renamed lists can have fewer positions than a page.
+local lists = call('zrangebyscore', directory, ARGV[2], '+inf', 'limit', 0, step == 1 and 2 or 1)
+lists[#lists + 1] = ''
+if step == -1 then lists = {lists[1], unpack(call('zrevrangebyscore', directory, '(' .. ARGV[2], '-inf', 'limit', 0, 1))} end
+for _, last in ipairs(lists) do
+  local positions = call('lrange', named('key' .. last, key), 0, -1)
+  for i = step == 1 and 1 or #positions, step == 1 and #positions or 1, step do
+    if (tonumber(positions[i]) - beyond) * step > 0 then found[#found + 1] = positions[i] end
+    if #found == limit then return table.concat(found, ',') end
   end
 end
-redis.call('hdel', EVENTS, unpack(fields))
-return redis.call('hdel', ORDER, unpack(positions))`);
+return table.concat(found, ',')`);
+
+/**
+ * ARGV: the wake-up channel or nothing, the stream, and each write's field, expected version, text, and range to read.
+ * Returns a list with 0, 1 or the text of the events for each write.
+ */
+export const SWAP: Script = streamScript(`${READER}
+allowWhenFull()
+local results, size = {}, 0
+for i = 3, #ARGV, 4 do
+  local isExpected = string.match(call('hget', RECORDS, ARGV[i]) or '0', '^%d+') == ARGV[i + 1]
+  if isExpected and ARGV[i + 2] == '' then call('hdel', RECORDS, ARGV[i])
+  elseif isExpected then call('hset', RECORDS, ARGV[i], ARGV[i + 2]) end
+  local reply = {}
+  if isExpected and ARGV[i + 3] ~= '' and size < ${STREAM_READ_MAX_BYTES} then
+    local positions, partition, after, limit = {}, string.match(ARGV[i + 3], '^(%d*) (%d+) (%d+)$')
+    addPositions(positions, partition, tonumber(after), tonumber(limit))
+    size = size + read(reply, positions, ${STREAM_READ_MAX_BYTES})
+  end
+  results[#results + 1] = #reply > 0 and table.concat(reply, '\\0') or isExpected and '1' or '0'
+end
+if ARGV[1] ~= '' then redis.pcall('publish', ARGV[1], ARGV[2]) end
+return results`);
+
+/** ARGV: the last position, and the header's version. */
+export const TRIM: Script = streamScript(`${UNLESS_OUTDATED}${READER}
+if not hasHeader(ARGV[2]) then return 0 end
+allowWhenFull()
+local through, positions, old = tonumber(ARGV[1]), {}, {}
+addPositions(positions, '', math.max(0, through - ${STREAM_PAGE_MAX}), math.min(through, ${STREAM_PAGE_MAX}))
+read(old, positions, 0)
+local offsets = cjson.decode(call('hget', TAIL, 'offsets') or '[]')
+local function deleteIf(name, value) if call('get', name) == value then call('del', name) end end
+for i = 1, #old, 2 do
+  local position = old[i]
+  local partition, offset, version, appendId, unique, id, key = string.match(old[i + 1], '^(%d+) (%d+) %d+ (%d+) (%S+) (.) (%S+) (%Z*)')
+  partition, offset = tonumber(partition), tonumber(offset)
+  call('hdel', bucketKey(tonumber(position)), position, 'b' .. position)
+  if offset % PART == 0 or offset == offsets[partition + 1] then call('del', partKey(partition, floor((offset - 1) / PART))) end
+  local oldest = call('zrange', named('keys', key), 0, 0)[1]
+  call('lrem', named('key' .. (oldest or ''), key), 1, position)
+  if oldest == position then call('zrem', named('keys', key), oldest) end
+  if version ~= '0' then deleteIf(named('version', key), version) end
+  if unique ~= '-' then call('del', named('id', id)) end
+  if appendId ~= '-' then deleteIf(named('producer', string.sub(appendId, 1, 16)), string.sub(appendId, 17)) end
+end
+return 1`);
+
+/** ARGV: the head, and the header's version. */
+export const REMOVE: Script = streamScript(`
+if (call('hget', TAIL, 'head') or '0') ~= ARGV[1] or not hasHeader(ARGV[2]) then return 0 end
+call('hdel', RECORDS, '0 header')
+return call('del', TAIL)`);
+
+/** KEYS: the list of streams. ARGV: the stream. */
+export const UNLIST: Script = scriptOf(`return redis.call('hdel', KEYS[1], ARGV[1])`);
+
+/** KEYS: the reminders, a sorted set. ARGV: the time, the stream, and 1 to add it. The deletion lets a full server add. */
+export const REMIND: Script = scriptOf(`
+local member = ARGV[1] .. ' ' .. ARGV[2]
+redis.call('zrem', KEYS[1], member)
+return ARGV[3] == '1' and redis.call('zadd', KEYS[1], ARGV[1], member) or 0`);
+
+/** KEYS: the reminders. Returns the time, and the earliest members. */
+export const REMINDERS: Script = scriptOf(`
+local time = redis.call('time')
+return {string.format('%d', time[1] * 1000 + math.floor(time[2] / 1000)), unpack(redis.call('zrange', KEYS[1], 0, ${STREAM_REMINDERS_MAX - 1}))}`);

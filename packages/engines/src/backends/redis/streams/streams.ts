@@ -1,9 +1,13 @@
-/** Event streams in Redis. Each call is one script. `scripts.ts` has the stored format. */
+/** Event streams in Redis. Each call is one script. `layout.ts` has the stored format. */
 import type {
   StoredStreamEvent,
   StreamAppend,
+  StreamKeySearch,
   StreamRange,
   StreamRecord,
+  StreamRefusal,
+  StreamReminder,
+  StreamSelection,
   StreamState,
   StreamStore,
   StreamWrite,
@@ -14,6 +18,7 @@ import type { ReleaseSubscription } from '../../support/release-subscription.ts'
 import type { Run, Script } from '../client.ts';
 import { QueueDirectory } from '../queues/directory.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
+import { OUTDATED, streamKeys } from './layout.ts';
 import * as scripts from './scripts.ts';
 
 /** Splits a text at its first space. */
@@ -22,36 +27,68 @@ function splitNumber(text: string): [number, string] {
   return [Number(text.slice(0, space)), text.slice(space + 1)];
 }
 
-function eventOf(field: string, fields: string, headers: string, body: string): StoredStreamEvent {
-  const [partition, offset] = splitNumber(field);
-  const [position, afterPosition] = splitNumber(fields);
-  const [timeMs, rest] = splitNumber(afterPosition);
-  const space = rest.indexOf(' ');
-  const [id, key] = [rest.slice(0, space), rest.slice(space + 1)];
-  return { id, key, body, headers, position, partition, offset: Number(offset), timeMs };
+const FIELDS = /^(\d+) (\d+) (\d+) (\d+) \S+ . (\S+) (.*)$/s;
+
+function eventsOf(text: string): StoredStreamEvent[] {
+  const parts = text.split('\0');
+  const events: StoredStreamEvent[] = [];
+  for (let at = 0; at + 3 < parts.length; at += 4) {
+    const [, partition, offset, timeMs, version, id, key] = FIELDS.exec(parts[at + 1]!)!;
+    events.push({
+      id: id!,
+      key: key!,
+      headers: parts[at + 2]!,
+      body: parts[at + 3]!,
+      position: Number(parts[at]),
+      partition: Number(partition),
+      offset: Number(offset),
+      version: Number(version),
+      timeMs: Number(timeMs),
+    });
+  }
+  return events;
 }
 
+const rangeArguments = ({ partition, after, limit }: StreamRange): string[] =>
+  [partition ?? '', after, limit].map(String);
+
 export class RedisStreams implements StreamStore {
+  readonly pipelines: boolean = true;
   readonly #run: Run;
   readonly #prefix: string;
+  /** The name of the wake-up channel, and of the list of streams. */
   readonly #channel: string;
+  readonly #reminders: string;
   readonly #directory: QueueDirectory;
   readonly #subscriber: RedisSubscriber | undefined;
   #subscription: ReleaseSubscription | undefined;
   /** Without a subscriber, this wakes at least the consumers of this coordinator. */
   readonly #local = new Notifier();
+  /** The streams that are being moved from format 1. */
+  readonly #upgrades = new Map<string, Promise<void>>();
 
   constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
     this.#run = run;
     this.#prefix = prefix;
     this.#channel = `{${prefix}}:streams`;
-    const keyOf = (stream: string): string => scripts.streamKeys(prefix, stream)[0]!;
-    this.#directory = new QueueDirectory(env, run, prefix, { key: `{${prefix}}:streams`, keyOf });
+    this.#reminders = `{${prefix}}:stream-reminders`;
+    const keyOf = (stream: string): string => streamKeys(prefix, stream)[0]!;
+    this.#directory = new QueueDirectory(env, run, prefix, { key: this.#channel, keyOf });
     this.#subscriber = subscriber;
   }
 
   async #call(script: Script, stream: string, args: string[]): Promise<string> {
-    return String(await this.#run(script, scripts.streamKeys(this.#prefix, stream), args));
+    const reply = String(await this.#run(script, streamKeys(this.#prefix, stream), args));
+    if (reply !== OUTDATED) return reply;
+    const upgrade = this.#upgrades.get(stream) ?? this.#upgrade(stream).finally(() => this.#upgrades.delete(stream));
+    this.#upgrades.set(stream, upgrade);
+    await upgrade;
+    return this.#call(script, stream, args);
+  }
+
+  async #upgrade(stream: string): Promise<void> {
+    await this.remind(stream, 0);
+    while ((await this.#call(scripts.UPGRADE, stream, [])) === '1');
   }
 
   async create(stream: string, partitions: number): Promise<void> {
@@ -59,50 +96,90 @@ export class RedisStreams implements StreamStore {
     await this.#directory.register(stream, true);
   }
 
-  async append(stream: string, { id: appendId = '', partitions, events }: StreamAppend): Promise<void> {
-    const args = [this.#channel, stream, appendId, String(partitions)];
-    for (const { id, key, hash, headers, body } of events) args.push(String(hash), `${id} ${key}\0${headers}\0${body}`);
-    await this.#call(scripts.APPEND, stream, args);
+  async append(stream: string, append: StreamAppend): Promise<StreamRefusal | undefined> {
+    const { follows = '', partitions, isVersioned, expectedVersion = '' } = append;
+    const args = [this.#channel, stream, append.mayRepeat ? append.id : '-', follows, String(partitions)];
+    args.push(isVersioned ? '1' : '', String(expectedVersion));
+    for (const { id, isUnique, key, hash, headers, body } of append.events)
+      args.push(String(hash), `${isUnique ? 'u' : '-'} ${id} ${key}\0${headers}\0${body}`);
+    const reply = await this.#call(scripts.APPEND, stream, args);
+    if (reply === 'early' || reply === 'unversioned') return { kind: reply };
+    if (reply !== 'stored' && reply !== 'created') return { kind: 'version', version: Number(reply) };
     this.#local.notify(stream);
-    await this.#directory.register(stream, false);
+    await this.#directory.register(stream, reply === 'created');
+    return undefined;
   }
 
-  async load(stream: string, sets: readonly string[]): Promise<StreamState | undefined> {
-    const [nowMs, head, offsets, ...rest] = (await this.#call(scripts.LOAD, stream, [...sets])).split('\0');
-    if (offsets === undefined) return undefined;
+  async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
+    const reply = await this.#call(scripts.LOAD, stream, [JSON.stringify(selections)]);
+    const [nowMs, head, offsets, isVersioned, ...rest] = reply.split('\0');
     const records: StreamRecord[] = [];
     for (let at = 0; at < rest.length; at += 2) {
-      const [[slot, set], [version, value]] = [splitNumber(rest[at]!), splitNumber(rest[at + 1]!)];
+      const [slot, set] = splitNumber(rest[at]!);
+      const [version, value] = splitNumber(rest[at + 1]!);
       records.push({ set, slot, version, value });
     }
-    return { nowMs: Number(nowMs), head: Number(head), offsets: JSON.parse(offsets), hasUnsequenced: false, records };
+    return {
+      nowMs: Number(nowMs),
+      head: Number(head),
+      offsets: JSON.parse(offsets!),
+      isVersioned: isVersioned === '1',
+      hasUnsequenced: false,
+      records,
+    };
   }
 
-  async read(stream: string, { partition, after, limit, sizeMax }: StreamRange): Promise<readonly StoredStreamEvent[]> {
-    const parts = (await this.#call(scripts.READ, stream, [partition ?? '', after, limit, sizeMax].map(String))).split(
-      '\0',
-    );
-    const events: StoredStreamEvent[] = [];
-    for (let at = 0; at + 3 < parts.length; at += 4)
-      events.push(eventOf(parts[at]!, parts[at + 1]!, parts[at + 2]!, parts[at + 3]!));
-    return events;
+  async read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
+    return eventsOf(await this.#call(scripts.READ, stream, [String(sizeMax), ...ranges.flatMap(rangeArguments)]));
   }
 
-  async swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
+  async find(stream: string, { key, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
+    const args = [key, String(beyond), String(limit), isReversed ? '1' : ''];
+    return JSON.parse(`[${await this.#call(scripts.FIND, stream, args)}]`);
+  }
+
+  async swap(
+    stream: string,
+    writes: readonly StreamWrite[],
+    wakes: boolean,
+  ): Promise<readonly (boolean | readonly StoredStreamEvent[])[]> {
     const args = [wakes ? this.#channel : '', stream];
-    for (const { set, slot, expected, version, value } of writes)
+    for (const { set, slot, expected, version, value, thenRead } of writes) {
       args.push(`${slot} ${set}`, String(expected), value === undefined ? '' : `${version} ${value}`);
-    const applied = await this.#call(scripts.SWAP, stream, args);
+      args.push(thenRead === undefined ? '' : rangeArguments(thenRead).join(' '));
+    }
+    const results = (await this.#run(scripts.SWAP, streamKeys(this.#prefix, stream), args)) as unknown[];
     if (wakes) this.#local.notify(stream);
-    return Array.from(applied, (digit) => digit === '1');
+    return results.map(String).map((text) => (text.length === 1 ? text === '1' : eventsOf(text)));
   }
 
-  async trim(stream: string, through: number): Promise<void> {
-    await this.#call(scripts.TRIM, stream, [String(through)]);
+  async trim(stream: string, through: number, headerVersion: number): Promise<void> {
+    await this.#call(scripts.TRIM, stream, [String(through), String(headerVersion)]);
+  }
+
+  async remove(stream: string, head: number, headerVersion: number): Promise<boolean> {
+    if ((await this.#call(scripts.REMOVE, stream, [String(head), String(headerVersion)])) !== '1') return false;
+    await this.#run(scripts.UNLIST, [this.#channel], [stream]);
+    // Another process may have created it again meanwhile.
+    if ((await this.load(stream, [])).offsets.length > 0) await this.#directory.register(stream, true);
+    return true;
   }
 
   names(): Promise<readonly string[]> {
     return this.#directory.names();
+  }
+
+  async remind(stream: string, atMs: number): Promise<void> {
+    await this.#run(scripts.REMIND, [this.#reminders], [String(atMs), stream, '1']);
+  }
+
+  async forget(stream: string, atMs: number): Promise<void> {
+    await this.#run(scripts.REMIND, [this.#reminders], [String(atMs), stream, '0']);
+  }
+
+  async reminders(): Promise<{ nowMs: number; earliest: StreamReminder[] }> {
+    const [nowMs, ...members] = ((await this.#run(scripts.REMINDERS, [this.#reminders])) as unknown[]).map(String);
+    return { nowMs: Number(nowMs), earliest: members.map(splitNumber).map(([atMs, stream]) => ({ stream, atMs })) };
   }
 
   async *wakeups(stream: string, signal: AbortSignal): AsyncGenerator<void, void> {

@@ -1,7 +1,8 @@
 /** One claim of a partition: reads its next events, runs the handler, and decides on the cursor that ends the claim. */
+import type { AsyncLocalStorage } from 'node:async_hooks';
 import { Renewal } from '@quorate/env/async';
 import { Instant, type OwnContext } from '@quorate/patterns/base';
-import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
+import type { StoredStreamEvent, StreamRange } from '../../../ports/stream-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { HandlerRun } from '../../../runtime/handlers/handlers.ts';
@@ -11,8 +12,8 @@ import { Operation, type OperationCall } from '../../../runtime/tracing/operatio
 import { type QueueSchema, validated } from '../../queue/schema.ts';
 import { eventOf, headersOf, type StreamBatchHandler, type StreamEvent, type StreamHandler } from '../events.ts';
 import type { ConsumeSettings } from '../options.ts';
-import { consecutive } from '../reader.ts';
-import { type Log, READ_MAX_BYTES, trimmedError } from '../storage/log.ts';
+import { consecutive } from '../reading/reader.ts';
+import { type Log, trimmedError } from '../storage/log.ts';
 import { type Cursor, cursorsOf, movedTo, renewalsOf, type Versioned, writeOf } from '../storage/records.ts';
 import type { Upkeep } from '../storage/upkeep.ts';
 import { Failures } from './failures.ts';
@@ -25,6 +26,17 @@ const CRASHES_MAX = 5;
 /** Single events are acknowledged after this time, even if their batch has more. It bounds what a crash repeats. */
 const ACKNOWLEDGE_MS = 1000;
 const RETRY_MS = 250;
+
+// Undefined where the module is missing, as in a browser. A static import would make the whole package fail to load.
+const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+/** The batch whose handler the current code runs in. */
+const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage();
+
+/** The events that a claim of this cursor is for. `last` is the last offset of its partition. */
+export function rangeOf({ slot, value }: Versioned<Cursor>, last: number, { sizeMax }: ConsumeSettings): StreamRange {
+  const most = value.singleThrough === undefined ? Math.min(sizeMax, value.sizeMax ?? sizeMax) : 1;
+  return { partition: slot, after: value.offset, limit: Math.min(most, last - value.offset) };
+}
 
 /** What a consumer and its batches share. */
 export interface ConsumerConfig<Tx> {
@@ -45,8 +57,11 @@ export interface Claim {
   /** A moment before the store's clock showed `nowMs`. The claim lasts `ttlMs` from then at least. */
   readonly sentAt: Instant;
   readonly nowMs: number;
-  /** The last offset of the partition. */
-  readonly last: number;
+  readonly range: StreamRange;
+  /** The events of the range, if the store has returned them with the claim. */
+  readonly events: readonly StoredStreamEvent[] | undefined;
+  /** Older events are passed over. */
+  readonly notBeforeMs: number | undefined;
   readonly turn: SuspectTurn | undefined;
 }
 
@@ -104,6 +119,11 @@ export class Batch<Tx> implements HandlerRun {
     return this.#transaction?.mayBeCommitted !== true;
   }
 
+  /** Whether the caller may be this batch's handler, which would wait for itself if it awaited the batch. */
+  get mayBeCaller(): boolean {
+    return this.outcome === undefined && (current === undefined || current.getStore() === this);
+  }
+
   /** Aborts the handler's signal. Its rejection then does not count as a failure. */
   interrupt(reason: unknown): void {
     this.#controller.abort(reason);
@@ -146,7 +166,9 @@ export class Batch<Tx> implements HandlerRun {
   async #renew(): Promise<number | undefined> {
     const { log, group, settings } = this.#config;
     const { set, slot, version } = this.cursor;
-    const snapshot = await log.load([cursorsOf(group), renewalsOf(group)]);
+    const snapshot = await log.load(
+      [cursorsOf(group), renewalsOf(group)].map((each) => ({ set: each, slots: [slot] })),
+    );
     if (snapshot.record(set, slot).version !== version) return 0;
     const renewal = { version, untilMs: snapshot.state.nowMs + settings.ttlMs };
     const [isApplied] = await log.swap([writeOf(log.context.env, snapshot.record(renewalsOf(group), slot), renewal)]);
@@ -164,6 +186,8 @@ export class Batch<Tx> implements HandlerRun {
         this.#progress,
         trimmedError(log.name, `unread events of partition ${this.cursor.slot}`),
       );
+    const lastEarly = events.findLast(({ timeMs }) => timeMs < (this.#claim.notBeforeMs ?? Number.NEGATIVE_INFINITY));
+    if (lastEarly !== undefined) return movedTo(this.cursor.value, lastEarly.offset);
     if (crashes >= CRASHES_MAX)
       return this.#failures.poison(
         this.#progress,
@@ -182,12 +206,10 @@ export class Batch<Tx> implements HandlerRun {
 
   /** Returns undefined after a failure, which is not the fault of an event. */
   async #read(): Promise<readonly StoredStreamEvent[] | undefined> {
-    const { log, settings } = this.#config;
-    const { slot: partition, value } = this.cursor;
-    const limit = Math.min(value.singleThrough === undefined ? settings.sizeMax : 1, this.#claim.last - value.offset);
+    const { log } = this.#config;
+    const { range } = this.#claim;
     try {
-      const events = await log.read({ partition, after: value.offset, limit, sizeMax: READ_MAX_BYTES });
-      return consecutive(events, ({ offset }) => offset - value.offset);
+      return consecutive(this.#claim.events ?? (await log.read([range])), ({ offset }) => offset - range.after);
     } catch (error) {
       this.#failures.warnOfRequest(error);
       await sleepUnlessAborted(log.context.env, RETRY_MS, this.#draining);
@@ -278,7 +300,11 @@ export class Batch<Tx> implements HandlerRun {
     await context.handlers.run(this, (invoke) => {
       if (!this.#mayCall) return undefined;
       const run = async (): Promise<void> => {
-        await awaitOutcome(context.env, 'the handler', await invoke(call));
+        await awaitOutcome(
+          context.env,
+          'the handler',
+          await invoke(current === undefined ? call : () => current.run(this, call)),
+        );
         await this.#transaction?.ended();
         this.#offset = events.at(-1)!.offset;
       };
@@ -287,7 +313,12 @@ export class Batch<Tx> implements HandlerRun {
       const operation: OperationCall<'stream.consume'> = {
         engine: context.backend.name,
         name: log.name,
-        ...{ group, id, partition, position, count: events.length, attempt: this.#attempt },
+        group,
+        id,
+        partition,
+        position,
+        count: events.length,
+        attempt: this.#attempt,
         traceContext: headersOf(events[0]!).trace,
       };
       return CONSUME.trace(operation, () =>

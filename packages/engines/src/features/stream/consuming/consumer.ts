@@ -1,50 +1,65 @@
 /**
- * The loop of one consumer. In each round it loads the group's cursors, and with one request stores the outcomes of its
+ * The loop of one consumer. In each round it loads some of the group's cursors, and with one request stores the outcomes of its
  * finished batches and claims the next ones. A claim lasts for one batch, so groups have no membership to rebalance.
  */
-import { WakeableWait } from '@quorate/env/async';
+import { after, WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
 import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
-import type { StreamWrite } from '../../../ports/stream-store.ts';
+import { STREAM_HEADER, type StoredStreamEvent, type StreamWrite } from '../../../ports/stream-store.ts';
 import { PendingSet } from '../../../runtime/async/pending-set.ts';
 import { backoff } from '../../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { followWakeups } from '../../../runtime/async/wakeups.ts';
 import type { Context } from '../../../runtime/context.ts';
-import { isOutage } from '../../../runtime/errors/classify.ts';
+import { isOutage, isTransient } from '../../../runtime/errors/classify.ts';
+import { invalid } from '../../../runtime/errors/engine-error.ts';
 import type { SuspectTurn } from '../../../runtime/handlers/suspects.ts';
 import type { Holding } from '../../../runtime/holdings.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { join } from '../groups.ts';
+import { join, rejoin } from '../groups.ts';
 import {
   type Cursor,
   cursorsOf,
   type Group,
+  idOf,
+  REMOVED,
   type Request,
   renewalsOf,
   type Snapshot,
   type Versioned,
   writeOf,
 } from '../storage/records.ts';
-import { Batch, type ConsumerConfig } from './batch.ts';
+import { removalsOf } from '../storage/removal.ts';
+import { Batch, type ConsumerConfig, rangeOf } from './batch.ts';
+import { CatchUp } from './catch-up.ts';
 import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isOutnumbered, mustShare } from './claims.ts';
+import { KnownCursors } from './known-cursors.ts';
 
 /** A running consumer, from {@link Stream.consume} or {@link Stream.consumeBatches}. */
 export interface StreamConsumer extends AsyncDisposable {
   /**
-   * Stops taking events, and resolves when the running handlers have finished and the group's position is stored. Do
-   * not await it inside a handler. `shared.close()` stops all consumers.
+   * Stops taking events, and resolves when the running handlers have finished and the group's position is stored. Inside
+   * one of those handlers, it waits for that handler only for a second. `shared.close()` stops all consumers.
    */
   stop(): Promise<void>;
+  /**
+   * Stops when the group has handled every event that was committed before this call, and resolves then. It is for
+   * scripts and tests. It waits for retries and while the group is paused. It rejects with the reason `group-stopped` if a
+   * partition needs an operator, and with `closed` if the consumer is stopped earlier.
+   *
+   * @example
+   * await orders.consume('totals', project).stopWhenCaughtUp();
+   */
+  stopWhenCaughtUp(): Promise<void>;
 }
 
 /** The consumers of one coordinator. */
 class Consumers {
-  readonly all = new PendingSet<StreamConsumer>();
+  readonly all = new PendingSet<{ drain(): void }>();
 
   constructor({ shutdown }: Context<unknown>) {
     const drain = (): void => {
-      for (const consumer of this.all) void consumer.stop();
+      for (const consumer of this.all) consumer.drain();
     };
     shutdown.join({ drain, running: { jobsMs: this.all } });
   }
@@ -52,6 +67,8 @@ class Consumers {
 
 /** The pause before a cursor is tried again that a transaction has locked, or whose suspect has to wait. */
 const BLOCKED_MS = 250;
+/** A handler that is still running this long after its call of `stop()` is taken to be awaiting it. */
+const OWN_STOP_MS = 1000;
 
 /** A cursor's new value. With a claim, it starts a batch. */
 interface Change {
@@ -72,7 +89,10 @@ export class Consumer<Tx> implements StreamConsumer {
   readonly #pause: WakeableWait;
   readonly #draining = new AbortController();
   readonly #done: Promise<void>;
-  #hasJoined = false;
+  readonly #cursors: KnownCursors;
+  /** As of the latest round. Undefined until the consumer has joined it. */
+  #group: Group | undefined;
+  #catchUp: CatchUp<Tx> | undefined;
   /** When to start the next round. */
   #roundAt: number = Number.NEGATIVE_INFINITY;
   /** Whether new events are likely, so that numbering them first saves a request. */
@@ -88,12 +108,13 @@ export class Consumer<Tx> implements StreamConsumer {
       this.#onStarted = resolve;
     });
     this.#id = randomId(context.env);
+    this.#cursors = new KnownCursors(config.group, this.#id);
     this.#pause = new WakeableWait(context.env);
     // As a holding, the consumer is interrupted by `close()` and SIGTERM, and is released when their time is up.
     const holding: Holding = {
       name: `the partitions of stream ${name}`,
       interrupt: (reason) => {
-        void this.stop();
+        this.drain();
         for (const batch of this.#batches.values()) batch.interrupt(reason);
       },
       release: () => {
@@ -123,10 +144,30 @@ export class Consumer<Tx> implements StreamConsumer {
     return this.#draining.signal;
   }
 
-  stop(): Promise<void> {
+  drain(): void {
     this.#draining.abort();
     this.#pause.wake();
-    return this.#done;
+  }
+
+  stop(): Promise<void> {
+    this.drain();
+    const caller = [...this.#batches.values()].find((batch) => batch.mayBeCaller);
+    if (caller === undefined) return this.#done;
+    // A handler that has only started the stop ends soon, and then the caller should wait like any other.
+    return new Promise((resolve) => {
+      const timer = after(this.#config.log.context.env, OWN_STOP_MS, () => caller.outcome ?? resolve());
+      void this.#done.finally(() => timer[Symbol.dispose]()).then(resolve);
+    });
+  }
+
+  async stopWhenCaughtUp(): Promise<void> {
+    if ([...this.#batches.values()].some((batch) => batch.mayBeCaller))
+      throw invalid('stopWhenCaughtUp() would wait for the handler that has called it: call stop() there');
+    const catchUp = this.#catchUp ?? new CatchUp(this.#config.log, this.#config.group);
+    this.#catchUp = catchUp;
+    this.#onDue();
+    await this.#done;
+    catchUp.throwUnlessReached();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -161,6 +202,11 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#pause.wake();
   };
 
+  readonly #onDue = (): void => {
+    this.#cursors.doubt('all');
+    this.#startRound();
+  };
+
   async #loop(): Promise<void> {
     const { log, upkeep } = this.#config;
     const { env, shutdown } = log.context;
@@ -169,7 +215,7 @@ export class Consumer<Tx> implements StreamConsumer {
     await undefined;
     for (let failures = 0; !shutdown.closed.aborted && (this.#isWorking || this.#batches.size > 0); ) {
       const roundAt = this.#room > 0 || this.#batches.size > this.#running ? this.#roundAt : Infinity;
-      const upkeepAt = this.#isWorking && this.#hasJoined ? upkeep.dueAt : Infinity;
+      const upkeepAt = this.#isWorking && this.#group !== undefined ? upkeep.dueAt : Infinity;
       if (this.#now >= upkeepAt) this.#keepUp();
       else if (this.#now < roundAt) await this.#pause.until(Math.min(roundAt, upkeepAt));
       else if (await this.#tryRound()) failures = 0;
@@ -185,12 +231,17 @@ export class Consumer<Tx> implements StreamConsumer {
   async #tryRound(): Promise<boolean> {
     const { log, group, settings } = this.#config;
     try {
-      if (!this.#hasJoined) await join(log, group, settings.from).finally(this.#onStarted);
-      this.#hasJoined = true;
+      this.#group ??= await join(log, group, settings.from).finally(this.#onStarted);
+      if (this.#catchUp !== undefined) await this.#catchUp.prepare();
       await this.#round();
       return true;
     } catch (error) {
       this.#roundAt = Number.NEGATIVE_INFINITY;
+      this.#cursors.doubt('all');
+      if (this.#catchUp !== undefined && !isTransient(error)) {
+        this.#catchUp.result ??= { error };
+        this.drain();
+      }
       // The health monitor reports outages.
       if (!isOutage(error)) this.#warn(`keeps retrying: ${reasonOf(error)}`);
       return false;
@@ -202,44 +253,59 @@ export class Consumer<Tx> implements StreamConsumer {
   }
 
   async #round(): Promise<void> {
-    const { log, group: name } = this.#config;
+    const { log, group: name, settings } = this.#config;
+    const cursors = this.#cursors;
     const sequences = this.#expectsEvents && this.#isWorking;
     // A wake-up that arrives during the round moves these forward again.
-    [this.#roundAt, this.#expectsEvents] = [Number.POSITIVE_INFINITY, false];
+    this.#roundAt = Number.POSITIVE_INFINITY;
+    this.#expectsEvents = false;
     this.#watch?.[Symbol.dispose]();
     if (sequences) await log.sequence();
     const sentAt = this.#now;
-    const snapshot = await log.load([cursorsOf(name), renewalsOf(name)]);
-    if (snapshot.state.hasUnsequenced && this.#isWorking) this.#onWakeup();
+    const slots = cursors.choose(this.#batches.keys(), this.#room, log.nowMs);
+    const snapshot = await log.load(cursors.selections(slots));
+    const { hasUnsequenced, offsets } = snapshot.state;
+    if (hasUnsequenced && this.#isWorking) this.#onWakeup();
     const group = snapshot.group(name);
-    if (group === undefined) return this.#leave();
+    if (group === undefined) return this.#onMissing(this.#group!);
+    this.#group = group;
+    if (!cursors.update(snapshot, group, slots)) return this.#onDue();
 
     const { changes, others, wakes } = this.#plan(snapshot, group);
     // A claim that stores no outcome need not wait for the disk. If it is lost, its version fences the batch.
     const writes = changes.map(({ cursor }) => ({
       ...writeOf(log.context.env, cursor, cursor.value),
       mayBeLost: !this.#batches.has(cursor.slot),
+      thenRead: cursor.value.claim && rangeOf(cursor, offsets[cursor.slot]!, settings),
     }));
-    const applied = await log.swap([...writes, ...others], wakes).catch((error: unknown) => {
+    const results = await log.swap([...writes, ...others], wakes).catch((error: unknown) => {
       for (const { turn } of changes) turn?.[Symbol.dispose]();
       throw error;
     });
-    const versions = snapshot.state.offsets.map((_, slot) => snapshot.record(cursorsOf(name), slot).version);
     for (const [index, change] of changes.entries()) {
-      if (applied[index]) versions[change.cursor.slot] = writes[index]!.version;
-      if (applied[index]) this.#onWritten(change, writes[index]!.version, snapshot, sentAt);
-      else this.#onConflict(change);
+      const result = results[index]!;
+      if (result === false) this.#onConflict(change);
+      else this.#onWritten(change, writes[index]!, result === true ? undefined : result, snapshot.state.nowMs, sentAt);
     }
+    this.#catchUp?.check(snapshot, cursors.all(group));
+    if (this.#catchUp?.result !== undefined) this.drain();
     if (changes.length > 0 && this.#isWorking) this.#keepUp();
-    if (this.#room > 0 && this.#roundAt > this.#now) this.#watchFor(snapshot.state.head, versions, sentAt);
+    if (this.#room > 0 && this.#roundAt > this.#now) this.#watchFor(snapshot, sentAt);
   }
 
-  /** Joining again would replay the whole stream, which the operator cannot have meant. */
-  #leave(): void {
-    this.#warn('has stopped, because its group was removed');
-    this.#draining.abort();
+  /** Joining a removed group again would replay the whole stream, which the operator cannot have meant. */
+  async #onMissing(group: Group): Promise<void> {
+    const { log } = this.#config;
     for (const batch of this.#batches.values()) batch.lose();
     for (const [partition, { outcome }] of this.#batches) if (outcome !== undefined) this.#batches.delete(partition);
+    if (!this.#isWorking) return;
+    if (removalsOf(await log.load([REMOVED])).some(({ id }) => id === idOf(group))) {
+      this.#warn('has stopped, because its group was removed');
+      return this.drain();
+    }
+    this.#warn('creates its group again, because the backend has lost it, probably in a failover');
+    this.#group = await rejoin(log, group);
+    this.#onDue();
   }
 
   #plan(snapshot: Snapshot, group: Group): { changes: Change[]; others: StreamWrite[]; wakes: boolean } {
@@ -247,12 +313,13 @@ export class Consumer<Tx> implements StreamConsumer {
     const { nowMs, offsets } = snapshot.state;
     const changes = new Map<number, Change>();
     const unread: Candidate[] = [];
-    for (const stored of snapshot.cursors(group)) {
+    for (const stored of this.#cursors.all(group)) {
       const cursor = this.#settled(stored);
       if (cursor === undefined) continue;
       if (cursor !== stored) changes.set(cursor.slot, { cursor });
-      if (snapshot.isBehind(cursor)) this.#warn('has fallen behind keepMaxMs and has missed events: seek or skip');
-      else if (cursor.value.offset < offsets[cursor.slot]!) unread.push(cursor);
+      if (!snapshot.isBehind(cursor)) {
+        if (cursor.value.offset < offsets[cursor.slot]! && !group.isPaused) unread.push(cursor);
+      } else if (this.#isCurrent(cursor)) this.#warn('has fallen behind keepMaxMs and has missed events: seek or skip');
     }
     const ready = inTurn(unread.filter((cursor) => this.#isReady(cursor, snapshot)));
     const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
@@ -289,12 +356,27 @@ export class Consumer<Tx> implements StreamConsumer {
     if (!isHeld) this.#batches.delete(stored.slot);
     const blocked = this.#blocked.get(stored.slot);
     if (blocked?.version === stored.version && !this.#isDue(blocked.until - this.#now)) return undefined;
-    return isHeld ? { ...stored, value: batch.outcome! } : stored;
+    if (isHeld) return { ...stored, value: batch.outcome! };
+    // A seek has kept the claim of a batch that has now ended, or the response to the claim was lost.
+    return stored.value.claim?.consumer === this.#id
+      ? { ...stored, value: { ...stored.value, claim: undefined } }
+      : stored;
   }
 
-  #isReady({ slot, value }: Candidate, { state: { nowMs, offsets } }: Snapshot): boolean {
+  /** Returns whether this round has loaded a cursor, and otherwise starts one that does. */
+  #isCurrent({ slot }: Candidate): boolean {
+    if (this.#cursors.isFresh(slot)) return true;
+    this.#cursors.doubt('unread');
+    this.#roundAt = Number.NEGATIVE_INFINITY;
+    return false;
+  }
+
+  #isReady(cursor: Candidate, { state: { nowMs, offsets } }: Snapshot): boolean {
+    const { slot, value } = cursor;
     const { log, settings } = this.#config;
     if (!this.#isDue(claimableAtMs(value, this.#id) - nowMs)) return false;
+    // A renewal does not change the cursor, so the write of a takeover would not conflict with it.
+    if (value.claim !== undefined && !this.#isCurrent(cursor)) return false;
     // Such a backend has no requests to save, and tests with fake timers would have to advance them.
     if (log.context.backend.isInProcess === true) return true;
     const waitMs = gatheringMs(value, offsets[slot]! - value.offset, settings.sizeMax, nowMs);
@@ -324,16 +406,18 @@ export class Consumer<Tx> implements StreamConsumer {
     return [writeOf(log.context.env, request, { consumer: this.#id, held, untilMs })];
   }
 
-  #onWritten({ cursor, turn }: Change, version: number, { state }: Snapshot, sentAt: Instant): void {
+  #onWritten(
+    { cursor: planned, turn }: Change,
+    { version, thenRead: range }: StreamWrite,
+    events: readonly StoredStreamEvent[] | undefined,
+    nowMs: number,
+    sentAt: Instant,
+  ): void {
+    const cursor = { ...planned, version };
+    this.#cursors.set(cursor);
     this.#batches.delete(cursor.slot);
-    if (cursor.value.claim === undefined) return;
-    const claim = {
-      cursor: { ...cursor, version },
-      sentAt,
-      nowMs: state.nowMs,
-      last: state.offsets[cursor.slot]!,
-      turn,
-    };
+    if (range === undefined) return;
+    const claim = { cursor, sentAt, nowMs, range, events, notBeforeMs: this.#group!.notBeforeMs, turn };
     this.#batches.set(cursor.slot, new Batch(this.#config, claim, this.#draining.signal, this.#startRound));
   }
 
@@ -341,15 +425,18 @@ export class Consumer<Tx> implements StreamConsumer {
   #onConflict({ cursor, turn }: Change): void {
     turn?.[Symbol.dispose]();
     this.#blocked.set(cursor.slot, { version: cursor.version, until: this.#now + BLOCKED_MS });
+    this.#cursors.suspect(cursor.slot);
     this.#roundAt = Number.NEGATIVE_INFINITY;
   }
 
-  #watchFor(head: number, versions: readonly number[], since: number): void {
+  #watchFor({ header, state }: Snapshot, since: number): void {
     const { log, group, settings } = this.#config;
-    const sum = versions.reduce((total, version) => total + version, 0);
-    const query = { kind: 'stream', name: log.name, head, set: cursorsOf(group), versions: sum } as const;
+    const records = this.#group!.isPaused
+      ? { set: STREAM_HEADER, versions: header.version }
+      : { set: cursorsOf(group), versions: this.#cursors.versions };
+    const query = { kind: 'stream', name: log.name, head: state.head, ...records } as const;
     const { pollMs, backsOff } = settings;
-    this.#watch = log.context.waitLoop.watch(query, { pollMs, backsOff, since }, this.#startRound);
+    this.#watch = log.context.waitLoop.watch(query, { pollMs, backsOff, since }, this.#onDue);
   }
 
   #warn(text: string): void {

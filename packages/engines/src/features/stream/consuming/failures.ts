@@ -13,6 +13,9 @@ import { type Cursor, type Failure, movedTo, packFailure } from '../storage/reco
 
 const MESSAGE_MAX_LENGTH = 500;
 
+/** Most failures have nothing to do with the events, so a batch is tried whole once more before it is halved. */
+const sizeAfterFailure = (size: number, isFirst: boolean): number => (isFirst ? size : Math.ceil(size / 2));
+
 interface Config<Tx> {
   readonly log: Log<Tx>;
   readonly group: string;
@@ -51,7 +54,9 @@ export class Failures<Tx> {
       failures,
       error: this.#stored(failure),
       retryAtMs: failure.atMs + (decision.kind === 'retry' ? decision.delayMs : 0),
-      singleThrough: events.length > 1 ? events.at(-1)!.offset : cursor.singleThrough,
+      sizeMax: settings.isBatched
+        ? sizeAfterFailure(events.length, failures === 1 && decision.kind === 'retry')
+        : undefined,
     };
   }
 

@@ -61,7 +61,7 @@ export class BatchTransaction<Tx> {
     await this.#latest;
     if (!this.mayBeCommitted || this.isCommitted) return;
     const { set, slot, version } = this.#claimed;
-    const snapshot = await this.#config.log.load([set]);
+    const snapshot = await this.#config.log.load([{ set, slots: [slot] }]);
     if (snapshot.record(set, slot).version !== version) return;
     throw new Error('the transaction that was passed to batch.complete() was not committed');
   }

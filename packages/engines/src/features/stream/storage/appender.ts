@@ -1,10 +1,16 @@
 import { Batcher, nextMicrotask } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
-import { type NewStreamEvent, STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
+import {
+  type NewStreamEvent,
+  STREAM_PAGE_MAX,
+  type StreamAppend,
+  type StreamRefusal,
+} from '../../../ports/stream-store.ts';
 import { retry } from '../../../runtime/async/retry.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
 import { randomId } from '../../../runtime/random-id.ts';
+import { withoutRepeats } from '../events.ts';
 import type { Log } from './log.ts';
 import type { Upkeep } from './upkeep.ts';
 
@@ -12,24 +18,73 @@ const ATTEMPTS_MAX = 3;
 /** Calls are merged up to this size, which every backend accepts in one request. */
 const MERGED_MAX_LENGTH = 256 * 1024;
 const EVENT_OVERHEAD = 256;
+/** This many calls become two requests, so that the server works on one while the client works on the other. */
+const SPLIT_MIN = 8;
 
-interface Call {
-  readonly events: readonly NewStreamEvent[];
+/** One call of `append()`. */
+export type Call = Pick<StreamAppend, 'events' | 'expectedVersion'>;
+
+interface QueuedCall extends Call {
   /** The number of outages before the call was made. */
   readonly outages: number;
 }
 
+interface Request {
+  readonly id: string;
+  /** The errors of the calls that failed. It never rejects. */
+  readonly errors: Promise<ReadonlyMap<Call, unknown>>;
+}
+
+/** The fields of an append that come from the stream's options, and the call's own. */
+export const appendOf = <Tx>(log: Log<Tx>, id: string, mayRepeat: boolean, call: Call): StreamAppend => ({
+  id,
+  mayRepeat,
+  partitions: log.partitions,
+  isVersioned: log.isVersioned,
+  expectedVersion: call.expectedVersion,
+  events: call.events,
+});
+
+export function throwIfRefused(stream: string, call: Call, refusal: StreamRefusal | undefined): void {
+  if (refusal === undefined) return;
+  const outcome = 'not-applied';
+  if (refusal.kind !== 'version') {
+    const message = `stream ${stream} has events without versions: remove the option versioned, or use a new stream`;
+    throw new EngineError('mismatch', message, { outcome });
+  }
+  const found =
+    refusal.version === undefined ? 'has changed since the transaction began' : `has version ${refusal.version}`;
+  const message = `key ${call.events[0]!.key} of stream ${stream} ${found}, but version ${call.expectedVersion} was expected: read it again`;
+  throw new EngineError('refused', message, { reason: 'version-conflict', outcome });
+}
+
+/** Calls that waited behind a failed request fail too. Otherwise the line would grow for as long as an outage lasts. */
+const behindFailure = (cause: unknown): EngineError =>
+  new EngineError('unavailable', `nothing was appended, because an earlier call has failed: ${reasonOf(cause)}`, {
+    outcome: 'not-applied',
+    cause,
+  });
+
+const hasUnknownOutcome = (error: unknown): boolean => error instanceof EngineError && error.outcome === 'unknown';
+
 /**
- * Appends outside transactions. One request is in flight at a time, so events keep the order of their calls, and the
- * calls that arrive meanwhile share the next request.
+ * Appends outside transactions, in the order of the calls. The calls that arrive during a request share the next one. In
+ * a versioned stream a request can wait for a transaction, so each call has its own, and follows only those of its keys.
  */
 export class Appender<Tx> {
   readonly #log: Log<Tx>;
   readonly #upkeep: Upkeep<Tx>;
-  readonly #batcher: Batcher<Call, undefined>;
+  readonly #batcher: Batcher<QueuedCall, undefined>;
   #outages = 0;
   #lastOutage: unknown;
   #barrier: Promise<unknown> | undefined;
+  /** The latest shared request, while it is in flight. */
+  #inFlight: Request | undefined;
+  #producer: string | undefined;
+  #count = 0;
+  /** The latest call that shares its request, and the latest of each key that does not. */
+  #lastMerged: Promise<unknown> | undefined;
+  readonly #lastOfKey = new Map<string, Promise<unknown>>();
 
   constructor(log: Log<Tx>, upkeep: Upkeep<Tx>) {
     this.#log = log;
@@ -43,10 +98,13 @@ export class Appender<Tx> {
     });
   }
 
-  append(events: readonly NewStreamEvent[]): Promise<undefined> {
+  append(call: Call): Promise<unknown> {
+    if (this.#log.locksKeys) return this.#appendAlone(call);
+    const { events } = call;
     let size = 0;
     for (const { key, body, headers } of events) size += EVENT_OVERHEAD + key.length + body.length + headers.length;
-    return this.#batcher.add({ events, outages: this.#outages }, size);
+    this.#lastMerged = this.#batcher.add({ events, outages: this.#outages }, size);
+    return this.#lastMerged;
   }
 
   /** Holds back later requests until `promise` resolves. It must not reject. */
@@ -54,58 +112,128 @@ export class Appender<Tx> {
     this.#barrier = Promise.all([this.#barrier, promise]).then(() => {});
   }
 
-  /**
-   * Calls that waited behind a failed request fail too. Otherwise the line would grow for as long as an outage lasts.
-   */
-  async #send(calls: readonly Call[]): Promise<(undefined | Promise<never>)[]> {
+  #appendAlone(call: Call): Promise<void> {
+    const keys = new Set(call.events.map(({ key }) => key));
+    const earlier = new Set([...keys].map((key) => this.#lastOfKey.get(key)));
+    const append = async (): Promise<void> => {
+      await Promise.allSettled([this.#barrier, this.#lastMerged]);
+      for (const result of await Promise.allSettled(earlier))
+        if (result.status === 'rejected' && isTransient(result.reason))
+          throw behindFailure(result.reason.cause ?? result.reason);
+      await this.#write(call, randomId(this.#log.context.env));
+    };
+    const done = append().finally(() => {
+      for (const key of keys) if (this.#lastOfKey.get(key) === done) this.#lastOfKey.delete(key);
+    });
+    for (const key of keys) this.#lastOfKey.set(key, done);
+    return done;
+  }
+
+  /** Resolves when another request may be sent. */
+  async #send(calls: readonly QueuedCall[]): Promise<Promise<undefined>[]> {
     if (this.#barrier !== undefined) await this.#barrier;
-    const current = new Set(calls.filter(({ outages }) => outages === this.#outages));
-    const cause = this.#lastOutage;
-    const outcomes = await this.#writeEach([...current]);
-    return calls.map((call) => {
-      if (current.has(call)) return outcomes.has(call) ? Promise.reject(outcomes.get(call)) : undefined;
-      const message = `nothing was appended, because an earlier call has failed: ${reasonOf(cause)}`;
-      return Promise.reject(new EngineError('unavailable', message, { outcome: 'not-applied', cause }));
+    const { pipelines = false } = this.#log.store;
+    const half = Math.ceil(calls.length / 2);
+    const splits = pipelines && this.#inFlight === undefined && calls.length >= SPLIT_MIN;
+    const results: Promise<ReadonlyMap<Call, unknown>>[] = [];
+    let previous: Request | undefined;
+    for (const part of splits ? [calls.slice(0, half), calls.slice(half)] : [calls]) {
+      previous = this.#inFlight;
+      const { errors } = this.#start(part, previous);
+      for (const _ of part) results.push(errors);
+    }
+    await (pipelines ? previous : this.#inFlight)?.errors;
+    return calls.map(async (call, index) => {
+      const errors = await results[index]!;
+      if (errors.has(call)) throw errors.get(call);
+      return undefined;
     });
   }
 
+  #start(calls: readonly QueuedCall[], previous: Request | undefined): Request {
+    this.#count = (this.#count + 1) % 2 ** 32;
+    if (this.#count === 0 || this.#producer === undefined)
+      this.#producer = randomId(this.#log.context.env).slice(0, 16);
+    const id = this.#producer + this.#count.toString(16).padStart(8, '0');
+    const errors = this.#writeAfter(previous, calls, id).finally(() => {
+      if (this.#inFlight?.id === id) this.#inFlight = undefined;
+    });
+    this.#inFlight = { id, errors };
+    return this.#inFlight;
+  }
+
+  /** Sends the calls behind the request in flight. Unless the store accepts that, it sends them when that has ended. */
+  async #writeAfter(
+    previous: Request | undefined,
+    calls: readonly QueuedCall[],
+    id: string,
+  ): Promise<Map<Call, unknown>> {
+    const isCurrent = ({ outages }: QueuedCall): boolean => outages === this.#outages;
+    let mayBeStored = false;
+    if (previous !== undefined) {
+      const early = calls.every(isCurrent) ? this.#attempt(merged(calls), id, previous.id) : Promise.resolve('unsent');
+      const [result] = await Promise.allSettled([early, previous.errors]);
+      if (result.status === 'fulfilled' && result.value === undefined) return new Map();
+      mayBeStored = result.status === 'rejected' && hasUnknownOutcome(result.reason);
+    }
+    const stale = calls.filter((call) => !isCurrent(call));
+    const failure = stale.length === 0 ? undefined : behindFailure(this.#lastOutage);
+    const errors = await this.#writeEach(calls.filter(isCurrent), id, mayBeStored);
+    for (const call of stale) errors.set(call, mayBeStored ? asUnknown(failure!) : failure);
+    return errors;
+  }
+
   /** Returns the errors of the calls that failed. */
-  async #writeEach(calls: readonly Call[]): Promise<Map<Call, unknown>> {
+  async #writeEach(calls: readonly Call[], id: string, mayBeStored: boolean): Promise<Map<Call, unknown>> {
     try {
-      if (calls.length > 0) await this.#write(calls.flatMap(({ events }) => events));
+      if (calls.length > 0) await this.#write(merged(calls), id, mayBeStored);
       return new Map();
     } catch (error) {
-      if (isTransient(error)) [this.#outages, this.#lastOutage] = [this.#outages + 1, error];
+      if (isTransient(error)) {
+        this.#outages += 1;
+        this.#lastOutage = error;
+      }
       const isRefused = error instanceof EngineError && !error.retryable && error.outcome === 'not-applied';
       if (calls.length === 1 || !isRefused) return new Map(calls.map((call) => [call, error]));
       // An event that the server refuses must not fail the other calls. They are sent in turn, to keep their order.
       const errors: [Call, unknown][] = [];
-      for (const call of calls) errors.push(...(await this.#writeEach([call])));
+      for (const call of calls) errors.push(...(await this.#writeEach([call], randomId(this.#log.context.env), false)));
       return new Map(errors);
     }
   }
 
-  async #write(events: readonly NewStreamEvent[]): Promise<void> {
-    const log = this.#log;
-    const { env } = log.context;
-    const id = randomId(env);
-    const timeoutMs = log.settings.timeoutMs * Math.ceil(events.length / STREAM_PAGE_MAX);
-    let mayBeStored = false;
-    const send = async (): Promise<void> => {
-      await log.open();
-      await log.request((store) => store.append(log.name, { id, partitions: log.partitions, events }), timeoutMs);
-    };
+  async #write(call: Call, id: string, mayBeStored: boolean = false): Promise<void> {
     const retryIf = (error: unknown, failures: number): boolean => {
-      mayBeStored ||= error instanceof EngineError && error.outcome === 'unknown';
+      mayBeStored ||= hasUnknownOutcome(error);
       return isTransient(error) && failures < ATTEMPTS_MAX;
     };
+    const refusal = await retry(this.#log.context.env, () => this.#attempt(call, id), { delayMs: 100, retryIf }).catch(
+      (error: unknown) => {
+        throw mayBeStored && error instanceof EngineError ? asUnknown(error) : error;
+      },
+    );
+    throwIfRefused(this.#log.name, call, refusal);
+  }
+
+  async #attempt(call: Call, id: string, follows?: string): Promise<StreamRefusal | undefined> {
+    const log = this.#log;
+    const timeoutMs = log.settings.timeoutMs * Math.ceil(call.events.length / STREAM_PAGE_MAX);
     try {
-      await retry(env, send, { delayMs: 100, retryIf });
-    } catch (error) {
-      throw mayBeStored && error instanceof EngineError ? asUnknown(error) : error;
+      await this.#upkeep.beforeAppend();
+      return await log.request(
+        (store) => store.append(log.name, { ...appendOf(log, id, true, call), follows }),
+        timeoutMs,
+      );
     } finally {
       // Also after a failure, because trimming makes room on a full server.
       void this.#upkeep.run();
     }
   }
 }
+
+const merged = (calls: readonly Call[]): Call => ({
+  events:
+    calls.length === 1
+      ? calls[0]!.events
+      : withoutRepeats(calls.flatMap(({ events }): readonly NewStreamEvent[] => events)),
+});

@@ -1,6 +1,7 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import type { Context } from '../../../runtime/context.ts';
 import type { StreamSettings } from '../options.ts';
+import type { Feed } from '../reading/feed.ts';
 import { Appender } from './appender.ts';
 import { deadLettersOf, Log } from './log.ts';
 import { Upkeep } from './upkeep.ts';
@@ -10,6 +11,8 @@ export interface Handle<Tx> {
   readonly log: Log<Tx>;
   readonly upkeep: Upkeep<Tx>;
   readonly appender: Appender<Tx>;
+  /** Set by the first live reader. */
+  feed?: Feed<Tx>;
 }
 
 const REMEMBERED_MAX = 1000;
@@ -24,11 +27,11 @@ export class Handles<Tx> {
   }
 
   of(name: string, settings: StreamSettings): Handle<Tx> {
-    const { partitions, keepMs, keepMaxMs, timeoutMs } = settings;
-    const key = [partitions, keepMs, keepMaxMs, timeoutMs, name].join();
+    const { partitions, keepMs, keepMaxMs, versioned, timeoutMs } = settings;
+    const key = [partitions, keepMs, keepMaxMs, versioned, timeoutMs, name].join();
     let handle = this.#handles.get(key);
     if (handle === undefined) {
-      const log = new Log(this.#context, name, { partitions, keepMs, keepMaxMs, timeoutMs });
+      const log = new Log(this.#context, name, { partitions, keepMs, keepMaxMs, versioned, timeoutMs });
       const upkeep = new Upkeep(log);
       handle = { log, upkeep, appender: new Appender(log, upkeep) };
       this.#handles.set(key, handle);

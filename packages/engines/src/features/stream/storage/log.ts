@@ -1,19 +1,34 @@
 /** One stream in the backend, as one coordinator sees it. All requests of the feature pass through it. */
-import type { StoredStreamEvent, StreamRange, StreamStore, StreamWrite } from '../../../ports/stream-store.ts';
+import { Batcher, nextMicrotask } from '@quorate/env/async';
+import {
+  STREAM_HEADER,
+  STREAM_PAGE_MAX,
+  STREAM_READ_MAX_BYTES,
+  type StoredStreamEvent,
+  type StreamAppend,
+  type StreamRange,
+  type StreamSelection,
+  type StreamStore,
+  type StreamWrite,
+} from '../../../ports/stream-store.ts';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
+import { isOutage } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { PARTITIONS_DEFAULT, type StreamSettings } from '../options.ts';
-import { HEADER, type Header, Snapshot, writeOf } from './records.ts';
+import { hasRetention, PARTITIONS_DEFAULT, type StreamSettings } from '../options.ts';
+import { type Header, Snapshot, writeOf } from './records.ts';
 
-/** The bodies of one read stop at this size. */
-export const READ_MAX_BYTES: number = 2 ** 20;
 /** With their pauses, these take about ten seconds. */
 const CONFLICTS_MAX = 60;
 /** Groups that start together conflict over the header, and each attempt lets one of them in. These need no pause. */
 const CONFLICTS_WITHOUT_PAUSE = 10;
 const CONFLICT: unique symbol = Symbol('conflict');
+/** Another process can delete the stream and start a versioned one. A busy producer loads it more often than this. */
+const UNVERSIONED_MS = 15_000;
+
+/** The name of a set of records, or some of them. */
+export type Wanted = string | StreamSelection;
 
 export function streamStoreOf<Tx>({ backend }: Context<Tx>): StreamStore<Tx> {
   if (backend.streams !== undefined) return backend.streams;
@@ -31,9 +46,14 @@ export class Log<Tx> {
   readonly name: string;
   readonly store: StreamStore<Tx>;
   readonly settings: StreamSettings;
-  /** The stream's partition count, once it is known. */
-  #partitions: number | undefined;
-  #opened: Promise<void> | undefined;
+  /** What the latest load has found, and when. */
+  #last: Pick<Snapshot, 'header' | 'partitions' | 'isVersioned' | 'keepMs'> | undefined;
+  #loadedAt = 0;
+  #loadedAtMs = 0;
+  /** Whether the stream is known to exist, with the retention that the application has set. */
+  #isOpen = false;
+  #opening: Promise<void> | undefined;
+  #latest: Batcher<undefined, Snapshot> | undefined;
 
   constructor(context: Context<Tx>, name: string, settings: StreamSettings) {
     this.context = context;
@@ -44,10 +64,34 @@ export class Log<Tx> {
 
   /** The partition count to create the stream with. Throws `mismatch` if the stream is known to have another. */
   get partitions(): number {
-    const [wanted, actual] = [this.settings.partitions, this.#partitions];
-    if (wanted === undefined || actual === undefined || wanted === actual) return wanted ?? PARTITIONS_DEFAULT;
+    const wanted = this.settings.partitions;
+    const actual = this.#last?.partitions || undefined;
+    if (wanted === undefined || actual === undefined || wanted === actual)
+      return wanted ?? actual ?? PARTITIONS_DEFAULT;
     const message = `stream ${this.name} has ${actual} partitions, not ${wanted}: remove the option, or use a new stream`;
     throw new EngineError('mismatch', message);
+  }
+
+  /** As {@link StreamAppend.isVersioned} defines it. */
+  get isVersioned(): StreamAppend['isVersioned'] {
+    if (this.settings.versioned) return true;
+    const isRecent = this.context.env.clock.monotonic() - this.#loadedAt < UNVERSIONED_MS;
+    return isRecent && this.#last?.isVersioned === false ? false : undefined;
+  }
+
+  /** Whether appends lock their keys. */
+  get locksKeys(): boolean {
+    return this.settings.versioned === true || this.#last?.isVersioned === true;
+  }
+
+  /** The age from which events can be deleted, according to the latest load. */
+  get keepMs(): number {
+    return this.settings.versioned ? Infinity : (this.#last?.keepMs ?? Infinity);
+  }
+
+  /** Estimates the store's time from the latest load. */
+  get nowMs(): number {
+    return this.#loadedAtMs + this.context.env.clock.monotonic() - this.#loadedAt;
   }
 
   request<T>(send: (store: StreamStore<Tx>) => Promise<T>, timeoutMs: number = this.settings.timeoutMs): Promise<T> {
@@ -55,38 +99,53 @@ export class Log<Tx> {
   }
 
   /** Creates the stream if necessary, and stores the retention that the application has set. */
-  open(): Promise<void> {
-    this.#opened ??= this.#open().catch((error: unknown) => {
-      this.#opened = undefined;
-      throw error;
+  async open(): Promise<void> {
+    if (this.#isOpen) return;
+    this.#opening ??= this.#open().finally(() => {
+      this.#opening = undefined;
     });
-    return this.#opened;
+    return this.#opening;
   }
 
   async #open(): Promise<void> {
-    if ((await this.find()) === undefined) await this.request((store) => store.create(this.name, this.partitions));
-    if ((this.settings.keepMs ?? this.settings.keepMaxMs ?? this.settings.partitions) === undefined) return;
-    await this.changeHeader(({ header: { value } }) => {
+    let snapshot = await this.load();
+    if (!snapshot.exists) {
+      await this.request((store) => store.create(this.name, this.partitions));
+      snapshot = await this.load();
+    }
+    await this.configure(snapshot);
+  }
+
+  /** Stores the retention that the application has set, once, if the stream exists. Returns whether it has changed. */
+  async configure(snapshot: Snapshot): Promise<boolean> {
+    if (this.#isOpen || !snapshot.exists) return false;
+    if (snapshot.state.isVersioned && hasRetention(this.settings))
+      throw new EngineError('mismatch', `stream ${this.name} is versioned, so it cannot have keepMs or keepMaxMs`);
+    const next = ({ exists, header: { value } }: Snapshot): Header | undefined => {
       const { keepMs = value.keepMs, keepMaxMs = value.keepMaxMs } = this.settings;
-      return keepMs === value.keepMs && keepMaxMs === value.keepMaxMs ? undefined : { ...value, keepMs, keepMaxMs };
-    });
+      const isSame = keepMs === value.keepMs && keepMaxMs === value.keepMaxMs;
+      return isSame || !exists ? undefined : { ...value, keepMs, keepMaxMs };
+    };
+    const changes = next(snapshot) !== undefined;
+    if (changes) await this.changeHeader(next).then(() => this.load());
+    this.#isOpen = true;
+    return changes;
   }
 
-  /** Returns undefined if the stream does not exist. */
-  async find(sets: readonly string[] = []): Promise<Snapshot | undefined> {
-    const state = await this.request((store) => store.load(this.name, [HEADER, ...sets]));
-    if (state === undefined) return undefined;
-    this.#partitions = state.offsets.length;
+  /** Loads the counters, the header and the wanted records. The stream need not exist. */
+  async load(wanted: readonly Wanted[] = []): Promise<Snapshot> {
+    const known = this.#last?.header;
+    const selections = wanted.map((each) => (typeof each === 'string' ? { set: each } : each));
+    selections.push({ set: STREAM_HEADER, slots: [0], known: known?.version });
+    const snapshot = new Snapshot(this.name, await this.request((store) => store.load(this.name, selections)), known);
+    const { header, partitions, isVersioned, keepMs } = snapshot;
+    // The stream has been deleted, or a failover has lost it.
+    if (!snapshot.exists || (header.version === 0 && (known?.version ?? 0) !== 0)) this.#isOpen = false;
+    this.#last = { header, partitions, isVersioned, keepMs };
+    this.#loadedAt = this.context.env.clock.monotonic();
+    this.#loadedAtMs = snapshot.state.nowMs;
     void this.partitions;
-    return new Snapshot(this.name, state);
-  }
-
-  async load(sets: readonly string[] = []): Promise<Snapshot> {
-    const snapshot = await this.find(sets);
-    if (snapshot !== undefined) return snapshot;
-    // The next `open` creates it again.
-    this.#opened = undefined;
-    throw new EngineError('refused', `there is no stream named ${this.name}`, { reason: 'not-found' });
+    return snapshot;
   }
 
   /** Numbers one page of committed events. Returns whether more are left. */
@@ -94,35 +153,66 @@ export class Log<Tx> {
     return this.store.sequence !== undefined && this.request((store) => store.sequence!(this.name));
   }
 
-  /** Like `load`, but every event that was committed before the call has its position. */
-  async loadLatest(sets: readonly string[] = []): Promise<Snapshot> {
-    const snapshot = await this.load(sets);
-    if (!snapshot.state.hasUnsequenced) return snapshot;
-    while (await this.sequence()) this.context.shutdown.closed.throwIfAborted();
-    return this.load(sets);
+  /** Like `load`, but every event that was committed before the call has its position. Concurrent calls share requests. */
+  loadLatest(): Promise<Snapshot> {
+    const send = async (calls: readonly undefined[]): Promise<Snapshot[]> => {
+      let snapshot = await this.load();
+      if (snapshot.state.hasUnsequenced) {
+        while (await this.sequence()) this.context.shutdown.closed.throwIfAborted();
+        snapshot = await this.load();
+      }
+      return calls.map(() => snapshot);
+    };
+    this.#latest ??= new Batcher({ send, concurrentMax: 1, defer: nextMicrotask });
+    return this.#latest.add(undefined);
   }
 
-  read(range: StreamRange): Promise<readonly StoredStreamEvent[]> {
-    return this.request((store) => store.read(this.name, range));
+  /** Like `loadLatest`. A user that may only read cannot number events, and sees those that others have numbered. */
+  inspect(): Promise<Snapshot> {
+    return this.loadLatest().catch((error) => (isOutage(error) ? Promise.reject(error) : this.load()));
   }
 
-  /** Returns the event after an offset or position, without its body. */
-  async peek(partition: number | undefined, after: number): Promise<StoredStreamEvent | undefined> {
-    return (await this.read({ partition, after, limit: 1, sizeMax: 0 }))[0];
+  /** Returns the events of the ranges, up to about 1 MiB. */
+  async read(
+    ranges: readonly StreamRange[],
+    sizeMax: number = STREAM_READ_MAX_BYTES,
+  ): Promise<readonly StoredStreamEvent[]> {
+    return ranges.length === 0 ? [] : this.request((store) => store.read(this.name, ranges, sizeMax));
   }
 
-  async swap(writes: readonly StreamWrite[], wakes: boolean = false): Promise<readonly boolean[]> {
+  /** Returns the event after each offset or position, without its body. */
+  async peek(places: readonly Omit<StreamRange, 'limit'>[]): Promise<(StoredStreamEvent | undefined)[]> {
+    const distinct = [...new Map(places.map((place) => [`${place.partition} ${place.after}`, place])).values()];
+    const found = new Map<string, StoredStreamEvent>();
+    for (let from = 0; from < distinct.length; from += STREAM_PAGE_MAX) {
+      const ranges = distinct
+        .slice(from, from + STREAM_PAGE_MAX)
+        .map(({ partition, after }) => ({ partition, after, limit: 1 }));
+      for (const event of await this.read(ranges, 0))
+        found.set(`${undefined} ${event.position - 1}`, event).set(`${event.partition} ${event.offset - 1}`, event);
+    }
+    return places.map(({ partition, after }) => found.get(`${partition} ${after}`));
+  }
+
+  async swap(writes: readonly StreamWrite[], wakes: boolean = false): ReturnType<StreamStore['swap']> {
     return writes.length === 0 ? [] : this.request((store) => store.swap(this.name, writes, wakes));
   }
 
-  /** Applies the writes that `plan` returns, and plans again with a new snapshot until none of them conflicts. */
+  /**
+   * Applies the writes that `plan` returns, and plans again with a new snapshot until none of them conflicts. Returns
+   * the number of records that it has changed.
+   */
   change(
-    sets: readonly string[],
+    wanted: readonly Wanted[],
     plan: (snapshot: Snapshot) => readonly StreamWrite[] | Promise<readonly StreamWrite[]>,
-  ): Promise<void> {
+  ): Promise<number> {
     const { env } = this.context;
-    const attempt = async (number: number): Promise<void> => {
-      if (!(await this.swap(await plan(await this.load(sets)), true)).includes(false)) return;
+    const changed = new Set<string>();
+    const attempt = async (number: number): Promise<number> => {
+      const writes = await plan(await this.load(wanted));
+      const applied = await this.swap(writes, true);
+      for (const [index, { set, slot }] of writes.entries()) if (applied[index]) changed.add(`${slot} ${set}`);
+      if (!applied.includes(false)) return changed.size;
       if (number < CONFLICTS_MAX) throw CONFLICT;
       const message = `stream ${this.name} could not be changed: a consumer may be paused in a transaction, so try again`;
       throw new EngineError('timed-out', message);
@@ -134,8 +224,8 @@ export class Log<Tx> {
   }
 
   /** @param next Returns undefined to leave the header as it is. */
-  changeHeader(next: (snapshot: Snapshot) => Header | undefined | Promise<Header | undefined>): Promise<void> {
-    return this.change([], async (snapshot) => {
+  async changeHeader(next: (snapshot: Snapshot) => Header | undefined | Promise<Header | undefined>): Promise<void> {
+    await this.change([], async (snapshot) => {
       const header = await next(snapshot);
       return header === undefined ? [] : [writeOf(this.context.env, snapshot.header, header)];
     });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { StreamState } from '../../../ports/stream-store.ts';
-import { HEADER, Snapshot } from './records.ts';
+import { STREAM_HEADER, type StreamState } from '../../../ports/stream-store.ts';
+import { Snapshot } from './records.ts';
 
 const DAY = 86_400_000;
 
@@ -10,6 +10,9 @@ test.each([
   ['orders/dead/mail', 14 * DAY, undefined],
 ])('a header of format 1 of %s with keepMs %s is read with keepMs %s', (name, keepMs, expected) => {
   const value = JSON.stringify({ format: 1, keepMs, trimmed: 0, floors: [0], groups: [] });
-  const state = { offsets: [0], records: [{ set: HEADER, slot: 0, version: 1, value }] } as unknown as StreamState;
+  const state = {
+    offsets: [0],
+    records: [{ set: STREAM_HEADER, slot: 0, version: 1, value }],
+  } as unknown as StreamState;
   expect(new Snapshot(name, state).header.value.keepMs).toBe(expected);
 });

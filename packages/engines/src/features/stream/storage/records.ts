@@ -4,19 +4,27 @@
  * - `header`, slot 0: a {@link Header}.
  * - `cursors/<group>`, one slot per partition: a {@link Cursor}.
  * - `renewals/<group>`, one slot per partition: a {@link ClaimRenewal}. The slot after these has a {@link Request}.
+ * - `removed`, slot 0: a list of {@link Removal}. It outlasts the stream.
  *
  * Renewals stay out of the cursor, because at `repeatable read` a transaction cannot change a row that has changed
  * since its snapshot. They only delay a takeover. The fence is the cursor's version.
  */
-import type { StreamRecord, StreamState, StreamWrite } from '../../../ports/stream-store.ts';
+import {
+  STREAM_HEADER,
+  STREAM_PAGE_MAX,
+  type StreamRecord,
+  type StreamState,
+  type StreamWrite,
+} from '../../../ports/stream-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { readableError, type Values } from '../../../runtime/values/values.ts';
 import { asciiJson } from '../events.ts';
+import { hasRetention } from '../options.ts';
 
 export const FORMAT = 2;
-export const HEADER = 'header';
+export const REMOVED = 'removed';
 export const cursorsOf = (group: string): string => `cursors/${group}`;
 export const renewalsOf = (group: string): string => `renewals/${group}`;
 
@@ -40,21 +48,41 @@ export interface Group {
   readonly epoch: string;
   /** The offset of each partition that has no cursor of this epoch. */
   readonly start: readonly number[];
+  /** The group's first epoch, once it has another. */
+  readonly id?: string | undefined;
+  /** When it got its `start`. Missing in format 1. */
+  readonly sinceMs?: number | undefined;
+  /** It was moved to this time while that was in the future, and passes over older events. */
+  readonly notBeforeMs?: number | undefined;
+  readonly isPaused?: true | undefined;
+}
+
+/** Tells a group from an earlier or later one of the same name. */
+export const idOf = ({ id, epoch }: Group): string => id ?? epoch;
+
+/** A group that was removed on purpose. One that is missing without this was lost by the backend. */
+export interface Removal {
+  readonly name: string;
+  readonly id: string;
+  readonly atMs: number;
 }
 
 export interface Cursor {
   readonly epoch: string;
   /** The group has handled the partition's events up to this one. */
   readonly offset: number;
-  readonly claim?: { readonly consumer: string; readonly untilMs: number } | undefined;
+  /** `renewedAs` is the version that its renewals name, if a seek has since replaced the cursor. */
+  readonly claim?: { readonly consumer: string; readonly untilMs: number; readonly renewedAs?: number } | undefined;
   /** When it was last claimed. */
   readonly servedAtMs?: number | undefined;
   /** The failed attempts and the expired claims since `offset` last moved. */
   readonly failures?: number | undefined;
   readonly crashes?: number | undefined;
   readonly retryAtMs?: number | undefined;
-  /** Events up to this offset are delivered one at a time, to find the one that has failed a batch. */
+  /** Events up to this offset are delivered one at a time, to find the one that has crashed its consumer. */
   readonly singleThrough?: number | undefined;
+  /** The most events in the next batch. Failures halve it, to find their cause, and each success doubles it. */
+  readonly sizeMax?: number | undefined;
   readonly isStopped?: true | undefined;
   /** The last error. Its details are dropped when `offset` moves. */
   readonly error?: Failure | undefined;
@@ -109,14 +137,43 @@ export class Snapshot {
   readonly header: Versioned<Header>;
   readonly #records = new Map<string, StreamRecord>();
 
-  constructor(stream: string, state: StreamState) {
+  /** @param known The header of an earlier load, whose value the store need not return again. */
+  constructor(stream: string, state: StreamState, known?: Versioned<Header>) {
     this.state = state;
     for (const record of state.records) this.#records.set(`${record.slot} ${record.set}`, record);
-    const stored = this.record<Header>(HEADER, 0);
-    const value = stored.value ?? { format: FORMAT, trimmed: 0, floors: state.offsets.map(() => 0), groups: [] };
-    if (value.format > FORMAT)
+    const { version = 0, value: text } = this.#records.get(`0 ${STREAM_HEADER}`) ?? {};
+    let value: Header | undefined = version > 0 && version === known?.version ? known.value : text && JSON.parse(text);
+    if (value !== undefined && value.format > FORMAT)
       throw new EngineError('unsupported', `stream ${stream} was written by a newer release of Quorate: upgrade`);
-    this.header = { ...stored, value: value.format === 1 ? fromFormat1(stream, value) : value };
+    // A header can arrive just after its stream has been deleted.
+    if (value?.floors.length !== state.offsets.length)
+      value = { format: FORMAT, trimmed: 0, floors: state.offsets.map(() => 0), groups: [] };
+    this.header = {
+      set: STREAM_HEADER,
+      slot: 0,
+      version,
+      value: value.format === 1 ? fromFormat1(stream, value) : value,
+    };
+  }
+
+  /** 0 if the stream does not exist. */
+  get partitions(): number {
+    return this.state.offsets.length;
+  }
+
+  get exists(): boolean {
+    return this.partitions > 0;
+  }
+
+  /** The age from which events can be deleted. */
+  get keepMs(): number {
+    const { keepMs = Infinity, keepMaxMs = Infinity } = this.header.value;
+    return this.state.isVersioned || !hasRetention(this.header.value) ? Infinity : Math.min(keepMs, keepMaxMs);
+  }
+
+  /** Undefined until its first event has decided that. */
+  get isVersioned(): boolean | undefined {
+    return this.state.isVersioned || (this.state.head === 0 ? undefined : false);
   }
 
   record<T>(set: string, slot: number): Versioned<T | undefined> {
@@ -128,22 +185,34 @@ export class Snapshot {
     return this.header.value.groups.find((group) => group.name === name);
   }
 
-  /** The cursor of each partition. A claim has the deadline of its latest renewal. */
-  cursors({ name, epoch, start }: Group): Versioned<Cursor>[] {
-    return start.map((offset, partition) => {
-      const stored = this.record<Cursor>(cursorsOf(name), partition);
-      const { version, value: cursor } = stored;
-      if (cursor?.epoch !== epoch) return { ...stored, value: { epoch, offset } };
-      const renewal = cursor.claim && this.record<ClaimRenewal>(renewalsOf(name), partition).value;
-      if (renewal?.version !== version) return { ...stored, value: cursor };
-      return { ...stored, value: { ...cursor, claim: { ...cursor.claim!, untilMs: renewal.untilMs } } };
-    });
+  /** The cursor of a partition, of whatever epoch. A claim has the deadline of its latest renewal. */
+  storedCursor(group: string, partition: number): Versioned<Cursor | undefined> {
+    const stored = this.record<Cursor>(cursorsOf(group), partition);
+    const claim = stored.value?.claim;
+    const renewal = claim && this.record<ClaimRenewal>(renewalsOf(group), partition).value;
+    if (claim === undefined || renewal?.version !== (claim.renewedAs ?? stored.version)) return stored;
+    return { ...stored, value: { ...stored.value!, claim: { ...claim, untilMs: renewal.untilMs } } };
+  }
+
+  /** The cursor of each partition. */
+  cursors(group: Group): Versioned<Cursor>[] {
+    return group.start.map((_, partition) => inEpoch(group, this.storedCursor(group.name, partition)));
   }
 
   /** Whether the hard limit has deleted events that a cursor has not passed. */
   isBehind({ slot, value }: Versioned<Cursor>): boolean {
     return value.offset < this.header.value.floors[slot]!;
   }
+}
+
+/**
+ * Replaces a cursor from before a seek. Its claim stays, so that the replay starts only when the old batch has ended or
+ * its consumer is gone.
+ */
+export function inEpoch({ epoch, start }: Group, stored: Versioned<Cursor | undefined>): Versioned<Cursor> {
+  if (stored.value?.epoch === epoch) return stored as Versioned<Cursor>;
+  const claim = stored.value?.claim && { renewedAs: stored.version, ...stored.value.claim };
+  return { ...stored, value: { epoch, offset: start[stored.slot]!, claim } };
 }
 
 /**
@@ -164,12 +233,13 @@ export function writeOf<T>(env: EngineEnv, { set, slot, version }: Versioned<T>,
 /** Ends a cursor's claim after the events up to `offset`. Progress resets what was counted against the next event. */
 export function movedTo(cursor: Cursor, offset: number): Cursor {
   if (offset === cursor.offset) return { ...cursor, claim: undefined };
-  const { epoch, servedAtMs, singleThrough = 0, error } = cursor;
+  const { epoch, servedAtMs, singleThrough = 0, sizeMax = STREAM_PAGE_MAX, error } = cursor;
   return {
     epoch,
     offset,
     servedAtMs,
     singleThrough: singleThrough > offset ? singleThrough : undefined,
+    sizeMax: 2 * sizeMax < STREAM_PAGE_MAX ? 2 * sizeMax : undefined,
     error: error && { message: error.message, atMs: error.atMs },
   };
 }

@@ -1,35 +1,58 @@
-/** Deletes old events from the start of a stream. The header is changed first, so that a concurrent seek conflicts. */
+/** Deletes events from the start of a stream. The header is changed first, so that a concurrent seek conflicts. */
 import { STREAM_PAGE_MAX, type StoredStreamEvent } from '../../../ports/stream-store.ts';
 import type { Log } from './log.ts';
 import { cursorsOf, type Snapshot, writeOf } from './records.ts';
 
-/** Trims one page. Returns the milliseconds until the next call can trim more, unless a group moves before that. */
-export async function trimPage<Tx>(log: Log<Tx>): Promise<number> {
-  const { header, state } = await log.load();
-  const { trimmed, groups, keepMs = Infinity, keepMaxMs = Infinity } = header.value;
-  const trim = (through: number): Promise<void> => log.request((store) => store.trim(log.name, through));
-  const ends = await log.read({ after: Math.max(0, trimmed - 1), limit: 2, sizeMax: 0 });
-  // The process that changed the header may have crashed before it deleted the events.
-  if (ends[0]?.position === trimmed) await trim(trimmed);
-  const oldest = ends.find(({ position }) => position > trimmed);
-  const ageOf = ({ timeMs }: StoredStreamEvent): number => state.nowMs - timeMs;
-  const youngMs = Math.min(keepMs, keepMaxMs) - (oldest === undefined ? 0 : ageOf(oldest));
-  if (youngMs > 0) return youngMs;
+/** Other processes move groups, so a stream that waits for one is looked at again after this time. */
+const BLOCKED_MS = 3_600_000;
 
-  const passed = passedOffsets(await log.load(groups.map(({ name }) => cursorsOf(name))));
+/** Trims one page. Returns the milliseconds until the next call can trim more, or `Infinity` if it needs new events. */
+export async function trimPage<Tx>(log: Log<Tx>, snapshot: Snapshot): Promise<number> {
+  const { groups, keepMaxMs = Infinity } = snapshot.header.value;
+  const { keepMs } = snapshot;
+  if (keepMs === Infinity) return Infinity;
+  const oldest = await oldestOf(log, snapshot);
+  if (oldest === undefined) return Infinity;
+  const ageOf = ({ timeMs }: StoredStreamEvent): number => snapshot.state.nowMs - timeMs;
+  if (ageOf(oldest) < keepMs) return keepMs - ageOf(oldest);
+
+  const passed = passedOffsets(
+    groups.length === 0 ? snapshot : await log.load(groups.map(({ name }) => cursorsOf(name))),
+  );
+  const isExpired = (event: StoredStreamEvent): boolean =>
+    ageOf(event) >= (event.offset <= passed[event.partition]! ? keepMs : keepMaxMs);
+  if (!isExpired(oldest)) return Math.min(BLOCKED_MS, keepMaxMs - ageOf(oldest));
+  await trimWhile(log, snapshot, isExpired);
+  return 0;
+}
+
+/** Returns the first event that is kept. It also completes the trim of a process that crashed after the header. */
+export async function oldestOf<Tx>(log: Log<Tx>, { header, state }: Snapshot): Promise<StoredStreamEvent | undefined> {
+  const { trimmed } = header.value;
+  if (state.head === 0) return undefined;
+  const ends = await log.read([{ after: Math.max(0, trimmed - 1), limit: 2 }], 0);
+  if (ends[0]?.position === trimmed) await log.request((store) => store.trim(log.name, trimmed, header.version));
+  return ends.find(({ position }) => position > trimmed);
+}
+
+/** Deletes up to a page of events, unless the header has changed. Call `oldestOf` with the same snapshot first. */
+export async function trimWhile<Tx>(
+  log: Log<Tx>,
+  { header }: Snapshot,
+  isExpired: (event: StoredStreamEvent) => boolean,
+): Promise<void> {
   const floors = [...header.value.floors];
   let last: StoredStreamEvent | undefined;
-  for (const event of await log.read({ after: trimmed, limit: STREAM_PAGE_MAX, sizeMax: 0 })) {
-    const limitMs = event.offset <= passed[event.partition]! ? Math.min(keepMs, keepMaxMs) : keepMaxMs;
-    if (ageOf(event) < limitMs) break;
+  for (const event of await log.read([{ after: header.value.trimmed, limit: STREAM_PAGE_MAX }], 0)) {
+    if (!isExpired(event)) break;
     last = event;
     floors[event.partition] = event.offset;
   }
-  if (last === undefined) return keepMaxMs - ageOf(oldest!);
-  const next = { ...header.value, trimmed: last.position, trimmedMs: last.timeMs, floors };
-  const [isApplied] = await log.swap([writeOf(log.context.env, header, next)]);
-  if (isApplied) await trim(last.position);
-  return 0;
+  if (last === undefined) return;
+  const { position, timeMs } = last;
+  const write = writeOf(log.context.env, header, { ...header.value, trimmed: position, trimmedMs: timeMs, floors });
+  const [isApplied] = await log.swap([write]);
+  if (isApplied) await log.request((store) => store.trim(log.name, position, write.version));
 }
 
 /** For each partition, the offset that every group has passed. */

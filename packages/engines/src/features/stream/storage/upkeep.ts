@@ -1,44 +1,54 @@
 /** Numbers and trims a stream in the background. Producers do it too, because a stream may have no consumer. */
-import { reasonOf } from '@quorate/patterns/base';
-import { PendingSet } from '../../../runtime/async/pending-set.ts';
-import type { Context } from '../../../runtime/context.ts';
-import { isOutage } from '../../../runtime/errors/classify.ts';
 import { withoutAsyncContext } from '../../../runtime/process/async-context.ts';
-import { deadLettersOf, Log } from './log.ts';
-import { trimPage } from './retention.ts';
+import type { Log } from './log.ts';
+import { PendingWrites } from './pending-writes.ts';
+import { maintain, reminderAt, Sweeper, warnOfMaintenance } from './sweeper.ts';
 
 /** The least time between two runs. */
 const INTERVAL_MS = 10_000;
-/** Other processes move groups and change the retention, so a result is trusted for only this long. */
-const IDLE_MAX_MS = 3_600_000;
-/** Dead letters that have a `keepMs` are kept for days, so a few hours more do not matter. */
-const DEAD_LETTERS_INTERVAL_MS = 6 * 3_600_000;
-
-/** The requests of a coordinator's streams that `close()` waits for. */
-export class PendingWrites {
-  readonly #all = new PendingSet<Promise<unknown>>();
-
-  constructor({ shutdown }: Context<unknown>) {
-    shutdown.join({ flush: () => (this.#all.size === 0 ? undefined : this.#all.emptied()) });
-  }
-
-  track<T>(write: Promise<T>): Promise<T> {
-    const end = (): unknown => this.#all.delete(write);
-    this.#all.add(write);
-    write.then(end, end);
-    return write;
-  }
-}
+/** A reminder that is closer than this may be handled before an append has committed. */
+const MARGIN_MS = 30_000;
 
 export class Upkeep<Tx> {
-  /** When an idle consumer should call `run` again. */
+  /** When a consumer should call `run` again, because a call came too early. */
   dueAt: number = Number.NEGATIVE_INFINITY;
   readonly #log: Log<Tx>;
   #notBefore = Number.NEGATIVE_INFINITY;
-  #deadLettersAt = Number.NEGATIVE_INFINITY;
+  /** The time of the latest reminder that this has stored, on the store's clock. */
+  #remindedAtMs = Number.NEGATIVE_INFINITY;
+  #opening: Promise<void> | undefined;
 
   constructor(log: Log<Tx>) {
     this.#log = log;
+  }
+
+  /** Creates the stream, and makes sure that events which are appended now expire even if this process ends. */
+  async beforeAppend(): Promise<void> {
+    const log = this.#log;
+    await log.open();
+    if (log.keepMs < Infinity && this.#remindedAtMs < log.nowMs + MARGIN_MS) await this.#remindIn(log.keepMs);
+  }
+
+  /** Does the same in the background for an append in a transaction, which must not wait for another connection. */
+  afterAppendWithin(): void {
+    const log = this.#log;
+    const open = async (): Promise<void> => {
+      await this.beforeAppend().catch((error: unknown) => warnOfMaintenance(log, error));
+      this.#opening = undefined;
+      await this.run();
+    };
+    this.#opening ??= log.context.state(PendingWrites).track(withoutAsyncContext(open));
+  }
+
+  /** A removed group leaves a reminder, and may have held events back. */
+  afterRemoval(): void {
+    this.#log.context.state(Sweeper<Tx>).expect(Number.POSITIVE_INFINITY);
+    void this.run();
+  }
+
+  /** Resolves when nothing that was started earlier can create the stream. */
+  async settled(): Promise<void> {
+    await this.#opening;
   }
 
   /** Starts a run, unless one is in progress or has just ended. Returns a promise that never rejects if it does. */
@@ -54,36 +64,27 @@ export class Upkeep<Tx> {
 
   async #run(): Promise<void> {
     const log = this.#log;
-    const { env, shutdown, warnings } = log.context;
-    let dueInMs = 0;
+    const { context } = log;
+    let hasFailed = false;
     try {
-      await log.open();
-      while (shutdown.phase === 'open' && (await log.sequence()));
-      dueInMs = await trim(log);
-      if (env.clock.monotonic() >= this.#deadLettersAt) await this.#trimDeadLetters();
+      const dueInMs = await maintain(log);
+      if (dueInMs < Infinity) await this.#remindIn(dueInMs);
+      context.state(Sweeper<Tx>).start();
     } catch (error) {
-      if (!isOutage(error))
-        warnings.once('QUORATE_STREAM', `the maintenance of stream ${log.name} has failed: ${reasonOf(error)}`);
+      hasFailed = true;
+      warnOfMaintenance(log, error);
     }
-    const now = env.clock.monotonic();
-    this.#notBefore = now + INTERVAL_MS;
-    this.dueAt = now + Math.min(IDLE_MAX_MS, Math.max(INTERVAL_MS, dueInMs));
+    this.#notBefore = context.env.clock.monotonic() + INTERVAL_MS;
+    this.dueAt = hasFailed ? this.#notBefore : Number.POSITIVE_INFINITY;
   }
 
-  /** A stream of dead letters usually has no consumer, and may never get another event. */
-  async #trimDeadLetters(): Promise<void> {
-    const { context, name, settings } = this.#log;
-    this.#deadLettersAt = context.env.clock.monotonic() + DEAD_LETTERS_INTERVAL_MS;
-    for (const group of (await this.#log.load()).header.value.groups) {
-      const dead = new Log(context, deadLettersOf(name, group.name), { timeoutMs: settings.timeoutMs });
-      if (context.shutdown.phase === 'open' && (await dead.find()) !== undefined) await trim(dead);
-    }
+  async #remindIn(ms: number): Promise<void> {
+    const log = this.#log;
+    const atMs = reminderAt(log.nowMs, ms);
+    // Whoever handles an earlier reminder stores the next.
+    if (this.#remindedAtMs <= atMs && this.#remindedAtMs >= log.nowMs + MARGIN_MS) return;
+    await log.request((store) => store.remind(log.name, atMs));
+    this.#remindedAtMs = atMs;
+    log.context.state(Sweeper<Tx>).expect(atMs - log.nowMs);
   }
-}
-
-/** Returns the milliseconds until there can be more to trim. */
-async function trim<Tx>(log: Log<Tx>): Promise<number> {
-  let dueInMs = 0;
-  while (log.context.shutdown.phase === 'open' && dueInMs <= 0) dueInMs = await trimPage(log);
-  return dueInMs;
 }

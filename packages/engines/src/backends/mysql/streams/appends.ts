@@ -1,0 +1,137 @@
+/** Appends events without a position. Only the marks of their keys and ids are locked. */
+import type { NewStreamEvent, StreamAppend, StreamRefusal } from '../../../ports/stream-store.ts';
+import type { Transactions } from '../../../ports/transactions.ts';
+import { type Admission, admit } from '../../support/stream-log.ts';
+import type { MysqlClient, Query } from '../client.ts';
+import { queryWithin, writeWithin, ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
+import { isDuplicateKey } from '../errors.ts';
+import { ALL, BY_KEY, bytes, INSERT, NOW, withoutSafeUpdates } from '../expressions.ts';
+import type { Tables } from '../schema.ts';
+import { bytesIn, inStatements } from '../statement-size.ts';
+
+export const NOW_MS: string = `${NOW} div 1000`;
+const ROW_BYTES = 200;
+
+/** Is 1 if the stream with the name `?` is versioned. */
+export const isVersionedSql = ({ streamMark }: Tables): string =>
+  `(select 1 from ${streamMark} ${BY_KEY} where stream = ? and kind = 'key' limit 1)`;
+
+/** Sorted, so that two producers lock them in the same order, and split into statements. */
+const inOrder = (names: readonly string[]): string[][] =>
+  inStatements([...new Set(names)].sort(), (name) => 700 + bytesIn([name]));
+
+export class MysqlAppends {
+  readonly #tables: Tables;
+  readonly #query: Query;
+  readonly #transactions: Transactions<MysqlClient>;
+
+  constructor(tables: Tables, query: Query, transactions: Transactions<MysqlClient>) {
+    this.#tables = tables;
+    this.#query = query;
+    this.#transactions = transactions;
+  }
+
+  async append(stream: string, append: StreamAppend, tx?: MysqlClient): Promise<StreamRefusal | undefined> {
+    const isVersioned = append.isVersioned === false ? false : await this.#isVersioned(stream, tx);
+    if (append.isVersioned && isVersioned === false) return { kind: 'unversioned' };
+    const hasVersions = isVersioned ?? append.isVersioned === true;
+    const hasMarks = hasVersions || append.events.some(({ isUnique }) => isUnique);
+    const write = async (within: MysqlClient): Promise<StreamRefusal | undefined> => {
+      const admission = hasMarks ? await this.#mark(queryWithin(within), stream, append, hasVersions) : append;
+      for (const statement of this.#insertions(stream, append, admission, tx !== undefined))
+        await (tx === undefined ? queryWithin(within)(...statement) : writeWithin(tx, ...statement));
+      return 'refusal' in admission ? admission.refusal : undefined;
+    };
+    if (tx !== undefined) return write(tx);
+    try {
+      const statements = hasMarks ? [] : this.#insertions(stream, append, append, false);
+      if (statements.length === 1) return void (await this.#query(...statements[0]!));
+      const refusal = await this.#transactions.run(write);
+      // A repetition finds the version that its first copy has left.
+      const stored = `select 1 from ${this.#tables.streamEvent} where append_id = ? limit 1`;
+      return refusal && (await this.#query(stored, [bytes(append.id)])).count === 0 ? refusal : undefined;
+    } catch (error) {
+      if (isDuplicateKey(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /** Returns undefined if the stream has no events. It takes no locks. */
+  async #isVersioned(stream: string, tx: MysqlClient | undefined): Promise<boolean | undefined> {
+    const sql = `select ${isVersionedSql(this.#tables)} as versioned,
+  (select 1 from ${this.#tables.streamEvent} force index (by_pos) where stream = ? limit 1) as used limit 1`;
+    const { rows } = await (tx === undefined ? this.#query : queryWithin(tx))(sql, [bytes(stream), bytes(stream)]);
+    return rows[0]!['used'] === null ? undefined : rows[0]!['versioned'] !== null;
+  }
+
+  /** Locks the marks, decides on the append, and leaves the marks as they will be once its events are inserted. */
+  async #mark(query: Query, stream: string, append: StreamAppend, hasVersions: boolean): Promise<Admission> {
+    const marks = this.#tables.streamMark;
+    const insert = `${INSERT} into ${marks} (stream, kind, name, version) values ? on duplicate key update version =`;
+    const named = 'stream = ? and kind = ? and name in (?)';
+    const lock = async (kind: string, names: readonly string[]): Promise<Map<string, number>> => {
+      const found = new Map<string, number>();
+      for (const part of inOrder(names)) {
+        await query(`${insert} version`, [part.map((name) => [bytes(stream), kind, bytes(name), 0])]);
+        const select = `select name, version from ${marks} ${BY_KEY} where ${named} ${ALL} for update`;
+        for (const { name, version } of (await query(select, [bytes(stream), kind, part.map(bytes)])).rows)
+          found.set(String(name), Number(version));
+      }
+      return found;
+    };
+    const uniqueIds = (events: readonly NewStreamEvent[]): string[] =>
+      events.flatMap(({ id, isUnique }) => (isUnique ? id : []));
+    const keys = await lock('key', hasVersions ? append.events.map(({ key }) => key) : []);
+    const ids = await lock('id', uniqueIds(append.events));
+    const admission = admit(append, {
+      isVersioned: hasVersions,
+      hasId: (id) => ids.get(id) !== 0,
+      versionOf: (key) => keys.get(key)!,
+    });
+    const settle = async (kind: string, locked: typeof keys, versions: Map<string, number>): Promise<void> => {
+      for (const part of inOrder([...versions.keys()]))
+        await query(`${insert} values(version)`, [
+          part.map((name) => [bytes(stream), kind, bytes(name), versions.get(name)]),
+        ]);
+      const unused = [...locked].flatMap(([name, version]) => (version === 0 && !versions.has(name) ? name : []));
+      for (const part of inOrder(unused))
+        await query(withoutSafeUpdates(`delete ${marks} from ${marks} ${BY_KEY} where ${named}`), [
+          bytes(stream),
+          kind,
+          part.map(bytes),
+        ]);
+    };
+    const { events, versions = [] } = admission;
+    await settle('key', keys, new Map(versions.map((version, at) => [events[at]!.key, version])));
+    await settle('id', ids, new Map(uniqueIds(events).map((id) => [id, 1])));
+    return admission;
+  }
+
+  #insertions(stream: string, append: StreamAppend, admission: Admission, isWithin: boolean): [string, unknown[]][] {
+    const columns = 'stream, append_id, id, is_unique, event_key, hash, version, partitions, headers, body, time_ms';
+    const sizeOf = ({ id, key, headers, body }: NewStreamEvent): number =>
+      ROW_BYTES + bytesIn([stream, id, key, headers, body]);
+    let index = 0;
+    return inStatements(admission.events, sizeOf).map((part) => {
+      const rows = part.map(({ id, isUnique, key, hash, headers, body }) => {
+        const marker = index === 0 && append.mayRepeat ? bytes(append.id) : null;
+        const version = admission.versions?.[index] ?? 0;
+        index += 1;
+        return [
+          bytes(stream),
+          marker,
+          bytes(id),
+          isUnique ? 1 : 0,
+          bytes(key),
+          hash,
+          version,
+          append.partitions,
+          bytes(headers),
+          bytes(body),
+        ];
+      });
+      const list = rows.map((_, at) => `(?, ${NOW_MS}${isWithin && at === 0 ? ` + (${ZERO_IF_WITHIN})` : ''})`);
+      return [`${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${list}`, rows];
+    });
+  }
+}

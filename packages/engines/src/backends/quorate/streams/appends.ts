@@ -1,0 +1,149 @@
+/** Appends events under keys of their own, so that producers do not collide, and numbers them afterwards. */
+import { countFitting } from '../../../ports/outbox-store.ts';
+import { STREAM_PAGE_MAX, type StreamAppend, type StreamRefusal } from '../../../ports/stream-store.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { type Admission, admit, emptyTail, numbered } from '../../support/stream-log.ts';
+import type { Compare, Operation } from '../client.ts';
+import { type Directory, inRequests } from '../queues/directory.ts';
+import {
+  type Entry,
+  getMany,
+  inChanges,
+  keyPrefix,
+  lanePrefix,
+  numberKey,
+  type Pending,
+  type StoredTail,
+  versionKey,
+} from './layout.ts';
+
+const SMALL_BODY_LENGTH = 512;
+/** With these limits, one pending key can always be numbered in one request, and a page of them fits a response. */
+const PENDING_EVENTS_MAX = 100;
+const PENDING_MAX_LENGTH = 30_000;
+const PENDING_PAGE = 64;
+/** The conditions and the groups of changes in one request share a limit. */
+const CONDITIONS_MAX = 48;
+const CHANGES_BESIDE_CONDITIONS = 16;
+
+/** Returns `conflict` if a key that it has read has changed before its write. */
+export async function tryAppend(
+  directory: Directory,
+  append: StreamAppend,
+  nowMs: number,
+): Promise<StreamRefusal | 'conflict' | undefined> {
+  const marker = `append/${append.id}`;
+  const ids = append.events.flatMap(({ id, isUnique }) => (isUnique ? `id/${id}` : []));
+  const kind = append.isVersioned === false ? 'plain' : await kindOf(directory);
+  const isVersioned = kind === undefined ? append.isVersioned === true : kind === 'versioned';
+  const keys = [...ids, ...new Set(isVersioned ? append.events.map(({ key }) => versionKey(key)) : [])];
+  // The guard is read first, so it changes if any of the others does.
+  const guard = keys.length === 0 ? undefined : await directory.get('guard');
+  const found = await getMany(directory, keys);
+  const stored = new Map(keys.map((key, at) => [key, found[at]]));
+  const admission = admit(append, {
+    isVersioned: kind === undefined ? undefined : isVersioned,
+    hasId: (id) => stored.get(`id/${id}`) !== undefined,
+    versionOf: (key) => Number(stored.get(versionKey(key))?.value ?? 0),
+  });
+  // An earlier copy of this append may be the reason for a refusal or a conflict.
+  const unlessStored = async <T>(result: T): Promise<T | undefined> =>
+    (await directory.get(marker)) ? undefined : result;
+  if (admission.events.length === 0) return admission.refusal && unlessStored(admission.refusal);
+
+  const [changes, ...more] = inRequests(inChanges(writesOf(directory, append, admission, nowMs)));
+  if (more.length > 0) {
+    const message = 'Quorate: one append() can store about 1.3 MB, including 150 bytes for each event: split it';
+    throw new EngineError('refused', message, { reason: 'too-large' });
+  }
+  const conditions: Compare[] = [directory.isAt(marker, 0)];
+  const also = [directory.put(marker, ''), directory.put('wake', '')];
+  if (keys.length > CONDITIONS_MAX || (keys.length > 8 && changes!.length > CHANGES_BESIDE_CONDITIONS))
+    conditions.push(directory.isAt('guard', guard?.revision ?? 0));
+  else for (const [key, entry] of stored) conditions.push(directory.isAt(key, entry?.revision ?? 0));
+  if (keys.length > 0) also.push(directory.put('guard', ''));
+  if (kind === undefined) {
+    conditions.push(directory.isAt('kind', 0));
+    also.push(directory.put('kind', isVersioned ? 'versioned' : 'plain'));
+  }
+  return (await directory.commit(conditions, changes!, also)) ? undefined : unlessStored('conflict' as const);
+}
+
+/** Returns undefined if the stream has no events. Those of an earlier release have no `kind`. */
+async function kindOf(directory: Directory): Promise<string | undefined> {
+  const kind = (await directory.get('kind'))?.value;
+  if (kind !== undefined) return kind;
+  const tail = await directory.get('tail');
+  if (tail === undefined || (JSON.parse(tail.value) as StoredTail).head === 0) return undefined;
+  return (await directory.get('kind'))?.value ?? 'plain';
+}
+
+function writesOf(
+  directory: Directory,
+  append: StreamAppend,
+  { events, versions }: Admission,
+  timeMs: number,
+): Operation[] {
+  const writes: Operation[] = [];
+  const latest = new Map<string, number>();
+  const parts: Pending['events'][number][][] = [];
+  let length = Number.POSITIVE_INFINITY;
+  for (const [at, { id, isUnique, key, hash, headers, body }] of events.entries()) {
+    const version = versions?.[at];
+    const bodyAt = body.length > SMALL_BODY_LENGTH ? `${append.id}/${at}` : undefined;
+    if (bodyAt !== undefined) writes.push(directory.put(`body/${bodyAt}`, body));
+    if (isUnique) writes.push(directory.put(`id/${id}`, ''));
+    if (version !== undefined) latest.set(key, version);
+    if (length > PENDING_MAX_LENGTH || parts.at(-1)!.length === PENDING_EVENTS_MAX) {
+      parts.push([]);
+      length = 0;
+    }
+    const small = bodyAt === undefined ? body : undefined;
+    const appendId = at === 0 ? append.id : undefined;
+    parts.at(-1)!.push({ id, isUnique, key, hash, headers, version, appendId, size: body.length, body: small, bodyAt });
+    length += key.length + headers.length + (small?.length ?? 0);
+  }
+  for (const [key, version] of latest) writes.push(directory.put(versionKey(key), String(version)));
+  for (const [index, part] of parts.entries()) {
+    const pending: Pending = { timeMs, partitions: append.partitions, events: part };
+    writes.push(directory.put(`new/${append.id}/${numberKey(index)}`, JSON.stringify(pending)));
+  }
+  return writes;
+}
+
+/** Implements `StreamStore.sequence`. */
+export async function sequence(directory: Directory): Promise<boolean> {
+  // The counters are read first. If another process numbers anything after that, the condition fails.
+  const stored = await directory.get('tail');
+  const { entries } = await directory.scan('new/', { limit: PENDING_PAGE, isByAge: true });
+  if (entries.length === 0) return false;
+  const oldest = entries.map(({ key, value }) => ({ key, pending: JSON.parse(value) as Pending }));
+  const before: StoredTail = stored
+    ? JSON.parse(stored.value)
+    : { ...emptyTail(oldest[0]!.pending.partitions), hasKeys: true };
+  const sizes = oldest.map(({ pending }) => pending.events.length);
+  let count = countFitting(sizes, STREAM_PAGE_MAX);
+  for (; ; count = Math.ceil(count / 2)) {
+    const taken = oldest.slice(0, count);
+    const events = taken.flatMap(({ pending }) =>
+      pending.events.map((event) => ({ ...event, timeMs: pending.timeMs })),
+    );
+    const { places, tail } = numbered(before, events, ({ timeMs }) => timeMs);
+    const writes = events.flatMap(({ hash: _, ...event }, at) => {
+      const entry: Entry = { ...event, ...places[at]! };
+      const text = JSON.stringify(entry);
+      return [
+        directory.put(lanePrefix(undefined) + numberKey(entry.position), text),
+        directory.put(lanePrefix(entry.partition) + numberKey(entry.offset), text),
+        directory.put(keyPrefix(entry.key) + numberKey(entry.position), ''),
+      ];
+    });
+    const requests = inRequests(inChanges([...writes, ...taken.map(({ key }) => directory.delete(key))]));
+    if (requests.length > 1 && count > 1) continue;
+    // The first key stands for a missing tail, which a deletion of the stream can bring back.
+    const conditions = [directory.isAt('tail', stored?.revision ?? 0), directory.exists(taken[0]!.key)];
+    const counters = directory.put('tail', JSON.stringify({ ...tail, hasKeys: before.hasKeys }));
+    const isDone = await directory.commit(conditions, requests.flat(), [counters]);
+    return !isDone || count < oldest.length || oldest.length === PENDING_PAGE;
+  }
+}

@@ -1,0 +1,325 @@
+/**
+ * Event streams in a Quorate cluster. `layout.ts` has the stored format.
+ *
+ * The cluster has no clock that a client can read, so times are those of the callers. A wrong clock can end a claim
+ * early. It cannot break the fence.
+ */
+import { LruMap } from '@quorate/patterns/resilience';
+import {
+  STREAM_HEADER,
+  STREAM_PAGE_MAX,
+  STREAM_REMINDERS_MAX,
+  type StoredStreamEvent,
+  type StreamAppend,
+  type StreamKeySearch,
+  type StreamRange,
+  type StreamRecord,
+  type StreamRefusal,
+  type StreamReminder,
+  type StreamSelection,
+  type StreamState,
+  type StreamStore,
+  type StreamWrite,
+} from '../../../ports/stream-store.ts';
+import { backoff, retry } from '../../../runtime/async/retry.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { isOutage } from '../../../runtime/errors/classify.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { emptyTail, fitting, numbersOf } from '../../support/stream-log.ts';
+import type { Compare, QuorateClient } from '../client.ts';
+import { change, Directory, inRequests } from '../queues/directory.ts';
+import { sequence, tryAppend } from './appends.ts';
+import {
+  bodyKey,
+  type Entry,
+  FORMAT,
+  getMany,
+  keyPrefix,
+  lanePrefix,
+  numberKey,
+  type StoredTail,
+  setPrefix,
+  versionKey,
+} from './layout.ts';
+
+const CONFLICTS_MAX = 30;
+/** An entry can have headers of many kilobytes, so a page of them is fetched in parts. */
+const SCAN_MAX = 200;
+/** The cluster sorts all pending keys for each page, so a producer numbers them after this many appends. */
+const UNNUMBERED_MAX = 32;
+/** A set with up to this many records is read whole. */
+const SMALL_SET = 33;
+const HEADER_KEY = `${setPrefix(STREAM_HEADER)}0`;
+
+const versionIn = (record: { readonly value: string } | undefined): number => Number.parseInt(record?.value ?? '0', 10);
+
+export class QuorateStreams implements StreamStore {
+  readonly #env: EngineEnv;
+  readonly #client: QuorateClient;
+  readonly #root: string;
+  readonly #reminders: Directory;
+  readonly #appendCounts = new LruMap<number>(1000);
+
+  constructor(env: EngineEnv, client: QuorateClient, prefix: string) {
+    this.#env = env;
+    this.#client = client;
+    this.#root = `${prefix}/stream/${FORMAT}/`;
+    this.#reminders = new Directory(client, `${prefix}/stream/due/`);
+  }
+
+  #directory(stream: string): Directory {
+    return new Directory(this.#client, `${this.#root}${encodeURIComponent(stream)}/`);
+  }
+
+  async create(stream: string, partitions: number): Promise<void> {
+    const directory = this.#directory(stream);
+    const tail: StoredTail = { ...emptyTail(partitions), hasKeys: true };
+    await directory.commit([directory.isAt('tail', 0)], [], [directory.put('tail', JSON.stringify(tail))]);
+  }
+
+  async append(stream: string, append: StreamAppend): Promise<StreamRefusal | undefined> {
+    const directory = this.#directory(stream);
+    let conflict: EngineError | undefined;
+    const attempt = async (): Promise<StreamRefusal | undefined> => {
+      const result = await tryAppend(directory, append, this.#env.clock.wall());
+      if (result !== 'conflict') return result;
+      const message = `Quorate: too many processes are appending to the same keys of stream ${stream}`;
+      conflict ??= new EngineError('unavailable', message, { reason: 'overloaded', outcome: 'not-applied' });
+      throw conflict;
+    };
+    const refusal = await retry(this.#env, attempt, {
+      delayMs: backoff(this.#env, { baseMs: 2, capMs: 100, jitter: { kind: 'equal' } }),
+      retryIf: (error, count) => error === conflict && count < CONFLICTS_MAX,
+    });
+    const count = (this.#appendCounts.get(stream) ?? 0) + Math.ceil(append.events.length / 100);
+    this.#appendCounts.set(stream, count < UNNUMBERED_MAX ? count : 0);
+    // The events are stored, and any later call can number them.
+    if (count >= UNNUMBERED_MAX) await numberAll(directory).catch(() => {});
+    return refusal;
+  }
+
+  sequence(stream: string): Promise<boolean> {
+    return sequence(this.#directory(stream));
+  }
+
+  async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
+    const directory = this.#directory(stream);
+    const { entries, revision } = await directory.scan('tail', { limit: 1 });
+    const { head, offsets, hasKeys }: StoredTail = entries[0]
+      ? JSON.parse(entries[0].value)
+      : { ...emptyTail(0), hasKeys: true };
+    // A user that may only read leaves that to others.
+    if (!hasKeys) await this.#indexKeys(stream).catch((error) => isOutage(error) && Promise.reject(error));
+    const recordsOf = async ({ set, slots }: StreamSelection): Promise<StreamRecord[]> => {
+      const isWhole = slots === undefined || slots.length > (offsets.length < SMALL_SET ? 1 : SMALL_SET);
+      const bounds = isWhole ? [{}] : slots.map((slot) => ({ from: String(slot), to: `${slot}\0` }));
+      const pages = await Promise.all(
+        bounds.map((each) => directory.scan(setPrefix(set), { limit: STREAM_PAGE_MAX, revision, ...each })),
+      );
+      return pages
+        .flatMap((page) => page.entries)
+        .map(({ key, value }) => ({
+          set,
+          slot: Number(key.slice(setPrefix(set).length)),
+          version: versionIn({ value }),
+          value: value.slice(value.indexOf(' ') + 1),
+        }));
+    };
+    const [pending, kind, ...records] = await Promise.all([
+      directory.scan('new/', { limit: 0, revision }),
+      directory.scan('kind', { limit: 1, revision }),
+      ...selections.map(recordsOf),
+    ]);
+    return {
+      nowMs: Math.floor(this.#env.clock.wall()),
+      head,
+      offsets,
+      isVersioned: kind.entries[0]?.value === 'versioned',
+      hasUnsequenced: pending.count > 0,
+      records: records.flat(),
+    };
+  }
+
+  /** Indexes the events of an earlier release by key. It can be repeated, and continues where it was interrupted. */
+  async #indexKeys(stream: string): Promise<void> {
+    const directory = this.#directory(stream);
+    for (;;) {
+      const stored = await directory.get('tail');
+      if (stored === undefined || (JSON.parse(stored.value) as StoredTail).hasKeys) return;
+      const from = (await directory.get('indexed'))?.value;
+      const { entries } = await directory.scan('log/', { limit: SCAN_MAX, from });
+      const changes = entries.map(({ key, value }) => {
+        const entry: Entry = JSON.parse(value);
+        return change([directory.exists(key)], [directory.put(keyPrefix(entry.key) + numberKey(entry.position), '')]);
+      });
+      const isLast = entries.length < SCAN_MAX;
+      if (isLast) await this.remind(stream, 0);
+      const progress = isLast
+        ? [
+            directory.delete('indexed'),
+            directory.put('tail', JSON.stringify({ ...JSON.parse(stored.value), hasKeys: true })),
+          ]
+        : [directory.put('indexed', entries.at(-1)!.key.slice('log/'.length))];
+      await directory.commit([directory.isAt('tail', stored.revision)], changes, progress);
+    }
+  }
+
+  async read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
+    const directory = this.#directory(stream);
+    const entries = fitting(await entriesOf(directory, ranges), sizeMax, ({ size }) => size);
+    const large = sizeMax === 0 ? [] : entries.filter(({ body }) => body === undefined);
+    const found = await getMany(directory, large.map(bodyKey));
+    const bodies = new Map(large.map((entry, at) => [entry, found[at]?.value]));
+    return entries.flatMap((entry) => {
+      const { id, key, headers, position, partition, offset, timeMs, version = 0 } = entry;
+      const body = sizeMax === 0 ? '' : (entry.body ?? bodies.get(entry));
+      // It has been trimmed between the two reads.
+      return body === undefined ? [] : [{ id, key, headers, body, position, partition, offset, timeMs, version }];
+    });
+  }
+
+  async find(stream: string, { key, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
+    await this.#indexKeys(stream);
+    const bounds = isReversed ? { to: numberKey(beyond) } : { from: numberKey(beyond + 1) };
+    const { entries } = await this.#directory(stream).scan(keyPrefix(key), { limit, isReversed, ...bounds });
+    return entries.map((entry) => Number.parseInt(entry.key.slice(keyPrefix(key).length), 16));
+  }
+
+  async swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
+    const directory = this.#directory(stream);
+    const keys = writes.map(({ set, slot }) => setPrefix(set) + slot);
+    const stored = await getMany(directory, keys);
+    const tried = [...writes.keys()].filter((at) => versionIn(stored[at]) === writes[at]!.expected);
+    const changes = tried.map((at) => {
+      const { version, value } = writes[at]!;
+      const write = value === undefined ? directory.delete(keys[at]!) : directory.put(keys[at]!, `${version} ${value}`);
+      return change([directory.isAt(keys[at]!, stored[at]?.revision ?? 0)], [write]);
+    });
+    const applied = writes.map(() => false);
+    let next = 0;
+    for (const request of inRequests(changes))
+      for (const { succeeded } of (await directory.commit([], request, wakes ? [directory.put('wake', '')] : []))!
+        .replies)
+        applied[tried[next++]!] = succeeded === true;
+    return applied;
+  }
+
+  /** Returns the condition that the header is unchanged, if it has this version. */
+  async #guard(directory: Directory, headerVersion: number): Promise<Compare | undefined> {
+    const header = await directory.get(HEADER_KEY);
+    return versionIn(header) === headerVersion ? directory.isAt(HEADER_KEY, header?.revision ?? 0) : undefined;
+  }
+
+  /** The keys of a page fit into one request, unless the names are very long. */
+  async trim(stream: string, through: number, headerVersion: number): Promise<void> {
+    const directory = this.#directory(stream);
+    const guard = await this.#guard(directory, headerVersion);
+    if (guard === undefined) return;
+    const after = Math.max(0, through - STREAM_PAGE_MAX);
+    const entries = await entriesOf(directory, [{ after, limit: through - after }]);
+    const last = [
+      ...new Map(entries.flatMap(({ key, version }) => (version ? [[versionKey(key), version] as const] : []))),
+    ];
+    const versions = await getMany(
+      directory,
+      last.map(([key]) => key),
+    );
+    const resets = last.flatMap(([key, version], at) =>
+      versionIn(versions[at]) === version
+        ? change([directory.isAt(key, versions[at]!.revision)], [directory.delete(key)])
+        : [],
+    );
+    const eventChanges = entries.map((entry) => {
+      const keys = [
+        lanePrefix(undefined) + numberKey(entry.position),
+        lanePrefix(entry.partition) + numberKey(entry.offset),
+        keyPrefix(entry.key) + numberKey(entry.position),
+      ];
+      if (entry.body === undefined) keys.push(bodyKey(entry));
+      if (entry.appendId !== undefined) keys.push(`append/${entry.appendId}`);
+      if (entry.isUnique) keys.push(`id/${entry.id}`);
+      // After a concurrent call, the id may already belong to a new event.
+      return change(
+        [directory.exists(keys[0]!)],
+        keys.map((key) => directory.delete(key)),
+      );
+    });
+    for (const request of inRequests([...resets, ...eventChanges]))
+      if (!(await directory.commit([guard], request))) return;
+  }
+
+  async remove(stream: string, head: number, headerVersion: number): Promise<boolean> {
+    const directory = this.#directory(stream);
+    const guard = await this.#guard(directory, headerVersion);
+    // Every append writes this key, and the `kind` of its events must stay.
+    const wake = await directory.get('wake');
+    const tail = await directory.get('tail');
+    if (guard === undefined || tail === undefined || (JSON.parse(tail.value) as StoredTail).head !== head) return false;
+    if ((await directory.scan('new/', { limit: 0 })).count > 0) return false;
+    const conditions = [guard, directory.isAt('tail', tail.revision), directory.isAt('wake', wake?.revision ?? 0)];
+    const deletions = ['tail', 'kind', 'guard', 'wake', 'indexed', HEADER_KEY].map((key) => directory.delete(key));
+    return (await directory.commit(conditions, [], deletions)) !== undefined;
+  }
+
+  /** Jumps from one name to the next. */
+  async names(): Promise<readonly string[]> {
+    const root = new Directory(this.#client, this.#root);
+    const names: string[] = [];
+    for (let from = ''; ; ) {
+      const [first] = (await root.scan('', { limit: 1, from })).entries;
+      if (first === undefined) return names;
+      const name = first.key.slice(0, first.key.indexOf('/'));
+      names.push(decodeURIComponent(name));
+      // This digit follows the slash.
+      from = `${name}0`;
+    }
+  }
+
+  async remind(stream: string, atMs: number): Promise<void> {
+    await this.#reminders.commit([], [], [this.#reminders.put(`${numberKey(atMs)}/${stream}`, '')]);
+  }
+
+  async forget(stream: string, atMs: number): Promise<void> {
+    await this.#reminders.commit([], [], [this.#reminders.delete(`${numberKey(atMs)}/${stream}`)]);
+  }
+
+  async reminders(): Promise<{ nowMs: number; earliest: StreamReminder[] }> {
+    const { entries } = await this.#reminders.scan('', { limit: STREAM_REMINDERS_MAX });
+    const earliest = entries.map(({ key }) => ({
+      stream: key.slice(key.indexOf('/') + 1),
+      atMs: Number.parseInt(key, 16),
+    }));
+    return { nowMs: Math.floor(this.#env.clock.wall()), earliest };
+  }
+
+  async *wakeups(stream: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    const directory = this.#directory(stream);
+    const { revision } = await directory.scan('wake', { limit: 0 });
+    // The key may have been written before this revision.
+    yield;
+    yield* directory.changes('wake', revision, signal);
+  }
+}
+
+/** The bound keeps one producer from working for all others indefinitely. */
+async function numberAll(directory: Directory): Promise<void> {
+  for (let pages = 0; pages < 8 && (await sequence(directory)); pages++);
+}
+
+async function entriesOf(directory: Directory, ranges: readonly StreamRange[]): Promise<Entry[]> {
+  const found: ({ readonly value: string } | undefined)[] = [];
+  if (ranges.length > 1) {
+    const keys = ranges.flatMap((range) =>
+      numbersOf(range).map((number) => lanePrefix(range.partition) + numberKey(number)),
+    );
+    for (let from = 0; from < keys.length; from += SCAN_MAX)
+      found.push(...(await getMany(directory, keys.slice(from, from + SCAN_MAX))));
+  } else {
+    const { partition, after, limit } = ranges[0]!;
+    for (let from = after; from < after + limit; from += SCAN_MAX) {
+      const bounds = { from: numberKey(from + 1), to: numberKey(Math.min(from + SCAN_MAX, after + limit) + 1) };
+      found.push(...(await directory.scan(lanePrefix(partition), { limit: SCAN_MAX, ...bounds })).entries);
+    }
+  }
+  return found.flatMap((each) => (each === undefined ? [] : JSON.parse(each.value)));
+}

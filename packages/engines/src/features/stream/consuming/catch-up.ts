@@ -1,0 +1,44 @@
+/** The goal of `consumer.stopWhenCaughtUp()`. */
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { Log } from '../storage/log.ts';
+import type { Cursor, Snapshot, Versioned } from '../storage/records.ts';
+
+export class CatchUp<Tx> {
+  /** Set once the consumer should stop. */
+  result: { readonly error?: unknown } | undefined;
+  readonly #log: Log<Tx>;
+  readonly #group: string;
+  /** The last offset of each partition at the time of the call. */
+  #offsets: readonly number[] | undefined;
+
+  constructor(log: Log<Tx>, group: string) {
+    this.#log = log;
+    this.#group = group;
+  }
+
+  async prepare(): Promise<void> {
+    this.#offsets ??= (await this.#log.loadLatest()).state.offsets;
+  }
+
+  /** Sets the result if no partition is left that can still get closer to the goal. */
+  check(snapshot: Snapshot, cursors: readonly Versioned<Cursor>[]): void {
+    const offsets = this.#offsets;
+    if (offsets === undefined) return;
+    // A failover may have lost some of the events.
+    const left = cursors.filter(
+      ({ slot, value }) => value.offset < Math.min(offsets[slot] ?? 0, snapshot.state.offsets[slot]!),
+    );
+    if (left.length === 0) this.result ??= {};
+    else if (left.every((cursor) => cursor.value.isStopped || snapshot.isBehind(cursor))) {
+      const message = `group ${this.#group} of stream ${this.#log.name} cannot catch up, because partition ${left[0]!.slot} has stopped: call redrive() or skip()`;
+      this.result ??= { error: new EngineError('refused', message, { reason: 'group-stopped' }) };
+    }
+  }
+
+  /** Call it when the consumer has stopped. */
+  throwUnlessReached(): void {
+    const message = `the consumer ${this.#group} of stream ${this.#log.name} was stopped before it had caught up`;
+    if (this.result === undefined) throw new EngineError('closed', message);
+    if ('error' in this.result) throw this.result.error;
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * The cursors of a group as one consumer last saw them. A round loads only the few that it is likely to write. The others
+ * may be outdated, which is safe, because every write is conditional.
+ */
+import type { StreamSelection } from '../../../ports/stream-store.ts';
+import {
+  type Cursor,
+  cursorsOf,
+  type Group,
+  inEpoch,
+  renewalsOf,
+  type Snapshot,
+  type Versioned,
+} from '../storage/records.ts';
+import { claimableAtMs, inTurn } from './claims.ts';
+
+/** The partitions that wait for something are loaded in turn, this many in each round. */
+const WAITING_MAX = 16;
+
+/** How much the next round loads: what it is likely to write, all partitions with unread events, or all. */
+type Scope = 'likely' | 'unread' | 'all';
+
+export class KnownCursors {
+  readonly #group: string;
+  readonly #consumer: string;
+  #stored: Versioned<Cursor | undefined>[] = [];
+  /** The number of the round in which each was loaded. */
+  readonly #loadedIn: number[] = [];
+  /** The partitions whose writes have conflicted. */
+  readonly #suspects = new Set<number>();
+  #round = 0;
+  #scope: Scope = 'all';
+  /** As of the latest round. */
+  #last: { readonly group: Group; readonly offsets: readonly number[] } | undefined;
+
+  constructor(group: string, consumer: string) {
+    this.#group = group;
+    this.#consumer = consumer;
+  }
+
+  /** The sum of their versions, which the wait loop compares with the stored one. */
+  get versions(): number {
+    return this.#stored.reduce((sum, { version }) => sum + version, 0);
+  }
+
+  /** Makes the next round load more, because what is known may be wrong. */
+  doubt(scope: Exclude<Scope, 'likely'>): void {
+    if (this.#scope !== 'all') this.#scope = scope;
+  }
+
+  /** After a conflict, other consumers have probably been writing other cursors too. */
+  suspect(slot: number): void {
+    this.#suspects.add(slot);
+    this.doubt('unread');
+  }
+
+  /** Returns the partitions to load, or undefined for all. */
+  choose(held: Iterable<number>, room: number, nowMs: number): number[] | undefined {
+    const scope = this.#scope;
+    const slots = new Set([...held, ...this.#suspects]);
+    this.#scope = 'likely';
+    this.#suspects.clear();
+    if (scope === 'all' || this.#last === undefined) return undefined;
+    const { group, offsets } = this.#last;
+    const unread = this.all(group).filter(({ slot, value }) => value.offset < offsets[slot]! && !slots.has(slot));
+    const isReady = ({ value }: Versioned<Cursor>): boolean => claimableAtMs(value, this.#consumer) <= nowMs;
+    const waiting = unread
+      .filter((cursor) => !isReady(cursor))
+      .sort((a, b) => this.#loadedIn[a.slot]! - this.#loadedIn[b.slot]!);
+    const likely = [...inTurn(unread.filter(isReady)).slice(0, room + 1), ...waiting.slice(0, WAITING_MAX)];
+    return [...slots, ...(scope === 'unread' ? unread : likely).map(({ slot }) => slot)];
+  }
+
+  /** The records of these partitions, and the group's request. */
+  selections(slots: readonly number[] | undefined): StreamSelection[] {
+    return [
+      { set: cursorsOf(this.#group), slots },
+      { set: renewalsOf(this.#group), slots: slots && [...slots, this.#stored.length] },
+    ];
+  }
+
+  /** Returns false if the stream has been created again with other partitions, so that all must be loaded. */
+  update(snapshot: Snapshot, group: Group, slots: readonly number[] | undefined): boolean {
+    const { offsets } = snapshot.state;
+    if (slots === undefined) this.#stored = [];
+    else if (offsets.length !== this.#stored.length) return false;
+    this.#round += 1;
+    this.#last = { group, offsets };
+    for (const slot of slots ?? offsets.keys()) this.set(snapshot.storedCursor(this.#group, slot));
+    return true;
+  }
+
+  set(cursor: Versioned<Cursor | undefined>): void {
+    this.#stored[cursor.slot] = cursor;
+    this.#loadedIn[cursor.slot] = this.#round;
+  }
+
+  /** Whether this round has loaded the cursor, together with the renewal of its claim. */
+  isFresh(slot: number): boolean {
+    return this.#loadedIn[slot] === this.#round;
+  }
+
+  all(group: Group): Versioned<Cursor>[] {
+    return this.#stored.map((stored) => inEpoch(group, stored));
+  }
+}

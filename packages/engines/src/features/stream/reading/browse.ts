@@ -1,0 +1,70 @@
+/** `stream.browse()`: one page of events, in either direction. */
+import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkKnown, checkName, type Names } from '../../../runtime/validation/arguments.ts';
+import { checkInteger } from '../../queue/options.ts';
+import { inspectedEvent, type StreamEvent } from '../events.ts';
+import { checkBoolean } from '../options.ts';
+import type { Log } from '../storage/log.ts';
+import { eventsAt, positionBefore, positionsOfKey } from '../storage/search.ts';
+
+/** Options of {@link Stream.browse}. */
+export interface StreamBrowseOptions {
+  /** Returns only the events of this key. */
+  readonly key?: string | undefined;
+  /** The position or time at which the page starts, inclusive. Default: the first event, or with `reverse` the last. */
+  readonly from?: number | Date | undefined;
+  /** Goes from newer to older events. Default false. */
+  readonly reverse?: boolean | undefined;
+  /** The most events, up to 1,000. A page also ends at about 1 MiB. Default 100. */
+  readonly limit?: number | undefined;
+}
+
+/** The result of {@link Stream.browse}. */
+export interface StreamPage {
+  /** Their bodies are not validated. One that cannot be decoded is an `EncodedValue`. */
+  readonly events: readonly StreamEvent[];
+  /** The `from` of the next page, or undefined if this is the last. */
+  readonly next: number | undefined;
+}
+
+const OPTIONS: Names<StreamBrowseOptions> = { key: true, from: true, reverse: true, limit: true };
+
+export async function browse<Tx>(log: Log<Tx>, options: StreamBrowseOptions): Promise<StreamPage> {
+  checkKnown('stream.browse', options, OPTIONS);
+  const { key, from } = options;
+  const isReversed = checkBoolean('reverse', options.reverse ?? false);
+  const limit = checkInteger('limit', options.limit ?? 100, 1, STREAM_PAGE_MAX);
+  if (key !== undefined) checkName(key, 'key');
+  if (typeof from === 'number') checkInteger('from', from, 0);
+  else if (from !== undefined && !Number.isFinite(from?.getTime?.()))
+    throw invalid(`from must be a position or a Date, not ${shown(from)}`);
+
+  const snapshot = await log.inspect();
+  const { head } = snapshot.state;
+  const { trimmed } = snapshot.header.value;
+  const step = isReversed ? -1 : 1;
+  let first = isReversed ? head : trimmed + 1;
+  if (typeof from === 'number') first = isReversed ? Math.min(from, first) : Math.max(from, first);
+  else if (from !== undefined)
+    first = isReversed
+      ? await positionBefore(log, snapshot, from.getTime() + 1)
+      : (await positionBefore(log, snapshot, from.getTime())) + 1;
+
+  const count = Math.min(limit + 1, STREAM_PAGE_MAX);
+  const found =
+    key === undefined
+      ? Array.from({ length: count }, (_, index) => first + index * step)
+      : await positionsOfKey(log, { key, beyond: first - step, isReversed, limit: count });
+  const isKept = (position: number): boolean => position > trimmed && position <= head;
+  const positions = found.filter(isKept);
+  const events = await eventsAt(log, positions.slice(0, limit));
+  const last = events.at(-1)?.position;
+  const next = last && (positions[positions.indexOf(last) + 1] ?? (positions.length === count ? last + step : 0));
+  return {
+    events: events
+      .filter((event) => (key ?? event.key) === event.key)
+      .map((event) => inspectedEvent(log.context.values, event)),
+    next: next && isKept(next) ? next : undefined,
+  };
+}

@@ -1,0 +1,79 @@
+/** `stream.read()`: events by position, without a group. */
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
+import { retry } from '../../../runtime/async/retry.ts';
+import { type ReadSettings, readSettings, type StreamReadOptions } from '../options.ts';
+import type { Handle } from '../storage/handle.ts';
+import { Feed, throughOutages } from './feed.ts';
+import { Reader } from './reader.ts';
+
+/**
+ * Iterates over the results of `convert`. Its `return()` ends a pending `next()`, whereas that of a plain generator would
+ * wait for it, and so for the next event.
+ */
+export function readEvents<Tx, Event>(
+  handle: Handle<Tx>,
+  options: StreamReadOptions,
+  convert: (stored: StoredStreamEvent) => Event | Promise<Event>,
+): AsyncGenerator<Event, void> {
+  const ended = new AbortController();
+  async function* events(): AsyncGenerator<Event, void> {
+    const settings = readSettings(options);
+    const signals = [settings.signal, settings.follow ? handle.log.context.shutdown.draining : undefined];
+    const end = { handleEvent: () => ended.abort() };
+    if (signals.some((signal) => signal?.aborted)) return;
+    for (const signal of signals) onAbort(signal, end);
+    try {
+      for await (const page of readPages(handle, settings, ended.signal))
+        for (const stored of page) {
+          if (ended.signal.aborted) return;
+          yield convert(stored);
+        }
+    } finally {
+      for (const signal of signals) offAbort(signal, end);
+    }
+  }
+  const generator = events();
+  for (const name of ['return', 'throw'] as const) {
+    const finish = generator[name].bind(generator);
+    generator[name] = (value) => {
+      ended.abort();
+      return finish(value);
+    };
+  }
+  return generator;
+}
+
+async function* readPages<Tx>(
+  handle: Handle<Tx>,
+  { after, key, follow }: ReadSettings,
+  signal: AbortSignal,
+): AsyncGenerator<readonly StoredStreamEvent[], void> {
+  const { log, upkeep } = handle;
+  const { env } = log.context;
+  const reader = new Reader(log, typeof after === 'number' ? { position: after } : after, key);
+  const request = <T>(send: () => Promise<T>): Promise<T> =>
+    follow ? retry(env, send, throughOutages(env, signal)) : send();
+  const refresh = async (): Promise<void> => {
+    if (await log.configure(await reader.refresh())) void upkeep.run();
+  };
+  let membership: Disposable | undefined;
+  try {
+    while (!signal.aborted) {
+      await request(refresh);
+      while (reader.hasMore && !signal.aborted) yield await request(() => reader.next());
+      if (!follow || signal.aborted) return;
+      if (handle.feed?.hasEnded !== false) handle.feed = new Feed(log, reader.mark);
+      const { feed } = handle;
+      const former = membership;
+      membership = feed.join();
+      former?.[Symbol.dispose]();
+      for (let page = await feed.after(reader.mark, signal); page; page = await feed.after(reader.mark, signal))
+        yield reader.accept(page);
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    membership?.[Symbol.dispose]();
+  }
+}

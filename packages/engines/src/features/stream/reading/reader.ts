@@ -1,0 +1,122 @@
+/** Reads the events of all partitions, or of one key, by position. It never passes over an event silently. */
+import { STREAM_PAGE_MAX, type StoredStreamEvent } from '../../../ports/stream-store.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { type Log, trimmedError } from '../storage/log.ts';
+import type { Snapshot } from '../storage/records.ts';
+import { eventsAt, positionsOfKey } from '../storage/search.ts';
+
+/** A place in a stream. With the `id` of the event there, a failover that has reused the position is noticed. */
+export interface Mark {
+  readonly position: number;
+  readonly id?: string | undefined;
+}
+
+export class Reader<Tx> {
+  head = 0;
+  readonly #log: Log<Tx>;
+  readonly #key: string | undefined;
+  /** The last event that was read. Undefined before the first, if the caller wants the earliest. */
+  #last: Mark | undefined;
+  /** With a key: the events after `#last` up to this position are of other keys. */
+  #searched = 0;
+  #trimmed = 0;
+
+  constructor(log: Log<Tx>, after: Mark | undefined, key?: string) {
+    this.#log = log;
+    this.#last = after;
+    this.#key = key;
+  }
+
+  get #position(): number {
+    return Math.max(this.#searched, this.#last?.position ?? this.#trimmed);
+  }
+
+  /** Where it continues. */
+  get mark(): Mark {
+    return this.#last?.position === this.#position ? this.#last : { position: this.#position };
+  }
+
+  get hasMore(): boolean {
+    return this.#position < this.head;
+  }
+
+  /** Learns of all events that have been committed. */
+  async refresh(): Promise<Snapshot> {
+    const snapshot = await this.#log.loadLatest();
+    this.head = snapshot.state.head;
+    this.#trimmed = snapshot.header.value.trimmed;
+    if (this.#position > this.head) throw this.#diverged(`ends at position ${this.head}, before ${this.#position}`);
+    return snapshot;
+  }
+
+  /** Moves past events that follow `mark`, and returns those of its key. */
+  accept(events: readonly StoredStreamEvent[]): readonly StoredStreamEvent[] {
+    const { position, id } = events.at(-1)!;
+    this.#last = { position, id };
+    return this.#key === undefined ? events : events.filter(({ key }) => key === this.#key);
+  }
+
+  /** Returns the next events, which may be none. */
+  async next(): Promise<readonly StoredStreamEvent[]> {
+    const after = this.#position;
+    const last = this.#last;
+    const [page, [previous]] = await Promise.all([
+      this.#key === undefined ? this.#nextOfAll(after) : this.#nextOfKey(this.#key, after),
+      this.#log.peek(last?.id === undefined ? [] : [{ after: last.position - 1 }]),
+    ]);
+    if (previous !== undefined && previous.id !== last!.id)
+      throw this.#diverged(`has another event at position ${last!.position}`);
+    if (page !== undefined) {
+      this.#searched = page.searched;
+      return page.events.length === 0 ? [] : this.accept(page.events);
+    }
+    await this.refresh();
+    // A reader that has not started yet moves on to the new earliest event.
+    if (this.#position !== after || !this.hasMore) return [];
+    if (after < this.#trimmed) throw trimmedError(this.#log.name, `position ${after + 1}`, this.#trimmed + 1);
+    throw this.#diverged(`has lost the events after position ${after}`);
+  }
+
+  /** Returns undefined if the next event is missing. */
+  async #nextOfAll(after: number): Promise<Page | undefined> {
+    const found = await this.#log.read([{ after, limit: Math.min(STREAM_PAGE_MAX, this.head - after) }]);
+    const events = consecutive(found, ({ position }) => position - after);
+    return events.length === 0 ? undefined : { events, searched: 0 };
+  }
+
+  async #nextOfKey(key: string, after: number): Promise<Page | undefined> {
+    const log = this.#log;
+    const found = await positionsOfKey(log, { key, beyond: after, isReversed: false, limit: STREAM_PAGE_MAX });
+    const positions = found.filter((position) => position <= this.head);
+    const events = await eventsAt(log, positions);
+    if (
+      events.some(({ position }, index) => position !== positions[index]) ||
+      (events.length === 0 && positions.length > 0)
+    )
+      return undefined;
+    // A key's positions have gaps, so only the header shows that some have been trimmed.
+    const mayBeTrimmed = this.#last !== undefined && log.keepMs < Infinity;
+    if (after < (mayBeTrimmed ? (await log.load()).header.value.trimmed : this.#trimmed)) return undefined;
+    const isComplete = events.length === positions.length && positions.length < STREAM_PAGE_MAX;
+    return { events, searched: isComplete ? this.head : 0 };
+  }
+
+  #diverged(finding: string): EngineError {
+    const message = `stream ${this.#log.name} ${finding}: a failover or a restore has lost events, or it was deleted, so read it again`;
+    return new EngineError('mismatch', message);
+  }
+}
+
+interface Page {
+  readonly events: readonly StoredStreamEvent[];
+  readonly searched: number;
+}
+
+/** Returns the events before the first gap. `numberOf` must return 1 for the first event that is expected. */
+export function consecutive(
+  events: readonly StoredStreamEvent[],
+  numberOf: (event: StoredStreamEvent) => number,
+): readonly StoredStreamEvent[] {
+  const gap = events.findIndex((event, index) => numberOf(event) !== index + 1);
+  return gap < 0 ? events : events.slice(0, gap);
+}

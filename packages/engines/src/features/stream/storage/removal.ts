@@ -1,0 +1,85 @@
+/** Removes groups and streams. Every step can be repeated, so a call that was interrupted is completed by the next. */
+import { deadLettersOf, Log } from './log.ts';
+import { cursorsOf, type Group, idOf, REMOVED, type Removal, renewalsOf, type Snapshot, writeOf } from './records.ts';
+import { oldestOf, trimWhile } from './retention.ts';
+
+/** A consumer that has been unreachable for longer than this takes its removed group for a lost one. */
+const REMEMBERED_MS = 7 * 86_400_000;
+const REMEMBERED_MAX = 300;
+/** After this many attempts, a deletion leaves the events of producers that keep appending. */
+const DELETIONS_MAX = 5;
+
+export const removalsOf = (snapshot: Snapshot): readonly Removal[] =>
+  snapshot.record<Removal[]>(REMOVED, 0).value ?? [];
+
+/** Returns whether the group existed. */
+export async function removeGroup<Tx>(log: Log<Tx>, name: string): Promise<boolean> {
+  const existed = await unlist(log, (group) => group.name === name);
+  await deleteRemains(log, name);
+  return existed;
+}
+
+/** Returns whether the stream existed. */
+export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
+  let existed = false;
+  for (let attempt = 0; attempt < DELETIONS_MAX; attempt++) {
+    const { exists, state } = await log.loadLatest();
+    existed ||= exists;
+    await unlist(log, () => true);
+    let snapshot = await log.load([REMOVED]);
+    for (const name of new Set(removalsOf(snapshot).map((removal) => removal.name))) await deleteRemains(log, name);
+    while ((await oldestOf(log, snapshot)) !== undefined && snapshot.header.value.trimmed < state.head) {
+      await trimWhile(log, snapshot, ({ position }) => position <= state.head);
+      snapshot = await log.load();
+    }
+    if (!snapshot.exists) break;
+    const { version, value } = snapshot.header;
+    if (value.groups.length === 0 && (await log.request((store) => store.remove(log.name, value.trimmed, version))))
+      break;
+  }
+  // Afterwards the log knows that the next append has to create the stream.
+  await log.load();
+  return existed;
+}
+
+/** Takes groups out of the header. They are recorded as removed first, so that their consumers do not create them again. */
+async function unlist<Tx>(log: Log<Tx>, isRemoved: (group: Group) => boolean): Promise<boolean> {
+  let existed = false;
+  await log.changeHeader(async ({ header: { value }, state: { nowMs } }) => {
+    const added = value.groups.filter(isRemoved).map((group) => ({ name: group.name, id: idOf(group), atMs: nowMs }));
+    if (added.length === 0) return undefined;
+    existed = true;
+    await log.request((store) => store.remind(log.name, nowMs + REMEMBERED_MS));
+    await changeRemovals(log, (removals) => [...removals, ...added].slice(-REMEMBERED_MAX));
+    return { ...value, groups: value.groups.filter((group) => !isRemoved(group)) };
+  });
+  return existed;
+}
+
+/** Deletes the records and dead letters of a group, unless it has been created again. */
+async function deleteRemains<Tx>(log: Log<Tx>, name: string): Promise<void> {
+  const sets = [cursorsOf(name), renewalsOf(name)];
+  let isGone = false;
+  await log.change(sets, (snapshot) => {
+    isGone = snapshot.group(name) === undefined;
+    const records = isGone ? snapshot.state.records.filter(({ set }) => sets.includes(set)) : [];
+    return records.map((record) => writeOf(log.context.env, record, undefined));
+  });
+  if (isGone)
+    await deleteStream(new Log(log.context, deadLettersOf(log.name, name), { timeoutMs: log.settings.timeoutMs }));
+}
+
+/** Forgets the groups that were removed long ago. A handler that was still running may have left a dead letter. */
+export async function forgetRemovals<Tx>(log: Log<Tx>, snapshot: Snapshot): Promise<void> {
+  const isOld = ({ atMs }: Removal): boolean => atMs + REMEMBERED_MS <= snapshot.state.nowMs;
+  const old = removalsOf(snapshot).filter(isOld);
+  for (const { name } of old) await deleteRemains(log, name);
+  if (old.length > 0) await changeRemovals(log, (removals) => removals.filter((removal) => !isOld(removal)));
+}
+
+async function changeRemovals<Tx>(log: Log<Tx>, next: (removals: readonly Removal[]) => Removal[]): Promise<void> {
+  await log.change([REMOVED], (snapshot) => {
+    const removals = next(removalsOf(snapshot));
+    return [writeOf(log.context.env, snapshot.record(REMOVED, 0), removals.length === 0 ? undefined : removals)];
+  });
+}

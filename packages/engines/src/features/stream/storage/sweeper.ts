@@ -1,0 +1,131 @@
+/**
+ * Applies retention to streams that nobody uses. A stream that will have something to delete has a reminder in the
+ * backend, so the cost depends on what expires, and not on the number of streams.
+ */
+import { Instant, reasonOf } from '@quorate/patterns/base';
+import type { StreamReminder } from '../../../ports/stream-store.ts';
+import { withTimeout } from '../../../runtime/async/time.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { isOutage } from '../../../runtime/errors/classify.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { withoutAsyncContext } from '../../../runtime/process/async-context.ts';
+import { Log, streamStoreOf } from './log.ts';
+import { PendingWrites } from './pending-writes.ts';
+import { REMOVED } from './records.ts';
+import { forgetRemovals } from './removal.ts';
+import { trimPage } from './retention.ts';
+
+const MINUTE_MS = 60_000;
+/** The reminders that other processes have stored are found after this time at the latest. */
+const IDLE_MS = 3_600_000;
+/** Processes start up to this much apart, so that the first usually does the work alone. */
+const JITTER_MS = 10_000;
+
+/** Reminders are at whole minutes, so that those of several processes coincide. */
+export const reminderAt = (nowMs: number, inMs: number): number =>
+  Math.ceil((nowMs + Math.max(1, inMs)) / MINUTE_MS) * MINUTE_MS;
+
+/** Numbers and trims a stream, without creating it. Returns the milliseconds until there can be more to trim. */
+export async function maintain<Tx>(log: Log<Tx>): Promise<number> {
+  const { shutdown } = log.context;
+  let snapshot = await log.load([REMOVED]);
+  await forgetRemovals(log, snapshot);
+  if (snapshot.state.hasUnsequenced) {
+    while (shutdown.phase === 'open' && (await log.sequence()));
+    snapshot = await log.load();
+  }
+  if (await log.configure(snapshot)) snapshot = await log.load();
+  while (shutdown.phase === 'open') {
+    const dueInMs = await trimPage(log, snapshot);
+    if (dueInMs > 0) return dueInMs;
+    snapshot = await log.load();
+  }
+  return log.keepMs === Infinity ? Infinity : 0;
+}
+
+/** The health monitor reports outages. */
+export function warnOfMaintenance<Tx>({ context, name }: Log<Tx>, error: unknown): void {
+  if (isOutage(error)) return;
+  context.warnings.once('QUORATE_STREAM', `the maintenance of stream ${name} has failed: ${reasonOf(error)}`);
+}
+
+/** Handles the reminders of all streams, in every coordinator that appends to or consumes any stream. */
+export class Sweeper<Tx> {
+  readonly #context: Context<Tx>;
+  #isStarted = false;
+  #isSweeping = false;
+  #timer: Disposable | undefined;
+  #timerAt = Number.POSITIVE_INFINITY;
+
+  constructor(context: Context<Tx>) {
+    this.#context = context;
+    context.shutdown.join({ drain: () => this.#timer?.[Symbol.dispose]() });
+  }
+
+  /** The first call sweeps immediately, because the process may not run for long. */
+  start(): void {
+    if (this.#isStarted) return this.expect(IDLE_MS);
+    this.#isStarted = true;
+    this.#sweep();
+  }
+
+  /** Sweeps after this time or an hour, unless it does so earlier. */
+  expect(inMs: number): void {
+    const { env, shutdown } = this.#context;
+    const at = env.clock.monotonic() + Math.min(inMs, IDLE_MS);
+    if (at >= this.#timerAt || shutdown.phase !== 'open') return;
+    this.#timer?.[Symbol.dispose]();
+    this.#timerAt = at;
+    const when = Instant.of(at + JITTER_MS * env.random.stream('engine sweeps').float());
+    const onDue = (): void => {
+      this.#timerAt = Number.POSITIVE_INFINITY;
+      this.#sweep();
+    };
+    this.#timer = withoutAsyncContext(() => env.timers.inBackground?.(when, onDue) ?? env.timers.at(when, onDue));
+  }
+
+  #sweep(): void {
+    const context = this.#context;
+    if (this.#isSweeping) return this.expect(JITTER_MS);
+    this.#isSweeping = true;
+    const sweep = async (): Promise<void> => {
+      const nextInMs = await this.#handleDue().catch((error: unknown) => (isOutage(error) ? MINUTE_MS : IDLE_MS));
+      this.#isSweeping = false;
+      // Without other processes, new reminders come from calls that set the timer.
+      if (nextInMs < Infinity || context.backend.isInProcess !== true) this.expect(nextInMs);
+    };
+    void context.state(PendingWrites).track(withoutAsyncContext(sweep));
+  }
+
+  /** Returns the milliseconds until the next reminder. */
+  async #handleDue(): Promise<number> {
+    const { env, shutdown } = this.#context;
+    const store = streamStoreOf(this.#context);
+    while (shutdown.phase === 'open') {
+      const { nowMs, earliest } = await withTimeout(env, REQUEST_TIMEOUT_MS, 'listing streams', () =>
+        store.reminders(),
+      );
+      const due = earliest.filter(({ atMs }) => atMs <= nowMs);
+      if (due.length === 0) return (earliest[0]?.atMs ?? Infinity) - nowMs;
+      // Processes that sweep together start at different streams, and list them again before they meet.
+      const from = env.random.stream('engine sweeps').below(due.length);
+      for (const reminder of due.slice(from, from + 20))
+        if (shutdown.phase === 'open') await this.#handle(reminder, nowMs);
+    }
+    return Infinity;
+  }
+
+  /** The next reminder is stored before this one is deleted, so a crash loses neither. */
+  async #handle({ stream, atMs }: StreamReminder, nowMs: number): Promise<void> {
+    const log = new Log(this.#context, stream, { timeoutMs: REQUEST_TIMEOUT_MS });
+    const nextAtMs = await maintain(log).then(
+      (dueInMs) => reminderAt(Math.max(nowMs, log.nowMs), dueInMs),
+      (error: unknown) => {
+        warnOfMaintenance(log, error);
+        return reminderAt(nowMs, isOutage(error) ? MINUTE_MS : IDLE_MS);
+      },
+    );
+    if (nextAtMs < Infinity) await log.request((store) => store.remind(stream, nextAtMs));
+    await log.request((store) => store.forget(stream, atMs));
+  }
+}
