@@ -361,6 +361,7 @@ describe.skipIf(LACKS_SQLITE)('SQLite and its file', () => {
     const { db, shared } = await openApplication();
     db.exec('insert into quorate_migration (version) values (1000)');
     await expect(shared.prepare()).rejects.toMatchObject({ code: 'unsupported' });
+    await expect(sqlite(db).queue('unprepared').add(1)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
   test('the migration script creates the same schema as prepare()', async () => {

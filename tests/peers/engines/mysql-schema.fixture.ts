@@ -47,6 +47,7 @@ export function testSchema(port: () => number): void {
       await mysql(owner).prepare();
       await owner.query('insert into quorate_migration (version) values (1000)');
       await expect(mysql(owner).prepare()).rejects.toMatchObject({ code: 'unsupported' });
+      await expect(mysql(owner).queue('unprepared').add(1)).rejects.toMatchObject({ code: 'unsupported' });
     });
 
     test('a user without DDL privileges works on released tables', async () => {

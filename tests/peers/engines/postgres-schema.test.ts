@@ -108,6 +108,7 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     expect(await versions()).toEqual(applied);
     await owner.query('insert into quorate_migration (version) values (1000)');
     await expect(open().prepare()).rejects.toMatchObject({ code: 'unsupported' });
+    await expect(open().queue('unprepared').add(1)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
   test('a role without DDL privileges works on released tables, and can use those that the owner adds', async () => {

@@ -50,6 +50,8 @@ describe('a Quorate node', () => {
     await shared.prepare();
     await client.put(`later-${kind}/${kind}/9/mails/tail`, '');
     await expect(shared.prepare()).rejects.toMatchObject({ code: 'unsupported' });
+    await using unprepared = quorate(client, { prefix: `later-${kind}` });
+    await expect(unprepared.queue('mails').add(2)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
   describe('through the etcd API', () =>

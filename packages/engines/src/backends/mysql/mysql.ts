@@ -26,6 +26,7 @@ import { has, metered } from '../sql/pool.ts';
 import type { Lane } from '../sql/reserved-connection.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
+import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { MysqlActors } from './actors.ts';
 import { type MysqlClient, type MysqlPool, type MysqlPromiseClient, type Query, queryOf, unwrapped } from './client.ts';
 import { queryWithin, writeWithin } from './driver/in-transaction.ts';
@@ -38,7 +39,7 @@ import { checkHeld, guard } from './fencing.ts';
 import { MysqlLeases } from './leases.ts';
 import { MysqlLogs } from './logs.ts';
 import { MysqlMeters } from './meters/mysql-meters.ts';
-import { prepareSchema } from './migrations/prepare.ts';
+import { checkedVersion, prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { MysqlOutboxes } from './outboxes.ts';
 import { MysqlQueues } from './queues/queues.ts';
@@ -111,6 +112,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       await checkProduct(uncheckedQuery);
       await checkDurability(poolQuery, warnings);
       await prepareSchema(poolQuery, database);
+      isKnown.isMet = true;
       expiry.recheck();
     };
     this.migration = migrationScript(database);
@@ -146,6 +148,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       transactions: this.transactions,
       wakeups: new LocalWakeups(env, connection),
     });
+    const isKnown = checkBeforeFirstUse(this, () => checkedVersion(query, tables));
     this.#due = new MysqlDue(query, tables);
     this.joined = {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),

@@ -23,6 +23,7 @@ import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
+import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { PostgresActors } from './actors.ts';
 import {
   isPool,
@@ -49,7 +50,7 @@ import { usablePoolListener } from './leases/pool-listener.ts';
 import { type Listener, listenerOn, owning, type PostgresSubscriber } from './leases/subscriber.ts';
 import { PostgresLogs } from './logs.ts';
 import { PostgresMeters } from './meters/postgres-meters.ts';
-import { prepareSchema } from './migrations/prepare.ts';
+import { checkedVersion, prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { PostgresOutboxes } from './outboxes.ts';
 import { PostgresQueues } from './queues/queues.ts';
@@ -138,6 +139,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     const searchPath = new SearchPathCheck(env, within);
     this.#prepare = async () => {
       await prepareSchema(poolQuery, { schema, needsWaitQueues: subscriber !== undefined, warnings });
+      isKnown.isMet = true;
       if (schema === undefined && isPool(client)) await searchPath.learn(poolQuery);
     };
     this.migration = migrationScript(schema);
@@ -166,6 +168,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     const consumerQuery = queryOf(client, 'client', { warnings, route });
     this.streams = new PostgresStreams({ query: unprepared, consumerQuery, within, tables, wakeups });
     if (schema === undefined) searchPath.protect(this);
+    const isKnown = checkBeforeFirstUse(this, () => checkedVersion(consumerQuery, schema));
     this.#due = new PostgresDue(queryOf(client, 'client', { warnings, route }), tables, wakeups);
     this.#kvStore = new PostgresKvStore({
       env,

@@ -8,6 +8,7 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkFrom, checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
+import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
 import { draining } from './draining.ts';
 import { checkFormats } from './formats.ts';
@@ -49,6 +50,7 @@ export class QuorateBackend extends KeyspaceEngine {
     const appender = new QuorateStreams(env, client, prefix);
     this.queues.add = producer.add.bind(producer);
     this.streams.append = appender.append.bind(appender);
+    checkBeforeFirstUse(this, () => checkFormats(client, prefix));
     this.#client = client;
     this.#prefix = prefix;
     this.#hasPrefix = options.prefix !== undefined;

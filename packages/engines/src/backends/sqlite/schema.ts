@@ -109,12 +109,17 @@ export const MIGRATION_SCRIPT: string = [...STEPS.map(({ sql }) => sql), RECORD_
   .map((sql) => `${sql};\n`)
   .join('');
 
+export function checkedVersion(sql: Sql): number {
+  const version = storedVersion(sql);
+  checkNotNewer('SQLite: the schema', version, MIGRATIONS.length);
+  return version;
+}
+
 /** Creates what is missing. It writes nothing if the schema is complete. */
 export function migrate(sql: Sql): void {
   const rows = sql.all<{ name: string }>("select name from sqlite_master where name glob 'quorate_*'");
   const existing = new Set(rows.map(({ name }) => name));
-  const version = existing.has('quorate_migration') ? storedVersion(sql) : 0;
-  checkNotNewer('SQLite: the schema', version, MIGRATIONS.length);
+  const version = existing.has('quorate_migration') ? checkedVersion(sql) : 0;
   for (const step of STEPS) if (!existing.has(step.creates)) sql.run(step.sql);
   if (version < MIGRATIONS.length) sql.run(RECORD_VERSION);
 }

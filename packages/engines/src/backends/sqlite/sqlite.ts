@@ -17,11 +17,13 @@ import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
 import type { SyncTransactions } from '../../ports/sync-transactions.ts';
+import type { Precondition } from '../../runtime/async/precondition.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkAbove, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
+import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { Database, type DatabaseOptions } from './access/database.ts';
 import { sqliteActors } from './actors.ts';
 import { Connection, type SqliteDatabase } from './driver/connection.ts';
@@ -36,7 +38,7 @@ import { markNewWork } from './new-work.ts';
 import { SqliteOutboxes } from './outboxes.ts';
 import { SqliteQueues } from './queues/queues.ts';
 import { WatchedRecords } from './records.ts';
-import { MIGRATION_SCRIPT, migrate } from './schema.ts';
+import { checkedVersion, MIGRATION_SCRIPT, migrate } from './schema.ts';
 import { SqliteStreams } from './streams.ts';
 import { fileOf, SqliteTransactions } from './transactions.ts';
 
@@ -102,6 +104,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
   readonly syncTransactions: SyncTransactions<SqliteDatabase>;
   readonly migration: string = MIGRATION_SCRIPT;
   readonly #database: Database;
+  readonly #isKnown: Precondition;
 
   constructor(source: string | SqliteDatabase, options: SqliteOptions = {}) {
     const database = new Database(checkedOptions(source, options));
@@ -119,6 +122,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
     this.queues = new SqliteQueues(database, joining);
     this.streams = new SqliteStreams(database, joining);
     markNewWork(database, this);
+    this.#isKnown = checkBeforeFirstUse(this, () => database.run(checkedVersion));
     this.joined = transactions.joined;
     this.syncTransactions = transactions;
   }
@@ -145,6 +149,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
     }
     this.#database.allowCreation();
     await this.#database.run(migrate);
+    this.#isKnown.isMet = true;
   }
 
   /** Closes Quorate's own connection. The application's stays open. */

@@ -15,8 +15,7 @@ export async function prepareSchema(query: Query, database: string | undefined):
   const tables = tablesIn(database);
   const migrations = migrationsFor(tables);
   const existing = await existingTables(query, database, migrations);
-  const version = existing.has(unqualified(tables.migration)) ? await storedVersion(query, tables) : 0;
-  checkNotNewer('MySQL: the schema', version, migrations.length);
+  const version = existing.has(unqualified(tables.migration)) ? await checkedVersion(query, tables) : 0;
   const steps = migrations.flatMap(({ steps }) => steps).filter(({ creates }) => !(creates && existing.has(creates)));
   const migrate = async (): Promise<void> => {
     if (database !== undefined && existing.size === 0) await query(createDatabase(database));
@@ -44,9 +43,11 @@ function ignoreExisting(error: unknown): void {
   if (!isAlreadyDefined(error)) throw error;
 }
 
-async function storedVersion(query: Query, { migration }: Tables): Promise<number> {
-  const { rows } = await query(`select max(version) as version from ${migration} limit 1`);
-  return Number(rows[0]?.['version'] ?? 0);
+export async function checkedVersion(query: Query, tables: Tables): Promise<number> {
+  const { rows } = await query(`select max(version) as version from ${tables.migration} limit 1`);
+  const version = Number(rows[0]?.['version'] ?? 0);
+  checkNotNewer('MySQL: the schema', version, migrationsFor(tables).length);
+  return version;
 }
 
 /** DDL would commit a transaction that the application has open, and a privileged user could run it on a replica. */

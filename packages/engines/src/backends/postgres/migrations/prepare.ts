@@ -49,9 +49,8 @@ interface SchemaState {
 
 export async function prepareSchema(query: Query, options: PrepareOptions): Promise<void> {
   refuseIncompatible('PostgreSQL', String((await query('select version() as version'))[0]?.['version']));
-  const version = await storedVersion(query, options.schema);
+  const version = await checkedVersion(query, options.schema);
   const latest = migrationsFor(tablesIn(options.schema)).length;
-  checkNotNewer('PostgreSQL: the schema', version, latest);
   let state = await inspect(query, options);
   if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && version === latest))) {
     await migrate(query, options.schema).catch((error: unknown) => {
@@ -107,6 +106,12 @@ async function inspect(query: Query, { schema, needsWaitQueues, warnings }: Prep
     mayUpgrade: writable === true,
     exposed: typeof exposed === 'string' ? exposed : undefined,
   };
+}
+
+export async function checkedVersion(query: Query, schema: string | undefined): Promise<number> {
+  const version = await storedVersion(query, schema);
+  checkNotNewer('PostgreSQL: the schema', version, migrationsFor(tablesIn(schema)).length);
+  return version;
 }
 
 /** 0 if none is recorded, or this role may not read it. A failed query would abort the application's transaction. */
