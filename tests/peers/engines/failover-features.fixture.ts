@@ -39,16 +39,19 @@ async function expectDelivered(what: string, writes: readonly Write[], found: re
   return missing(idsIn(writes, 'exposed'), found);
 }
 
-const jobs: Feature = async ({ load, both }) => {
-  const handled: string[] = [];
-  for (const shared of both) shared.queue<string>('jobs').work(({ data }) => void handled.push(data), SOON);
-  const queue = both[0].queue<string>('jobs');
-  const writes = load.repeat(KEYS, ({ key, id }) => queue.add(id, { key }));
-  return async () => {
-    await expect.poll(() => queue.counts(), PATIENT).toMatchObject({ waiting: 0, delayed: 0, running: 0, dead: 0 });
-    return expectDelivered('jobs', writes, handled);
+const jobs =
+  (shards: number): Feature =>
+  async ({ load, both }) => {
+    const queueOf = (shared: Coordinator<Sql>) => shared.queue<string>(`jobs ${shards}`, shards > 1 ? { shards } : {});
+    const handled: string[] = [];
+    for (const shared of both) queueOf(shared).work(({ data }) => void handled.push(data), SOON);
+    const queue = queueOf(both[0]);
+    const writes = load.repeat(KEYS, ({ key, id }) => queue.add(id, { key }));
+    return async () => {
+      await expect.poll(() => queue.counts(), PATIENT).toMatchObject({ waiting: 0, delayed: 0, running: 0, dead: 0 });
+      return expectDelivered('jobs', writes, handled);
+    };
   };
-};
 
 const events: Feature = async (world) => {
   const { load, both, servers } = world;
@@ -191,4 +194,14 @@ const background: Feature = async ({ load, both }) => {
   };
 };
 
-export const FEATURES: readonly Feature[] = [jobs, events, runs, messages, locks, keysAndSagas, actors, background];
+export const FEATURES: readonly Feature[] = [
+  jobs(1),
+  jobs(3),
+  events,
+  runs,
+  messages,
+  locks,
+  keysAndSagas,
+  actors,
+  background,
+];
