@@ -32,7 +32,7 @@ test('booleans that the application leaves as text are understood', async () => 
   const asked: string[] = [];
   const query = async (text: string) => {
     asked.push(text);
-    if (String(asked.at(-1)).includes('pg_depend')) return { rows: [] };
+    if (String(asked.at(-1)).includes('pg_depend')) return { rows: [], rowCount: 0 };
     return { rows: [{ usable: 't' }], fields: [{ name: 'usable', dataTypeID: 16 }], rowCount: 1 };
   };
   await postgres({ query }).prepare();
