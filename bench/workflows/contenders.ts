@@ -7,6 +7,7 @@ import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
+import { type TurnCosts, turnCosts } from './restarts.ts';
 import { ScheduleLoads } from './schedules.ts';
 
 export const STEPS = 10;
@@ -25,6 +26,7 @@ export interface Engine {
   awake?(): Promise<number>;
   /** Starts the worker of a workflow with stored schedules. */
   schedules?(): ScheduleLoads;
+  turnCosts?(restarts: number): Promise<TurnCosts>;
 }
 
 export interface Contender {
@@ -164,6 +166,7 @@ const quorate: Contender = {
       listen: (id) => listener.start(id).then(() => listener.result(id)),
       signal: (id) => listener.signal(id, 'go'),
       sleep: (id) => sleeper.start(id),
+      turnCosts: (restarts) => turnCosts(shared, restarts),
       schedules: () => new ScheduleLoads(shared),
       awake: async () =>
         (await shared.workflows({ limit: 1 })).reduce((sum, { queued, running }) => sum + queued + running, 0),

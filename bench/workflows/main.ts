@@ -19,7 +19,7 @@ export interface WorkflowBenchOptions {
 }
 
 const COMPARED_ROWS = ['throughput', 'alone', 'children', 'signal'];
-const ROWS = [...COMPARED_ROWS, 'sleeping', 'idle-schedules', 'due-schedules'];
+const ROWS = [...COMPARED_ROWS, 'sleeping', 'restarts', 'idle-schedules', 'due-schedules'];
 const FULL = { forMs: 2000, children: 1000, childrenMaxMs: 15_000, sleeping: 100_000, idleMs: 10_000 };
 const SHORT = { forMs: 300, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
 /** A run has reached its wait after this time. OpenWorkflow's idle worker polls once a second. */
@@ -131,6 +131,15 @@ export async function benchWorkflows(
         `Quorate with ${count(total)} sleeping runs: ${heapMb.toFixed(1)} MB of heap, ${statements.toFixed(1)} statements/s`,
       );
     }
+    await leave(entrant);
+  }
+  if (wants('restarts')) {
+    const entrant = await enter('Quorate', 'restarts');
+    const total = short ? 100 : 10_000;
+    const { newMs, oldMs } = await entrant.worker.ask('turnCosts', total);
+    print(
+      `Quorate, one turn of a run: ${newMs.toFixed(1)} ms at first, ${oldMs.toFixed(1)} ms after ${count(total)} restarts`,
+    );
     await leave(entrant);
   }
   if (wants('idle-schedules')) {

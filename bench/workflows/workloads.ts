@@ -6,6 +6,7 @@ import { median } from '../core/report.ts';
 import { perSecond } from '../engines/measure.ts';
 import { requestsSent } from '../engines/requests.ts';
 import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
+import type { TurnCosts } from './restarts.ts';
 import type { ScheduleLoads } from './schedules.ts';
 
 /** All processes of a machine share this clock. */
@@ -57,6 +58,7 @@ const workloads = {
     schedules ??= engine.schedules!();
     return schedules.putIdle(count);
   },
+  turnCosts: (restarts: number): Promise<TurnCosts> => engine.turnCosts!(restarts),
   dueSchedules: (count: number): Promise<number> => engine.schedules!().burst(count),
   /** Returns the heap in megabytes, and the statements per second. */
   async idle(forMs: number): Promise<[number, number]> {

@@ -341,6 +341,35 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     await shared.close();
   });
 
+  test('ask a run, continue it after a failure, and rewind it', async () => {
+    await using shared = postgres(pool, { schema: 'asked' });
+    await shared.prepare();
+    let charges = 0;
+    const charge = (): number => {
+      if (++charges === 1) throw new Error('timed out');
+      return charges;
+    };
+    const orders = shared.workflow('orders', async (wf) => {
+      const quote = await wf.request<number>('quote');
+      await quote.reply({ total: 2 * quote.value });
+      return wf.step('charge', charge, { attemptsMax: 1 });
+    });
+    orders.work();
+    await orders.start('7');
+    const run = (...args: string[]): Promise<Ended> => ask('workflows', ...args, '--schema', 'asked');
+    expect((await run('request', 'orders', '7', 'quote', '4', '--dedupe-key', 'k')).out).toBe('{"total":8}\n');
+    await expect(orders.result('7')).rejects.toThrow('timed out');
+    await run('redrive', 'orders', '7');
+    expect(await orders.result('7')).toBe(2);
+    expect(await run('redrive', 'orders', '7')).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('--from-step'),
+    });
+    await run('redrive', 'orders', '7', '--from-step', 'charge');
+    expect(await orders.result('7')).toBe(3);
+    expect((await run('show', 'orders', '7')).out).toMatch(/charge +failed, superseded .*\n.*charge +done, superseded/);
+  });
+
   test('show a run as abandoned if no process holds its lease', async () => {
     const shared = postgres(pool);
     const job = await shared.cron('endless', { everyMs: 3_600_000, ttlMs: 600_000 }, () => new Promise(() => {}));

@@ -45,6 +45,19 @@ export const workflowContinuationCases: readonly EngineCase[] = [
     }),
   ),
 
+  workflowCase('a request and its reply may be as large as a signal', async ({ client, queue }) => {
+    const echoes = client.shared.workflow(queue.name, async (wf, isFirst: boolean) => {
+      if (isFirst) return wf.restart(false);
+      const request = await wf.request('echo');
+      return request.reply(request.value);
+    });
+    const large = 'x'.repeat(2 ** 19 - 2);
+    await echoes.start('e', true);
+    const reply = echoes.request('e', 'echo', large);
+    echoes.work(QUICK);
+    expectEqual((await reply) === large, true, 'whether the reply is whole');
+  }),
+
   workflowCase(
     'a deadline cancels a run, whose clock and random numbers survive a replay',
     async ({ client, queue }) => {

@@ -9,6 +9,7 @@ import type {
 } from '@quorate/engines';
 import { formatErrorDetails, toJsonText, wouldExposeSignal } from '@quorate/engines/internal';
 import { Option } from 'commander';
+import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
 import { withoutControls, writeError, writeOutput } from '../support/output.ts';
@@ -66,6 +67,9 @@ function describe(run: WorkflowRunInfo): string {
     key: run.key,
     parent: run.parent && `${run.parent.workflow} ${run.parent.id}`,
     started: run.startedAt.toISOString(),
+    restarts: run.restarts === 0 ? undefined : String(run.restarts),
+    redriven: run.redrivenAt.at(-1)?.toISOString(),
+    deadline: run.deadlineAt?.toISOString(),
     'cancellation requested': run.cancelledAt?.toISOString(),
     finished: run.finishedAt?.toISOString(),
     input: toJsonText(run.input),
@@ -84,8 +88,8 @@ function describe(run: WorkflowRunInfo): string {
       return [
         step.startedAt,
         step.type,
-        step.name,
-        state,
+        step.occurrence === 1 ? step.name : `${step.name}#${step.occurrence}`,
+        step.isSuperseded ? `${state}, superseded` : state,
         failures.length,
         step.finishedAt ?? step.dueAt,
         detail.join(': ') || undefined,
@@ -94,7 +98,7 @@ function describe(run: WorkflowRunInfo): string {
   );
   const signals = listed(['SENT', 'SIGNAL NOT YET RECEIVED', 'VALUE'], run.signals, (signal) => [
     signal.sentAt,
-    signal.name,
+    signal.isRequest ? `${signal.name} (request)` : signal.name,
     excerpt(toJsonText(signal.value)),
   ]);
   const stack = run.errorDetails?.stack === undefined ? [] : formatErrorDetails(run.errorDetails).split('\n');
@@ -119,6 +123,28 @@ const stopping = (how: 'cancel' | 'terminate', outcome: string): Action['run'] =
     if (!isChanged) throw new Error(`run ${id} has already finished: it is ${state}`);
     return { message: `run ${id} of workflow ${workflow.name}: ${outcome}`, object: { id, state } };
   });
+
+/** Returns the value of a signal or a request. */
+async function valueFor(workflow: WorkflowRuns, id: string, json: string, flags: ListingFlags): Promise<unknown> {
+  const value = parsedJson(json);
+  if (flags.unencoded === true || !(await wouldExposeSignal(workflow, id, value))) return value;
+  throw new Error(
+    `run ${id} is stored with a codec, but this command would store the value in plain text: send it from your application, or pass --unencoded`,
+  );
+}
+
+const request: Action = {
+  name: 'request',
+  arguments: ['<name>', '<id>', '<request>', '<json>'],
+  description: 'send a value to a run, and print its reply, which may take a minute',
+  isLong: true,
+  flags: ['unencoded', 'dedupeKey'],
+  run: onWorkflow(async (workflow, [id, name, json], flags) => {
+    const value = await valueFor(workflow, id!, json!, flags);
+    const reply = await workflow.request(id!, name!, value, { dedupeKey: flags.dedupeKey });
+    return { message: withoutControls(toJsonText(reply) ?? 'undefined'), object: { id, request: name, reply } };
+  }),
+};
 
 function lineOf({ position, step, attempt, value }: WorkflowChunk): string {
   return [position, step, `attempt ${attempt}`, toJsonText(value) ?? 'undefined'].map(withoutControls).join('  ');
@@ -167,17 +193,13 @@ const actions: readonly Action[] = [
     name: 'signal',
     arguments: ['<name>', '<id>', '<signal>', '<json>'],
     description: 'send a value to a run',
-    flags: ['unencoded'],
-    run: onWorkflow(async (workflow, [id, signal, json], { unencoded }) => {
-      const value = parsedJson(json!);
-      if (unencoded !== true && (await wouldExposeSignal(workflow, id!, value)))
-        throw new Error(
-          `run ${id} is stored with a codec, but this command would store the value in plain text: send it from your application, or pass --unencoded`,
-        );
-      await workflow.signal(id!, signal!, value);
+    flags: ['unencoded', 'dedupeKey'],
+    run: onWorkflow(async (workflow, [id, signal, json], flags) => {
+      await workflow.signal(id!, signal!, await valueFor(workflow, id!, json!, flags), { dedupeKey: flags.dedupeKey });
       return { message: `run ${id} of workflow ${workflow.name}: sent ${signal}`, object: { id, signal } };
     }),
   },
+  request,
   {
     name: 'cancel',
     arguments: ['<name>', '<id>'],
@@ -194,21 +216,25 @@ const actions: readonly Action[] = [
   {
     name: 'redrive',
     arguments: ['<name>', '<id | --all>'],
-    description: 'let a stuck run continue',
+    description: 'let a stuck or failed run continue, or rewind a run with --from-step',
     isLong: true,
-    run: onWorkflow(async (workflow, [id]) => {
-      const count = id === undefined ? await workflow.redriveAll() : +(await workflow.redrive(id));
+    flags: ['fromStep'],
+    run: onWorkflow(async (workflow, [id], { fromStep }) => {
+      if (id === undefined && fromStep !== undefined) throw new SettingsError('--from-step needs the id of one run');
+      const count = id === undefined ? await workflow.redriveAll() : +(await workflow.redrive(id, { fromStep }));
       if (count > 0)
         return { message: `workflow ${workflow.name}: resumed ${pluralize(count, 'run')}`, object: { id, count } };
       if (id === undefined) throw new Error(`workflow ${workflow.name} has no stuck runs`);
-      throw new Error(`run ${id} is ${(await findRun(workflow, id)).state}, and only a stuck run can be redriven`);
+      const { state, finishedAt } = await findRun(workflow, id);
+      const advice = finishedAt === undefined ? 'it has not stopped' : 'pass --from-step to rewind it';
+      throw new Error(`run ${id} is ${state}, and only a stuck or failed run can be continued: ${advice}`);
     }),
   },
 ];
 
 export const workflows: Listing = {
   name: 'workflows',
-  description: 'list workflows and their runs, or start, show, signal, cancel, terminate or redrive a run',
+  description: 'list workflows and their runs, or start, show, signal, ask, cancel, terminate or redrive a run',
   argument: ['name', 'list the runs of this workflow, without their inputs'],
   examples: [
     'quorate workflows --engine postgres://app@db.example/shop',
@@ -217,6 +243,7 @@ export const workflows: Listing = {
     `quorate workflows start orders order-7 '{"total":20}'`,
     `quorate workflows signal orders order-7 payment '{"amount":20}'`,
     'quorate workflows output chats chat-7 --follow',
+    'quorate workflows redrive orders order-7 --from-step charge',
     'quorate workflows redrive orders --all',
   ],
   options: () => [
@@ -226,6 +253,8 @@ export const workflows: Listing = {
     ),
     new Option('-f, --follow', 'make output wait for new chunks'),
     new Option('--after <position>', 'make output begin behind this chunk'),
+    new Option('--from-step <name>', 'make redrive repeat this call and all later ones, such as charge or page#3'),
+    new Option('--dedupe-key <key>', 'a run receives only the first signal or request with this key'),
     new Option('--unencoded', 'store the value of a signal in plain text, although the run is stored with a codec'),
   ],
   allFlag: 'redrive every stuck run of the workflow',

@@ -5,6 +5,7 @@ import { EngineError, isEngineError, shown } from '../../runtime/errors/engine-e
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFrom, checkSignal } from '../../runtime/validation/arguments.ts';
+import type { Reading } from '../../runtime/values/values.ts';
 import type { QueueResultOptions } from '../queue/options.ts';
 import type { WorkflowRequestOptions } from './options.ts';
 import { jobIdOf, type RunData, type Signal } from './storage/format.ts';
@@ -24,6 +25,7 @@ const WATCH_AFTER_MS = 50;
 /** What a request needs of its workflow. */
 export interface RequestTarget {
   readonly store: RunStore;
+  readonly reading: Reading;
   send(signal: Signal): Promise<void>;
   /** Waits for the end of the run. */
   result(options: QueueResultOptions): Promise<unknown>;
@@ -133,7 +135,7 @@ export class Request {
 
   async #read(replyTo: string): Promise<Reply | undefined> {
     const { store } = this.#target;
-    const found = await store.call(() => this.#replies.get(this.#jobId, replyTo));
+    const found = await store.call(() => this.#replies.get(this.#jobId, replyTo, this.#target.reading));
     // Nobody can ask for it again. If this fails, it expires.
     if (found !== undefined && this.#options.dedupeKey === undefined) store.call(found.remove).catch(() => {});
     return found?.reply;

@@ -137,6 +137,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     if (this.#signals !== undefined) await this.#validate(signal);
     const target: RequestTarget = {
       store: this.store,
+      reading: this.#limits === undefined ? 'inspect' : 'decode',
       send: (message) => this.#send(id, message, options.dedupeKey),
       result: (wait) => this.result(id, wait),
     };

@@ -357,7 +357,7 @@ export class Activation implements StepRun, ParentRun {
     const { context, name } = this.definition;
     if (this.journal.usage > 1) this.#halt ??= () => this.#oversized();
     else if (this.journal.usage > 0.5) {
-      const message = `run ${this.id} of workflow ${name} has used half of its ${this.#limit}: split it into child workflows, or return smaller results`;
+      const message = `run ${this.id} of workflow ${name} has used half of its ${this.#limit}: call wf.restart(), split it into child workflows, or return smaller results`;
       context.warnings.once('QUORATE_WORKFLOW', message, { key: `limit ${name}/${this.id}` });
     }
   }

@@ -268,7 +268,8 @@ export class FunctionHost implements ScopeTarget {
     this.#pending.delete(key);
     branch?.delete(promise);
     if (delivery.kind === 'deliver' && 'hasReported' in delivery.outcome) this.progress.discard();
-    if (task.replyTo !== undefined) this.replied.add(task.replyTo);
+    if (task.replyTo !== undefined && delivery.kind === 'deliver' && delivery.outcome.kind === 'done')
+      this.replied.add(task.replyTo);
     if (task.compensate !== undefined) this.#undoable.set(key, task);
     if (delivery.kind === 'reject') reject(this.#toThrow(cancellationOf(delivery.call, delivery.error), true));
     else if (delivery.outcome.kind === 'failed') reject(this.#toThrow(errorFromDetails(delivery.outcome.error), false));

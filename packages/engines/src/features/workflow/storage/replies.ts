@@ -4,11 +4,12 @@
  */
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import type { Reading } from '../../../runtime/values/values.ts';
 import { messageKey, type Outcome, type Signal } from './format.ts';
 import { packItem, unpackItem } from './records.ts';
 
 /** How long a reply is kept. Without a `dedupeKey`, its caller deletes it sooner. */
-export const REPLY_KEEP_MS: number = 7 * 86_400_000;
+const REPLY_KEEP_MS = 7 * 86_400_000;
 
 /** `unanswered` means that the run has received the request, and has restarted without replying. */
 export type Reply = Outcome | { readonly kind: 'unanswered' };
@@ -40,12 +41,16 @@ export class Replies {
   }
 
   /** Returns a reply, and a function that deletes it. */
-  async get(jobId: string, replyTo: string): Promise<{ reply: Reply; remove(): Promise<unknown> } | undefined> {
+  async get(
+    jobId: string,
+    replyTo: string,
+    reading: Reading,
+  ): Promise<{ reply: Reply; remove(): Promise<unknown> } | undefined> {
     const { backend, values } = this.#context;
     const key = prefixOf(jobId) + replyTo;
     const record = await backend.records.get(key);
     if (record === undefined) return undefined;
-    const reply = unpackItem(values, JSON.parse(new TextDecoder().decode(record.value)) as Outcome, 'inspect');
+    const reply = unpackItem(values, JSON.parse(new TextDecoder().decode(record.value)) as Outcome, reading);
     return { reply, remove: () => backend.records.put(key, undefined, record.revision) };
   }
 
