@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { WorkflowScope } from './scope.ts';
 import { simulated } from './workflow.fixture.ts';
 
@@ -99,4 +99,32 @@ test('a function that does not return its restart is stuck', () =>
     forgetful.work();
     await forgetful.start('f');
     await expect(forgetful.result('f')).rejects.toThrow('must return its result');
+  }));
+
+test('no signal is lost or repeated when a worker loses its connection at any request of a restart', () =>
+  simulated(async ({ shared, open, backend, pass }) => {
+    const lists = shared.workflow('lists', collect);
+    for (let failing = 1; failing <= 40; failing++) {
+      const id = String(failing);
+      await lists.start(id, []);
+      await Promise.all([1, 2, 3].map((each) => lists.signal(id, 'item', each)));
+      const doomed = open();
+      let requests = 0;
+      const spies = (['exchange', 'append', 'post', 'load'] as const).map((method) => {
+        const port = backend.queues as unknown as Record<string, (...parameters: unknown[]) => unknown>;
+        const original = port[method]!.bind(port);
+        return vi.spyOn(port, method).mockImplementation((...parameters) => {
+          if (++requests === failing) doomed.link.set('cut');
+          return original(...parameters);
+        });
+      });
+      doomed.shared.workflow('lists', collect).work();
+      await pass(100);
+      for (const spy of spies) spy.mockRestore();
+      doomed.link.set('cut');
+      for (const each of [4, 'end']) await lists.signal(id, 'item', each);
+      const worker = lists.work();
+      expect(await lists.result(id)).toEqual([1, 2, 3, 4]);
+      await Promise.all([worker.stop(), doomed.shared.close({ timeoutMs: 0 })]);
+    }
   }));
