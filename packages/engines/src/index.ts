@@ -234,6 +234,7 @@ export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, Outbox
 export type {
   ClaimedQueueJob,
   FinishedJobState,
+  KeyedJobs,
   ListLengths,
   NewQueueJob,
   QueueClaim,

@@ -2,7 +2,7 @@
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { queueCase } from './queue-case.ts';
-import { HOUR_MS, keyed, listAll } from './queue-worker.ts';
+import { HOUR_MS, KEEP, keyed, listAll, storeCase } from './queue-worker.ts';
 import type { EngineCase } from './subject.ts';
 
 const QUICK = { pollMs: 50, retryDelayMs: () => 0 };
@@ -18,6 +18,35 @@ const managedCase: typeof queueCase = (name, run) =>
   );
 
 export const queueOperationCases: readonly EngineCase[] = [
+  storeCase('an urgent job with a new key passes a backlog of other keys', async (worker, { queue }) => {
+    await queue.addMany(Array.from({ length: 1001 }, (_, n) => ({ data: 'bulk', key: `${n}`, priority: -1 })));
+    await queue.add('urgent', { key: 'new' });
+    await worker.expect('urgent', 'the first claim', { limit: 1 });
+  }),
+
+  queueCase('the jobs of a key are listed wherever they wait', async ({ queue, client }) => {
+    await queue.addMany([
+      ...keyed('a1 a2 a3 a4 a5 b1', 2),
+      { data: 'a6', key: 'a', keyConcurrentMax: 2, delayMs: HOUR_MS },
+    ]);
+    await queue.add('other', { key: 'a1' });
+    await client.shared.backend.queues!.maintain(queue.name, KEEP);
+    const listed = async (state: 'waiting' | 'delayed'): Promise<string> => {
+      const found: unknown[] = [];
+      let cursor: string | undefined;
+      do {
+        const { jobs, next } = await queue.list(state, { key: 'a', limit: 2, cursor });
+        found.push(...jobs.map(({ data }) => data));
+        cursor = next;
+      } while (cursor !== undefined);
+      return found.sort().join(' ');
+    };
+    expectEqual([await listed('waiting'), await listed('delayed')], ['a1 a2 a3 a4 a5', 'a6'], 'the jobs of the key');
+    expectEqual(await queue.cancelAll({ key: 'a', state: 'delayed' }), 1, 'the cancelled delayed jobs');
+    expectEqual(await queue.cancelAll({ key: 'a' }), 5, 'the other cancelled jobs');
+    expectEqual((await client.shared.backend.queues!.listKey?.(queue.name, 'a', 10))?.ids ?? [], [], 'the index');
+  }),
+
   queueCase('jobs are cancelled by state and by key', async ({ queue }) => {
     await queue.addMany([
       ...keyed('a1 a2 b1 b2'),

@@ -266,6 +266,14 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly index?: JobIndexEntry | undefined;
 }
 
+/** The result of {@link QueueStore.listKey}. */
+export interface KeyedJobs {
+  /** The ids of the jobs. Some may have finished. */
+  readonly ids: readonly string[];
+  /** The cursor of the next page, if there may be one. */
+  readonly next: string | undefined;
+}
+
 /** The number of jobs in each state, and whether the queue is paused. */
 export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly isPaused: boolean };
 
@@ -331,7 +339,7 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    * @param which Their ids, or the maximum number to take from the oldest.
    */
   redrive(queue: string, which: readonly string[] | number): Promise<number>;
-  /** Deletes up to `limit` of the oldest jobs in a state, and returns their number. */
+  /** Deletes up to `limit` of the oldest jobs in a state, and returns their number. Long lists may make it fewer. */
   purge(queue: string, state: EndedJobState, limit: number): Promise<number>;
   /** Changes those of the jobs that are waiting or delayed, and returns their number. */
   update?(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number>;
@@ -359,6 +367,11 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
     cursor?: string,
     valueMaxBytes?: number,
   ): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }>;
+  /**
+   * Reads one page of the unfinished jobs of a key, at a cost that does not depend on other keys. A job that stays in
+   * its state appears on at least one page. Without this method, the jobs of all keys are listed.
+   */
+  listKey?(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
   /** Counts the jobs in each state, stopping at `limit`. */
   counts(queue: string, limit: number): Promise<QueueCounts>;
   /** Returns for how many milliseconds the longest-waiting job has been due, or 0 if no job is waiting. */

@@ -2,7 +2,7 @@
 import type { JournalRead } from '../../ports/journal-store.ts';
 import type { KeyRange } from '../support/job-index.ts';
 import { hasEnded } from '../support/queue-stages.ts';
-import { claimOrder, type Job, lineOrder, timeKey } from './job.ts';
+import { claimOrder, hex, isIdle, type Job, lineOrder, timeKey } from './job.ts';
 
 export type JobList = JournalRead['list'];
 
@@ -53,6 +53,9 @@ export interface JobValues {
 }
 
 export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${turn}/${encodeURIComponent(key)}/`;
+/** The key is in hexadecimal digits, which the migration of SQLite can produce. */
+export const idlePrefix = (key: string): string =>
+  `idle/${Array.from(new TextEncoder().encode(key), (byte) => hex(byte, 2)).join('')}/`;
 export const dedupePrefix = (key: string): string => `${encodeURIComponent(key)}/`;
 
 /** The position of a job within its stage. */
@@ -67,7 +70,7 @@ export function indexKeys(job: Job): Record<JobIndex, string | undefined> {
   const { stage, turn, key, dedupe } = job;
   return {
     stage: `${stage}/${stageOrder(job)}`,
-    turn: turn && turnPrefix(turn, key!) + lineOrder(job),
+    turn: isIdle(job) ? idlePrefix(key!) + job.seq : turn && turnPrefix(turn, key!) + lineOrder(job),
     dedupe: dedupe === undefined ? undefined : dedupePrefix(dedupe),
   };
 }

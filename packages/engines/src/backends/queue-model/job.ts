@@ -103,6 +103,10 @@ export const versionSpans = (versions: readonly number[] = []): Span[] => [
   ...versions.map((version) => ({ from: versionKey(version), to: `${versionKey(version)}~` })),
 ];
 
+/** Whether the job is delayed, and has left the line of its unordered key until it is due. */
+export const isIdle = ({ stage, key, turn }: Job): boolean =>
+  stage === 'delayed' && key !== undefined && turn === undefined;
+
 /** Orders the jobs that wait for a slot of one key. Priorities never reorder an ordered key. */
 export const lineOrder = ({ limit, priority, seq }: Job): string => rankKey(limit > 1 ? priority : 0) + seq;
 

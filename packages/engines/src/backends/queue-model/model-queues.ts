@@ -12,6 +12,7 @@ import type {
   AddedIds,
   EndedJobState,
   FinishedJobState,
+  KeyedJobs,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -115,6 +116,10 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     valueMaxBytes?: number,
   ): ReturnType<QueueStore['list']> {
     return this.transact(queue, 'read', (model) => model.list(state, limit, cursor, valueMaxBytes));
+  }
+
+  async listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return this.transact(queue, 'read', (model) => model.listKey(key, limit, cursor));
   }
 
   async counts(queue: string, limit: number): Promise<QueueCounts> {

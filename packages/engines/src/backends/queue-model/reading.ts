@@ -1,12 +1,14 @@
 /** The queries of the queue model. They change nothing. */
 import type { DueQuery } from '../../ports/due-work.ts';
-import type { QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
+import type { KeyedJobs, QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES, invalidCursor } from '../support/queue-limits.ts';
 import { ENDED_STATES, isFinished, type JobStage, retentionOf, WAITING_STAGES } from '../support/queue-stages.ts';
 import { beyondRank, byUrgency, exceeds, type Job, storedOf, timeKey, versionSpans, weightOf } from './job.ts';
-import { type JobRange, type JobTable, rangeOf, stageOrder } from './job-table.ts';
+import { idlePrefix, indexKeys, type JobRange, type JobTable, rangeOf, stageOrder, turnPrefix } from './job-table.ts';
 
 const CURSOR = /^([a-z]+)\/(v?[\da-f]+)$/;
+
+const KEY_CURSOR = /^([0-2])\/([\da-f]+)$/;
 
 export const inStage = (stage: JobStage, from?: string, to?: string): JobRange =>
   rangeOf('stage', `${stage}/`, from, to);
@@ -99,6 +101,21 @@ export class QueueReader {
       jobs: page.map((job) => this.#stored(job, valueMaxBytes)),
       next: found.length > page.length ? `${last.stage}/${stageOrder(last)}` : undefined,
     };
+  }
+
+  listKey(key: string, limit: number, cursor?: string): KeyedJobs {
+    const [, first, after = ''] = cursor === undefined ? ['', '0'] : (KEY_CURSOR.exec(cursor) ?? []);
+    if (first === undefined) throw invalidCursor(cursor);
+    const prefixes = [idlePrefix(key), turnPrefix('line', key), turnPrefix('slot', key)];
+    const ids: string[] = [];
+    for (let part = Number(first); part < prefixes.length; part++) {
+      const prefix = prefixes[part]!;
+      const from = part === Number(first) ? `${after}!` : '';
+      const jobs = this.table.scan(rangeOf('turn', prefix, from), limit - ids.length);
+      ids.push(...jobs.map(({ id }) => id));
+      if (ids.length === limit) return { ids, next: `${part}/${indexKeys(jobs.at(-1)!).turn!.slice(prefix.length)}` };
+    }
+    return { ids, next: undefined };
   }
 
   counts(limit: number): QueueCounts {

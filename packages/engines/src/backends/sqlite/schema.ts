@@ -103,9 +103,13 @@ const MIGRATIONS: readonly Migration[] = [
 const VERSIONS: Migration = { version: 0, steps: [table('migration', 'version integer primary key')] };
 const RECORD_VERSION = `insert or ignore into quorate_migration (version) values (${MIGRATIONS.length})`;
 
+/** Version 1 did not index the delayed jobs of unordered keys. The fields are those of `queues/job-record.ts`. */
+const INDEX_IDLE_JOBS = `update quorate_job set turn = 'idle/' || lower(hex(json_extract(record, '$[15]'))) || '/' || json_extract(record, '$[1]')
+  where turn is null and stage glob 'delayed/*' and json_extract(record, '$[15]') is not null`;
+
 const STEPS = creatingSteps([VERSIONS, ...MIGRATIONS]);
 
-export const MIGRATION_SCRIPT: string = [...STEPS.map(({ sql }) => sql), RECORD_VERSION]
+export const MIGRATION_SCRIPT: string = [...STEPS.map(({ sql }) => sql), INDEX_IDLE_JOBS, RECORD_VERSION]
   .map((sql) => `${sql};\n`)
   .join('');
 
@@ -121,6 +125,7 @@ export function migrate(sql: Sql): void {
   const existing = new Set(rows.map(({ name }) => name));
   const version = existing.has('quorate_migration') ? checkedVersion(sql) : 0;
   for (const step of STEPS) if (!existing.has(step.creates)) sql.run(step.sql);
+  if (version < 2) sql.run(INDEX_IDLE_JOBS);
   if (version < MIGRATIONS.length) sql.run(RECORD_VERSION);
 }
 

@@ -1,8 +1,9 @@
 /** Changes to many jobs. Each request is atomic and bounded, so they can be interrupted and repeated. */
-import type { FinishedJobState, QueueCounts, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
+import type { FinishedJobState, QueueCounts, QueueJobState } from '../../ports/queue-store.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { boundOption, checkFunction } from '../../runtime/validation/arguments.ts';
+import { keyedPage, readKeyed, type Target } from './keyed-jobs.ts';
 import { FOREVER_MS, type QueueBulkOptions } from './options.ts';
 
 /** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
@@ -15,11 +16,8 @@ export const QUEUED: readonly ('delayed' | 'waiting')[] = ['delayed', 'waiting']
 /** How often `deleteAll` looks whether the running jobs have ended. */
 const RUNNING_POLL_MS = 100;
 
-export interface BulkTarget {
+export interface BulkTarget extends Target {
   readonly env: EngineEnv;
-  readonly name: string;
-  readonly store: Omit<QueueStore, 'add' | 'completeWithin'>;
-  request<T>(send: () => Promise<T>): Promise<T>;
 }
 
 /** One bulk change. It stops at the initial counts, because a state may fill as fast as it is emptied. */
@@ -56,11 +54,11 @@ export class BulkChange {
       count = await this.#request(() => store.purge(name, 'expired', PAGE_MAX));
   }
 
-  /** Progress counts the jobs that were looked at, whether or not they have the key. */
   async cancel(states: readonly QueueJobState[], key: string | undefined): Promise<number> {
+    if (key !== undefined) return this.#cancelKey(states, key);
     await this.#begin(states);
     let cancelled = 0;
-    for (const state of states) cancelled += await this.#cancelIn(state, key, (count) => this.#report(count));
+    for (const state of states) cancelled += await this.#cancelIn(state, (count) => this.#report(count));
     return cancelled;
   }
 
@@ -71,7 +69,7 @@ export class BulkChange {
     await this.#request(() => store.setPaused(name, true));
     try {
       // A running job may be queued again meanwhile, and a claim that was in flight may still start a queued one.
-      for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state, undefined);
+      for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state);
       const deadline = env.clock.monotonic() + waitMaxMs;
       for (;;) {
         await this.#request(() => store.maintain(name, { keepMs: FOREVER_MS, keepDeadMs: FOREVER_MS }));
@@ -93,15 +91,36 @@ export class BulkChange {
     return this.#done;
   }
 
-  async #cancelIn(state: QueueJobState, key: string | undefined, onPage?: (count: number) => void): Promise<number> {
+  /** The jobs that have a slot come last, so that no other job gets it only to be cancelled. */
+  async #cancelKey(states: readonly QueueJobState[], key: string): Promise<number> {
+    const { name, store } = this.#target;
+    const target = { name, store, request: <T>(send: () => Promise<T>): Promise<T> => this.#request(send) };
+    const found = new Set<string>();
+    let cursor: string | undefined;
+    do {
+      const page = await keyedPage(target, key, PAGE_MAX, cursor);
+      for (const id of page.ids) found.add(id);
+      cursor = page.next;
+    } while (cursor !== undefined);
+    this.#total = found.size;
+    let cancelled = 0;
+    for (const left = [...found]; left.length > 0; ) {
+      const page = left.splice(0, PAGE_MAX);
+      const ids = (await readKeyed(target, { key, states }, page, 0)).map(({ id }) => id);
+      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids));
+      this.#report(page.length);
+    }
+    return cancelled;
+  }
+
+  async #cancelIn(state: QueueJobState, onPage?: (count: number) => void): Promise<number> {
     const { name, store } = this.#target;
     let cancelled = 0;
     let cursor: string | undefined;
-    // A job of another key can be listed twice, if it gets its slot meanwhile.
-    let left = (await this.#counts())[state] * (key === undefined ? 1 : 2);
+    let left = (await this.#counts())[state];
     while (left > 0) {
       const { jobs, next } = await this.#request(() => store.list(name, state, PAGE_MAX, cursor, 0));
-      const ids = jobs.filter((job) => key === undefined || job.key === key).map(({ id }) => id);
+      const ids = jobs.map(({ id }) => id);
       if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids));
       onPage?.(jobs.length);
       left = next === undefined ? 0 : left - jobs.length;

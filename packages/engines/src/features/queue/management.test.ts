@@ -213,7 +213,7 @@ test('cancelling a large backlog reports progress, and spares other keys', () =>
     );
     const onProgress = vi.fn();
     expect(await queue.cancelAll({ key: 'a', onProgress })).toBe(2000);
-    expect(onProgress).toHaveBeenLastCalledWith(2500, 2500);
+    expect(onProgress).toHaveBeenLastCalledWith(2000, 2000);
     expect(await queue.counts()).toMatchObject({ waiting: 500, cancelled: 2000 });
   }));
 

@@ -162,10 +162,7 @@ export interface QueueBatchOptions<D = unknown, R = unknown> extends QueueWorkOp
 
 /** Options of {@link Queue.redriveAll} and the other methods that change up to 1,000 jobs per request. */
 export interface QueueBulkOptions {
-  /**
-   * Called after each request with the number of jobs examined so far, and the number that were found at the start.
-   * With the `key` of `cancelAll`, both include the jobs of other keys.
-   */
+  /** Called after each request with the number of jobs examined so far, and the number that were found at the start. */
   readonly onProgress?: ((done: number, total: number) => void) | undefined;
   /** Stops before the next request. The jobs that were already changed stay so. */
   readonly signal?: AbortSignal | undefined;

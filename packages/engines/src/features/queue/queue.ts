@@ -21,10 +21,11 @@ import { outsideAll } from '../lock/scopes.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
-import { BulkChange, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
+import { BulkChange, type BulkTarget, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
 import { withCompanions } from './companions.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
+import { listKeyed, UNFINISHED } from './keyed-jobs.ts';
 import {
   addedId,
   BATCH_MAX,
@@ -425,10 +426,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   #inBulk(options: QueueBulkOptions): BulkChange {
-    return new BulkChange(
-      { env: this.#context.env, name: this.name, store: this.#store, request: (send) => this.#request(send) },
-      options,
-    );
+    return new BulkChange(this.#target, options);
+  }
+
+  get #target(): BulkTarget {
+    return { env: this.#context.env, name: this.name, store: this.#store, request: (send) => this.#request(send) };
   }
 
   /** Lists the workers of this queue in all processes. One appears a second after its start. */
@@ -455,19 +457,23 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /**
    * Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. A
-   * page ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice.
+   * page ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice. With `key`, it
+   * lists only the jobs of that key, and the state must be `waiting`, `delayed` or `running`.
    */
   async list(
     state: QueueJobState,
-    options: QueueListOptions = {},
+    options: QueueListOptions & { readonly key?: string | undefined } = {},
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
-    checkState(state, STATES);
-    checkKnown('queue.list', options, { limit: true, cursor: true, valueMaxBytes: true });
+    checkKnown('queue.list', options, { limit: true, cursor: true, valueMaxBytes: true, key: true });
+    const key = options.key === undefined ? undefined : checkName(options.key, 'key');
+    checkState(state, key === undefined ? STATES : UNFINISHED);
     const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);
     const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
     const valueMaxBytes =
       options.valueMaxBytes === undefined ? undefined : checkInteger('valueMaxBytes', options.valueMaxBytes, 0);
-    const { jobs, next } = await this.#request(() => this.#store.list(this.name, state, limit, cursor, valueMaxBytes));
+    const { jobs, next } = await (key === undefined
+      ? this.#request(() => this.#store.list(this.name, state, limit, cursor, valueMaxBytes))
+      : listKeyed(this.#target, { key, state }, { limit, cursor, valueMaxBytes }));
     return { jobs: jobs.map((job) => infoOf(this.#context.values, job)), next };
   }
 

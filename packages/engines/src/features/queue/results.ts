@@ -28,9 +28,11 @@ const ANNOUNCED_GAP_MS = 0.1;
 /** A read may take this long even if `waitMaxMs` ends sooner, so that a result that exists is always returned. */
 const READ_MIN_MS = 1000;
 const READ_MAX_MS = 60_000;
-/** The number of jobs per request. A job with a larger value is read by itself, once it has completed. */
+/** The number of jobs per request. */
 const PAGE_MAX = 100;
-const VALUE_MAX_BYTES = 65_536;
+/** Larger values are read only once their job has completed. A job with a value beyond the second size is read alone. */
+const POLLED_MAX_BYTES = 512;
+const BATCHED_MAX_BYTES = 65_536;
 
 export interface ResultRequest {
   readonly queue: string;
@@ -203,13 +205,20 @@ export class Results {
     const ids = [...this.#wanted.get(queue)!];
     this.#wanted.delete(queue);
     const found = new Map<string, Status>();
-    for (let start = 0; start < ids.length; start += PAGE_MAX)
-      for (const first of await read(ids.slice(start, start + PAGE_MAX), VALUE_MAX_BYTES)) {
-        const [job] = first.isAbridged === true && first.state === 'completed' ? await read([first.id]) : [first];
-        if (job === undefined) continue;
-        const { id, state, result, error, options } = job;
-        found.set(id, { state, result, error, options: state === 'dead' ? options : undefined });
+    /** Returns the jobs whose results were left out. */
+    const take = async (some: readonly string[], valueMaxBytes?: number): Promise<string[]> => {
+      const abridged: string[] = [];
+      for (const { id, state, result, error, options, isAbridged } of await read(some, valueMaxBytes)) {
+        if (isAbridged === true && state === 'completed') abridged.push(id);
+        else found.set(id, { state, result, error, options: state === 'dead' ? options : undefined });
       }
+      return abridged;
+    };
+    for (let start = 0; start < ids.length; start += PAGE_MAX) {
+      let left = await take(ids.slice(start, start + PAGE_MAX), POLLED_MAX_BYTES);
+      if (left.length > 1) left = await take(left, BATCHED_MAX_BYTES);
+      for (const id of left) await take([id]);
+    }
     return found;
   }
 }

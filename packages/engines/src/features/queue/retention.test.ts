@@ -69,3 +69,16 @@ test('workers without keepMs follow the period that another has set, until one s
   await box.advance(2 * HOUR_MS);
   expect(await queue.get(later)).toBeUndefined();
 });
+
+test('a large keepMax is enforced late, but also when the worker stays idle', async () => {
+  const { box, queue } = withWorkers({ keepMax: 1500 });
+  await queue.addMany(Array.from({ length: 1500 }, () => ({ data: 'kept' })));
+  await box.advance(5000);
+  for (const waitMs of [300, 300]) {
+    await queue.add('extra');
+    await box.advance(waitMs);
+  }
+  expect((await queue.counts()).completed).toBeGreaterThan(1500);
+  await box.advance(2000);
+  expect((await queue.counts()).completed).toBe(1500);
+});

@@ -13,6 +13,14 @@ import { FOREVER_MS, type WorkSettings } from './options.ts';
 const RECHECK_MS = 10_000;
 const TIMEOUT_MS = 1000;
 
+/**
+ * A store finds the jobs beyond `keepMax` by skipping those that it keeps. For a limit above this, it does so only when
+ * the worker has finished a tenth as many jobs, or after a millisecond for each kept job.
+ */
+const ALWAYS_COUNTED_MAX = 1000;
+const COUNTED_FRACTION = 0.1;
+const COUNT_WAIT_MAX_MS = 60_000;
+
 const keyOf = (queue: string): string => `queue-retention/${fingerprintOf([queue])}`;
 
 /** Stores the period of a queue, or with undefined deletes it. */
@@ -26,6 +34,8 @@ export async function storeKeepMs(records: RecordStore, queue: string, keepMs: n
 const keepMsIn = (record: StoredRecord | undefined): number | undefined =>
   record && JSON.parse(new TextDecoder().decode(record.value)).keepMs;
 
+const isLarge = (max: number = 0): boolean => max > ALWAYS_COUNTED_MAX;
+
 export class Retention {
   readonly #context: Context<unknown>;
   readonly #queue: string;
@@ -34,17 +44,54 @@ export class Retention {
   #hasFailed = false;
   /** Undefined until the record has been read. */
   #keepMs: number | undefined;
+  /** The smallest limit above `ALWAYS_COUNTED_MAX`, or infinity. */
+  readonly #largeMax: number;
+  /** When the large limits were last enforced, and how many jobs have ended since. */
+  #countedAt: number = Number.NEGATIVE_INFINITY;
+  #uncounted = 0;
 
   constructor(context: Context<unknown>, queue: string, settings: WorkSettings) {
     this.#context = context;
     this.#queue = queue;
     this.#settings = settings;
     this.#keepMs = settings.keepMs;
+    this.#largeMax = Math.min(...[settings.keepMax ?? 0, settings.keepDeadMax ?? 0].filter(isLarge));
   }
 
-  /** When to call `refresh` again even if no job is old, because it has failed. */
+  /** When to maintain the queue again even if no job is old, because `refresh` has failed or a count was put off. */
   get retryAt(): number {
-    return this.#hasFailed ? this.#checkedAt + RECHECK_MS : Number.POSITIVE_INFINITY;
+    const isCountOwed = this.#uncounted > 0 && Number.isFinite(this.#largeMax);
+    return Math.min(this.#hasFailed ? this.#checkedAt + RECHECK_MS : Infinity, isCountOwed ? this.#countAt : Infinity);
+  }
+
+  get #countAt(): number {
+    return this.#countedAt + Math.min(this.#largeMax, COUNT_WAIT_MAX_MS);
+  }
+
+  ended(count: number): void {
+    this.#uncounted += count;
+  }
+
+  /**
+   * Calls `maintain` with the limits that are due, and returns its result.
+   *
+   * @param isLast Whether the worker is stopping, so that nothing may be put off.
+   */
+  async enforce(maintain: (retention: QueueRetention) => Promise<boolean>, isLast: boolean): Promise<boolean> {
+    const now = this.#context.env.clock.monotonic();
+    const { current } = this;
+    if (!isLast && now < this.#countAt && this.#uncounted < COUNTED_FRACTION * this.#largeMax) {
+      const unlessLarge = (max: number | undefined): number | undefined => (isLarge(max) ? undefined : max);
+      return maintain({
+        ...current,
+        keepMax: unlessLarge(current.keepMax),
+        keepDeadMax: unlessLarge(current.keepDeadMax),
+      });
+    }
+    const hasMore = await maintain(current);
+    this.#countedAt = hasMore ? Number.NEGATIVE_INFINITY : now;
+    this.#uncounted = 0;
+    return hasMore;
   }
 
   get current(): QueueRetention {

@@ -263,7 +263,7 @@ export class Worker<Tx> implements QueueWorker {
     }).catch(() => undefined);
     this.#forget(ended, response?.rejected);
     if (response === undefined) return;
-    if (ended.length > 0 && response.hasKeptNone !== true) this.#cleanUpSoon();
+    if (ended.length > 0 && response.hasKeptNone !== true) this.#cleanUpSoon(ended.length);
     // A repeated settlement is also rejected if the first one was applied.
     if (!isRepeat) this.#warnOfRejected(ended, response.rejected);
     const outdated = settlements.filter(({ id, follows }) => follows !== undefined && response.rejected.includes(id));
@@ -379,7 +379,10 @@ export class Worker<Tx> implements QueueWorker {
     const { name, store, settings } = this.#config;
     await this.#retention.refresh();
     try {
-      const hasMore = await this.#request(() => store.maintain(name, this.#retention.current));
+      const hasMore = await this.#retention.enforce(
+        (retention) => this.#request(() => store.maintain(name, retention)),
+        this.#phase !== 'working',
+      );
       this.#maintainedAt = this.#now;
       this.#cleanUpAt = hasMore ? this.#now : this.#retention.retryAt;
       if (this.#phase === 'working') this.#watchRetention();
@@ -394,7 +397,8 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   /** A busy worker deletes old jobs without asking whether there are any. */
-  #cleanUpSoon(): void {
+  #cleanUpSoon(endedCount: number): void {
+    this.#retention.ended(endedCount);
     this.#retentionWatch?.[Symbol.dispose]();
     this.#cleanUpAt = Math.min(this.#cleanUpAt, this.#maintainedAt + this.#cleanupMs);
   }

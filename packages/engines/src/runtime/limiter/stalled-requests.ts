@@ -18,20 +18,21 @@ const WAIT_MAX_MS = 30_000;
 const PROBE_MS = 300_000;
 
 interface Request {
-  readonly method: string;
-  readonly name: string;
+  /** Its method and its name. */
+  readonly kind: string;
   readonly madeAt: number;
 }
 
 export class StalledRequests {
   readonly #env: EngineEnv;
   readonly #stalledMax: number;
-  /** Oldest first. */
-  readonly #inFlight = new Set<Request>();
-  /** Those in flight that have waited. They count as stalled, or all would be sent as soon as one request has ended. */
-  readonly #resumed = new Set<Request>();
-  /** Each with the function that sends it. */
-  readonly #waiting = new Map<Request, () => void>();
+  /** The requests in flight that were not stalled when last looked at, oldest first. */
+  readonly #recent = new Set<Request>();
+  /** The others, by kind. One that has waited counts as stalled, or all would be sent as soon as one request has ended. */
+  readonly #stalled = new Map<string, Set<Request>>();
+  #stalledCount = 0;
+  /** By kind, each with the function that sends it. */
+  readonly #waiting = new Map<string, Map<Request, () => void>>();
 
   constructor(env: EngineEnv, connectionsMax: number) {
     this.#env = env;
@@ -44,51 +45,82 @@ export class StalledRequests {
     if (name === undefined) return send();
     // Renewals end with their lease, and delaying one would lose it.
     if (method === 'renew') return send();
-    const request: Request = { method, name, madeAt: this.#env.clock.monotonic() };
-    if (!this.#mustWait(request, request.madeAt)) return this.#track(request, this.#inFlight, send);
+    const request: Request = { kind: `${method} ${name}`, madeAt: this.#env.clock.monotonic() };
+    const { kind } = request;
+    if (!this.#mustWait(kind, request.madeAt)) {
+      const response = this.#track(request, send);
+      this.#recent.add(request);
+      return response;
+    }
     return new Promise<void>((resolve, reject) => {
       const timer = after(this.#env, WAIT_MAX_MS, () => {
-        this.#waiting.delete(request);
+        this.#stopWaiting(request);
         const message = `request for ${name}: not sent, because an earlier one still occupies a connection: a table or row may be locked`;
         reject(new EngineError('timed-out', message, { reason: 'no-response', outcome: 'not-applied' }));
       });
-      this.#waiting.set(request, () => {
+      const resume = (): void => {
         timer[Symbol.dispose]();
         resolve();
-      });
-    }).then(() => this.#track(request, this.#resumed, async () => send()));
+      };
+      this.#waiting.set(kind, (this.#waiting.get(kind) ?? new Map()).set(request, resume));
+    }).then(() => this.#track(request, async () => send()));
   }
 
-  #track<T>(request: Request, among: Set<Request>, send: () => Promise<T>): Promise<T> {
+  #track<T>(request: Request, send: () => Promise<T>): Promise<T> {
     const response = send();
     const ended = (): void => {
-      among.delete(request);
-      if (this.#waiting.size > 0) this.#resume();
+      if (!this.#recent.delete(request)) this.#removeStalled(request);
+      if (this.#waiting.size > 0) this.#resume(request.kind);
     };
-    among.add(request);
     Promise.resolve(response).then(ended, ended);
     return response;
   }
 
-  #resume(): void {
+  #addStalled(request: Request): void {
+    this.#stalled.set(request.kind, (this.#stalled.get(request.kind) ?? new Set<Request>()).add(request));
+    this.#stalledCount++;
+  }
+
+  #removeStalled(request: Request): void {
+    const alike = this.#stalled.get(request.kind)!;
+    alike.delete(request);
+    if (alike.size === 0) this.#stalled.delete(request.kind);
+    this.#stalledCount--;
+  }
+
+  #stopWaiting(request: Request): void {
+    const alike = this.#waiting.get(request.kind)!;
+    alike.delete(request);
+    if (alike.size === 0) this.#waiting.delete(request.kind);
+  }
+
+  /** A response can let through requests of its own kind, and those of any kind while the pool has room. */
+  #resume(ended: string): void {
     const now = this.#env.clock.monotonic();
-    for (const [request, send] of this.#waiting) {
-      if (this.#mustWait(request, now)) continue;
-      this.#waiting.delete(request);
-      this.#resumed.add(request);
+    this.#resumeKind(ended, now);
+    for (const kind of this.#waiting.keys()) {
+      if (this.#stalledCount >= this.#stalledMax) return;
+      this.#resumeKind(kind, now);
+    }
+  }
+
+  #resumeKind(kind: string, now: number): void {
+    for (const [request, send] of this.#waiting.get(kind) ?? []) {
+      if (this.#mustWait(kind, now)) return;
+      this.#stopWaiting(request);
+      this.#addStalled(request);
       send();
     }
   }
 
-  #mustWait({ method, name }: Request, now: number): boolean {
-    let [stalled, isRepeat] = [0, false];
-    for (const requests of [this.#resumed, this.#inFlight])
-      for (const earlier of requests) {
-        if (requests === this.#inFlight && now - earlier.madeAt < STALLED_MS) break;
-        stalled += 1;
-        isRepeat ||= earlier.method === method && earlier.name === name && now - earlier.madeAt < PROBE_MS;
-        if (isRepeat && stalled >= this.#stalledMax) return true;
-      }
+  #mustWait(kind: string, now: number): boolean {
+    for (const request of this.#recent) {
+      if (now - request.madeAt < STALLED_MS) break;
+      this.#recent.delete(request);
+      this.#addStalled(request);
+    }
+    if (this.#stalledCount < this.#stalledMax) return false;
+    for (const { madeAt } of this.#stalled.get(kind) ?? []) if (now - madeAt < PROBE_MS) return true;
     return false;
   }
 }

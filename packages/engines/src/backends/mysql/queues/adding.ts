@@ -7,7 +7,7 @@ import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, NOW } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
 import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
-import { dueAfter, IN_LINE, scheduled } from './transitions.ts';
+import { dueAfter, hintAt, IN_LINE, scheduled } from './transitions.ts';
 
 const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
 terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
@@ -40,7 +40,7 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
 /** An upper bound for the SQL of a job apart from its strings, counted like bytes that are sent as hexadecimal. */
-const ROW_BYTES = 280;
+const ROW_BYTES = 295;
 
 export const sizeOfJob = (table: JobTable, { data, options, key, dedupeKey, terms }: NewQueueJob): number =>
   ROW_BYTES + table.queue.length + bytesIn([data, options, key, dedupeKey, termsText(terms)]);
@@ -63,10 +63,11 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
   const jobs = part.map(({ job }) => job);
   const hinted = new Set<string>();
   const rows = part.map(({ job, offsetUs }, index) => {
-    const needsHint = job.key !== undefined && !hinted.has(job.key);
-    // One hint for each key is enough, but a duplicate is not inserted.
-    if (needsHint && !mayCollide(job)) hinted.add(job.key!);
-    return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job, offsetUs)}, ${needsHint ? 'added_at' : 'null'})`;
+    const line = `${job.priority} ${job.key}`;
+    const needsHint = job.key !== undefined && !hinted.has(line);
+    // One hint for each key and priority is enough, but a duplicate is not inserted.
+    if (needsHint && !mayCollide(job)) hinted.add(line);
+    return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job, offsetUs)}, ${needsHint ? hintAt('added_at') : 'null'})`;
   });
   const values = jobs.map((job) => {
     const data = bytes(job.data);

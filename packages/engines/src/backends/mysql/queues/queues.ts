@@ -16,6 +16,7 @@ import type {
   AddedIds,
   EndedJobState,
   FinishedJobState,
+  KeyedJobs,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -45,7 +46,7 @@ import * as journals from './journals.ts';
 import { deleteFinished, maintain, purge } from './maintenance.ts';
 import { appendOutput } from './outputs.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
-import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
+import { countJobs, getJobs, listJobs, listKey, waitingMs } from './reading.ts';
 import { CANCELLED, CANCELLED_UNCLAIMED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
 
 export interface MysqlQueueOptions extends ProducerOptions {
@@ -223,6 +224,10 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     valueMaxBytes?: number,
   ): ReturnType<QueueStore['list']> {
     return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes);
+  }
+
+  listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return listKey(this.#table(queue), key, limit, cursor);
   }
 
   counts(queue: string, limit: number): Promise<QueueCounts> {

@@ -3,6 +3,7 @@
 import type { JobPhase } from '../../../ports/job-index.ts';
 import type {
   ClaimedQueueJob,
+  KeyedJobs,
   QueueCounts,
   QueueJobState,
   QueueStore,
@@ -10,11 +11,12 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { entryOf } from '../../support/job-index.ts';
 import { CLAIM_MAX_BYTES, invalidCursor } from '../../support/queue-limits.ts';
-import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
+import { hasEnded, isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
-import { ALL, NOW, SELECT_BY_KEYS } from '../expressions.ts';
+import { ALL, bytes, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import { INDEX_POSITION } from './job-index.ts';
 import { byId, type JobTable } from './job-table.ts';
+import { HAS_SLOT, IN_LINE } from './transitions.ts';
 
 export const CLAIMED = 'id, data, options, job_key, attempt, crashes';
 /** The server knows the length of a value without reading it. */
@@ -33,6 +35,7 @@ const weight = (isAbridged: string): string =>
   `if(${isAbridged}, 0, size + ${lengthOf('result')}) + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
 
 const CURSOR = /^([a-z]+) (-?\d{1,19}) (\d{1,18}) (\d{1,18})$/;
+const KEY_CURSOR = /^([0-2]) (\d{1,18})$/;
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'];
 
 const textIn = (column: unknown): string | undefined => (column === null ? undefined : String(column));
@@ -116,6 +119,28 @@ from ${range(table, stage, state)} ${stage === cursorStage ? afterCursor : ''} o
   return {
     jobs: [...new Set(ids)].flatMap((id) => jobs.get(id) ?? []).filter((job) => job.state === state),
     next: found.length > page.length ? String(page.at(-1)!['next_cursor']) : undefined,
+  };
+}
+
+/** The index has the finished jobs of the key among those without a turn. A page leaves them out. */
+export async function listKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+  const [, first, after] = KEY_CURSOR.exec(cursor ?? '0 0') ?? [];
+  if (first === undefined) throw invalidCursor(cursor);
+  const parts = [0, IN_LINE, HAS_SLOT]
+    .filter((turn) => turn >= Number(first))
+    .map(
+      (turn) => `(select id, stage, seq, ${turn} as part from ${table.tables.queueJob} force index (by_key)
+where queue = ? and job_key = ? and turn <=> ${turn || 'null'} and seq > ${turn === Number(first) ? after : 0}
+order by turn, seq limit ${limit})`,
+    );
+  const { rows } = await table.query(
+    `select * from (${parts.join(' union all ')}) found order by part, seq limit ${limit}`,
+    parts.flatMap(() => [table.queue, bytes(key)]),
+  );
+  const last = rows[limit - 1];
+  return {
+    ids: rows.filter(({ stage }) => !hasEnded(String(stage))).map(({ id }) => String(id)),
+    next: last && `${last['part']} ${last['seq']}`,
   };
 }
 

@@ -23,8 +23,11 @@ export const HAS_SLOT = 2;
 /** The new value of each column. */
 export type Assignments = Readonly<Record<string, string>>;
 
+/** Hints are handled in order, so a step of priority counts as eleven days. */
+export const hintAt = (time: string): string => `${time} - priority * 1000000000000`;
+
 /** It differs from the previous value, so that clearing the hint that was read cannot clear a later one. */
-const NEW_HINT = `greatest(ifnull(hint, 0) + 1, ${NOW})`;
+const NEW_HINT = `greatest(ifnull(hint, 0) + 1, ${hintAt(NOW)})`;
 
 function choose(condition: string, ifTrue: Assignments, ifFalse: Assignments): Assignments {
   const columns = Object.keys({ ...ifTrue, ...ifFalse });

@@ -179,7 +179,7 @@ select ${joined('id', 'settled')} as settled,
       settling === 'deletions' ? `delete from ${job}` : `update ${job} set state = 'completed', due_at = ${NOW}`;
     return `settled as (
   ${change} where id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE} and state = 'running' and claim_id = ${GIVEN} ->> id
-  returning id, key, key_limit, 'completed'::text collate "C" as state, due_at, false as keeps_slot
+  returning id, key, key_limit, 'completed'::text collate "C" as state, due_at, false as keeps_slot, priority
 )`;
   }
 

@@ -21,15 +21,15 @@ export const IDS: string = `id = any (array(select json_array_elements_text($2::
 export const GIVEN = '(select $2::text::jsonb)';
 export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
   and state = 'running' and claim_id = ${GIVEN} -> id ->> 'claimId'`;
-export const CHANGED = 'returning id, key, key_limit, state, due_at, keeps_slot';
+export const CHANGED = 'returning id, key, key_limit, state, due_at, keeps_slot, priority';
 
 export const since = (floorMs: number | undefined): string =>
   floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
 
-/** One hint for now, and for a delayed job of an unordered key another for when it is due. */
+/** One hint for now, and for a delayed job of an unordered key another for when it is due, without a priority. */
 export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hints as (
-  insert into ${queueHint} (queue, key, due_at)
-  select distinct $1::text, key, at from ${changed}, unnest(array[${NOW}, greatest(${NOW}, ${TURN})]) at
+  insert into ${queueHint} (queue, key, due_at, priority)
+  select distinct $1::text, key, at, case when at <= ${NOW} then priority end from ${changed}, unnest(array[${NOW}, greatest(${NOW}, ${TURN})]) at
   where key is not null and not ${HAS_SLOT} returning due_at
 )`;
 

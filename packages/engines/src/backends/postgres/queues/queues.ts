@@ -14,6 +14,7 @@ import type {
   AddedIds,
   EndedJobState,
   FinishedJobState,
+  KeyedJobs,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -75,6 +76,8 @@ const PREPARED_SETTLEMENTS_MAX = 10;
 const KEYED_QUEUES_MAX = 1000;
 
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
+
+const KEY_CURSOR = /^(line|slot) (-?infinity|\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly limitsRunning: boolean = true;
@@ -390,6 +393,13 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const [row] = await this.#query(statement, [queue, limit, ...position]);
     const found = listIn<StoredRow>(row?.['jobs']);
     return { jobs: found.map(storedOf), next: row?.['more'] === true ? found.at(-1)!.cursor : undefined };
+  }
+
+  async listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    const [, part, turn, seq] = KEY_CURSOR.exec(cursor ?? 'line -infinity 0') ?? [];
+    if (part === undefined) throw invalidCursor(cursor);
+    const rows = await this.#query(this.#reading.listKey(), [queue, key, limit, turn, seq, part === 'slot' ? seq : 0]);
+    return { ids: rows.map(({ id }) => id as string), next: rows[limit - 1]?.['cursor'] as string | undefined };
   }
 
   async waitingMs(queue: string): Promise<number> {

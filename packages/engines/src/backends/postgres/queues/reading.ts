@@ -3,9 +3,9 @@ import type { QueueJobState } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import type { Tables } from '../schema.ts';
-import { asJson, epochMs, IDS, inState, lengthOf, limit, NOW } from './fragments.ts';
+import { asJson, epochMs, IDS, IN_QUEUE, inState, lengthOf, limit, NOW } from './fragments.ts';
 import { INDEX_POSITION } from './job-index.ts';
-import { PHASE, RANK } from './tables.ts';
+import { HAS_SLOT, PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
 
 const exceeds = (valueMaxBytes: number | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
@@ -78,6 +78,19 @@ export class ReadingStatements {
   ) sized where n = 1 or (n <= $2::bigint and total <= ${CLAIM_MAX_BYTES})
 ) select ${asJson(`(select ${STORED}, cursor from page order by n)`)} as jobs,
   (select count(*) from found) > (select count(*) from page) as more`;
+  }
+
+  /**
+   * `$2` is the key, and `$3` the limit. The line comes first, from the turn `$4` and the `seq` `$5`. Then come the jobs
+   * with a slot, from the `seq` `$6`.
+   */
+  listKey(): string {
+    const ofKey = `${this.#tables.queueJob} where key = $2 and ${IN_QUEUE}`;
+    return `select id, case part when 0 then 'line ' || (to_json(turn) #>> '{}') else 'slot infinity' end || ' ' || seq as cursor from (
+  (select id, 0 as part, ${TURN} as turn, seq from ${ofKey} and state = 'waiting-key'
+    and (${TURN}, seq) > ($4::text::timestamptz, $5::bigint) order by ${TURN}, seq ${limit('$3')})
+  union all select id, 1, null, seq from ${ofKey} and ${USES_SLOT} and ${HAS_SLOT} and seq > $6::bigint
+) found order by part, turn, seq ${limit('$3')}`;
   }
 
   /** Jumps through the index from one version or priority to the next. */

@@ -222,15 +222,20 @@ select (select cardinality(ids) from outdated) >= ${MAINTAIN_MAX} as more, exist
   /**
    * Slots are assigned only by a statement that has the turn, so the count of used slots is never too low.
    *
-   * If a job that is next in line is locked, its key gets another hint.
+   * If a job that is next in line is locked, its key gets another hint. In a backlog of hints, the most urgent ones are
+   * handled together with the oldest.
    */
   #assignSlots(floors: Floors | undefined): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
     const ofKey = `${job} where key = keys.key and ${IN_QUEUE}`;
     const line = `${ofKey} and state = 'waiting-key' and ${TURN} <= ${NOW}`;
     const free = `greatest(0, head.key_limit - (select count(*) from ${ofKey} and ${USES_SLOT}))`;
-    return `due_hints as materialized (
-  select seq, key from ${hint} where queue = $1 ${since(floors?.timed)} and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
+    return `oldest_hints as materialized (
+  select seq, key, priority from ${hint} where queue = $1 ${since(floors?.timed)} and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
+), due_hints as materialized (
+  select seq, key from oldest_hints union (
+    select seq, key from ${hint} where ${IN_QUEUE} and priority > (select min(priority) from oldest_hints)
+      and (select count(*) from oldest_hints) = ${MAINTAIN_MAX} order by priority desc ${limit(MAINTAIN_MAX)})
 ), ${turn(this.#tables, 'exists (select from due_hints)')}, candidates as materialized (
   select next.id, keys.key from (select distinct key from due_hints where exists (select from turn)) keys,
     lateral (select key_limit from ${line} order by ${TURN}, seq limit 1) head,

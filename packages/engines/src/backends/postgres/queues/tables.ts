@@ -116,10 +116,10 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
   );
 
 /**
- * Versions, expired jobs, dead letters that keep their slot, the counters of inboxes, and the index of runs. The first
- * two indexes replace those that version 4 of the schema used to create.
+ * Versions, expired jobs, dead letters that keep their slot, the counters of inboxes, the priorities of hints, and the
+ * index of runs. The indexes `order` and `holder` replace those that version 4 of the schema used to create.
  */
-export const queueVersionSchema = ({ queueJob, queueList }: Tables): MigrationStep[] => [
+export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): MigrationStep[] => [
   columns(
     queueJob,
     [
@@ -136,6 +136,8 @@ export const queueVersionSchema = ({ queueJob, queueList }: Tables): MigrationSt
     `update ${queueJob} set inbox = progress::text::int, progress = null
       where progress is not null and id in (select id from ${queueList} where list = 'inbox');`,
   ),
+  columns(queueHint, ['priority int'], ''),
+  index('quorate_queue_hint_urgent', queueHint, `(${QUEUE_NAME}, priority desc) where priority is not null`),
   droppedIndex('quorate_queue_job_state', queueJob),
   droppedIndex('quorate_queue_job_slot', queueJob),
   index('quorate_queue_job_order', queueJob, `(queue, state, ${RANK}, due_at, seq)`),

@@ -1,7 +1,7 @@
 /** The jobs of one queue. A job is changed by compare-and-set, together with its index keys. */
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { haveSameTerms, type Job, timeKey } from '../../queue-model/job.ts';
+import { haveSameTerms, type Job, rankKey, timeKey } from '../../queue-model/job.ts';
 import type { Moment } from '../../queue-model/transitions.ts';
 import { isFinished, type JobStage } from '../../support/queue-stages.ts';
 import type { Compare, Operation } from '../client.ts';
@@ -169,8 +169,8 @@ export class JobTable {
     return [directory.delete(`data/${id}`), directory.delete(`result/${id}`), ...lists];
   }
 
-  #hint({ id, key }: Job, position: string): Operation {
-    return this.directory.put(`hint/${position}${id}`, key!);
+  #hint({ id, key, priority }: Job, position: string): Operation {
+    return this.directory.put(`hint/${rankKey(priority)}${position}${id}`, key!);
   }
 
   replace(

@@ -7,7 +7,7 @@
  * - `list/<id>/`: the records of its journal, its inbox and its output.
  * - The index keys of {@link indexOf}. They change in the same transaction as their job. That of a new ready job may
  *   hold a copy of it, which `copies.ts` describes.
- * - `hint/<position><id>`: asks for the slots of the key in its value to be reassigned.
+ * - `hint/<rank of priority><position><id>`: asks for the slots of the key in its value to be reassigned.
  * - `epoch`: written with each assignment of slots, so that only one succeeds at a time.
  * - `claims`: written with each claim that has a `runningMax`, for the same reason.
  * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. `reserved/` is written with each of them.
@@ -18,7 +18,7 @@
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
-import { claimOrder, hex, type Job, rankKey, TIME_DIGITS, termKeys, timeKey } from '../../queue-model/job.ts';
+import { claimOrder, hex, isIdle, type Job, rankKey, TIME_DIGITS, termKeys, timeKey } from '../../queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
 export const FORMAT = 1;
@@ -62,6 +62,10 @@ export const linePrefix = (key: string): string => `line/${encodeURIComponent(ke
  */
 export const rankPrefix = (key: string): string => `rank/${encodeURIComponent(key)}/`;
 export const slotPrefix = (key: string): string => `slot/${encodeURIComponent(key)}/`;
+/** The delayed jobs of an unordered key, which are neither in its line nor have a slot. */
+export const idlePrefix = (key: string): string => `idle/${encodeURIComponent(key)}/`;
+/** Exists once the idle jobs from earlier releases have such keys too. */
+export const IDLE_INDEXED = 'idle';
 export const dedupeKey = (key: string): string => `dedupe/${encodeURIComponent(key)}`;
 
 function orderOf(job: Job): string {
@@ -74,7 +78,7 @@ function orderOf(job: Job): string {
 export const stageKey = (job: Job): string => stagePrefix(job.stage) + orderOf(job) + job.id;
 
 /** Whether {@link stageKey} is the job's only index key, apart from those of its terms. */
-export const hasOneIndexKey = ({ turn, dedupe }: Job): boolean => turn === undefined && dedupe === undefined;
+export const hasOneIndexKey = (job: Job): boolean => job.turn === undefined && job.dedupe === undefined && !isIdle(job);
 
 /** Returns the index keys of a job, with their values. */
 export function indexOf(job: Job): Map<string, string> {
@@ -83,6 +87,7 @@ export function indexOf(job: Job): Map<string, string> {
   if (turn === 'line') index.set(linePrefix(key!) + job.seq + id, String(job.limit));
   if (turn === 'line' && job.limit > 1) index.set(rankPrefix(key!) + rankKey(job.priority) + job.seq + id, '');
   if (turn === 'slot') index.set(slotPrefix(key!) + id, '');
+  if (isIdle(job)) index.set(idlePrefix(key!) + id, '');
   if (dedupe !== undefined) index.set(dedupeKey(dedupe), id);
   for (const term of termKeys(job)) index.set(TERMS + term, '');
   return index;

@@ -19,6 +19,7 @@ import type {
   AddedIds,
   EndedJobState,
   FinishedJobState,
+  KeyedJobs,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -45,6 +46,7 @@ import { Directory } from './directory.ts';
 import * as index from './job-index.ts';
 import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
+import { listKey } from './keys.ts';
 import { FORMAT } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
@@ -154,6 +156,10 @@ export class QuorateQueues implements QueueStore {
     valueMaxBytes?: number,
   ): ReturnType<QueueStore['list']> {
     return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes);
+  }
+
+  listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return listKey(this.#table(queue), key, limit, cursor);
   }
 
   counts(queue: string, limit: number): Promise<QueueCounts> {

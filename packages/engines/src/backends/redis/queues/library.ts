@@ -224,6 +224,11 @@ end
 
 local function lineOf(key) return #key .. ':' .. key end
 
+local function setListed(job, isListed)
+  write(LINES, '!' .. lineOf(job.key) .. job.ref, isListed and '0')
+  job.listed, changed[job] = isListed or nil, true
+end
+
 local function orderOf(job)
   return string.format('%03x', ${PRIORITY_MAX} - (job.limit > 1 and job.priority or 0)) .. job.ref
 end
@@ -263,6 +268,7 @@ end
 local function schedule(job, due, place)
   job.due = due
   if job.terms and job.phase ~= 'open' then setPhase(job, 'open') end
+  if job.key and not job.listed then setListed(job, true) end
   local needsSlot = job.key and job.turn ~= 'slot'
   if needsSlot then setTurn(job, (due <= now or job.limit == 1) and 'line' or nil) end
   if due > now then
@@ -280,6 +286,7 @@ end
 
 local function finish(job, stage, keepsSlot, ending)
   if job.terms then setPhase(job, stage == 'cancelled' and (ending or 'terminated') or stage) end
+  if job.listed then setListed(job, false) end
   job.due, hasFinished = now, true
   move(job, stage, now)
   job.claim = nil

@@ -14,6 +14,7 @@ import type {
   AddedIds,
   EndedJobState,
   FinishedJobState,
+  KeyedJobs,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -46,7 +47,8 @@ import { claimedIn, type Found, inputOfJob, inputOfSettlement, storedOf } from '
 import { QueueDirectory } from './directory.ts';
 import * as index from './job-index.ts';
 import * as journals from './journals.ts';
-import { queueKey, versionText } from './layout.ts';
+import { LIST_KEY } from './keys.ts';
+import { queueKey, SEQ_DIGITS, versionText } from './layout.ts';
 import { ENDINGS, OUTPUTS } from './library.ts';
 import * as scripts from './scripts.ts';
 
@@ -241,6 +243,14 @@ export class RedisQueues implements QueueStore {
       after: cursor && { score, ref },
     });
     return { jobs: storedOf(reply), next: reply.next };
+  }
+
+  async listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    if (cursor !== undefined && !/^[\da-f]{36}$/.test(cursor)) throw invalidCursor(cursor);
+    for (;;) {
+      const refs = await this.#call<string[] | null>(LIST_KEY, queue, { key, limit, after: cursor ?? '' });
+      if (refs !== null) return { ids: refs.map((ref) => ref.slice(SEQ_DIGITS)), next: refs[limit - 1] };
+    }
   }
 
   async counts(queue: string, limit: number): Promise<QueueCounts> {

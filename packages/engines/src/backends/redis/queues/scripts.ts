@@ -65,6 +65,11 @@ local function deleteOldest(stage, limit, keepsIds)
   return limit > 0 and delete(stage, withinBudget(redis.call('zrange', STAGE[stage], 0, limit - 1)), keepsIds) or 0
 end
 
+local function create()
+  write(META, 'format', ${FORMAT})
+  write(META, 'listed', '1')
+end
+
 local function commitAndDeleteIfUnused()
   commit()
   local used = FORWARDS and {unpack(KEYS, ${KEY_COUNT - STAGES.length + 1}, ${KEY_COUNT})} or {JOBS}
@@ -122,7 +127,7 @@ for i, new in ipairs(input) do
     schedule(job, due, seq)
   end
 end
-if not format and position > 0 then write(META, 'format', ${FORMAT}) end
+if not format and position > 0 then create() end
 commit()
 return cjson.encode({isNew = not format, twins = next(twins) and twins})`);
 
@@ -154,7 +159,9 @@ redis.call('hset', DATA, id, data)
 redis.call('hset', META, 'position', place)
 redis.call('zadd', READY, place, ref)
 if redis.call('zcard', READY) == 1 then announce(ARGV[1]) end
-return format and 0 or redis.call('hset', META, 'format', ${FORMAT})`);
+if format then return 0 end
+redis.call('hset', META, 'format', ${FORMAT}, 'listed', '1')
+return 1`);
 
 const CLAIMS = `
 -- Returns whether the job is running under this claim, and if so stores what the worker reports.
@@ -360,7 +367,7 @@ return count`);
 export const SET_PAUSED: Script = queueScript(`${DELETION}
 allowWhenFull()
 paused, wakes = input.isPaused, not input.isPaused
-write(META, 'format', ${FORMAT})
+if not format then create() end
 write(META, 'paused', paused and '1')
 commitAndDeleteIfUnused()
 return 0`);

@@ -89,7 +89,7 @@ export class SqliteJobTable implements JobTable {
     const [record, result, seq] = [encodeJob(job), values?.result ?? null, seqOf(job)];
     const before = this.#jobs.get(job.id);
     const isNew = before === undefined && values?.data !== undefined;
-    const isInStageOnly = before !== undefined && (turn ?? dedupe ?? before.turn ?? before.dedupe) === undefined;
+    const isInStageOnly = before !== undefined && (turn ?? dedupe ?? before.key ?? before.dedupe) === undefined;
     if (isNew) this.#sql.run(INSERT, stage!, turn, dedupe, record, result, seq, this.#queue, job.id);
     else if (isInStageOnly) this.#sql.run(UPDATE_STAGE, stage!, record, result, seq);
     else this.#sql.run(UPDATE, stage!, turn, dedupe, record, result, seq);
