@@ -10,6 +10,7 @@ import { killOnExit } from '../cleanup.ts';
 import { againstBestPeer, type Figure, median, table } from '../core/report.ts';
 import { startPostgres } from '../engines/servers.ts';
 import { CONTENDERS, IN_FLIGHT, STEPS } from './contenders.ts';
+import { benchFind } from './find.ts';
 import type { Workloads } from './workloads.ts';
 
 export interface WorkflowBenchOptions {
@@ -19,7 +20,7 @@ export interface WorkflowBenchOptions {
 }
 
 const COMPARED_ROWS = ['throughput', 'alone', 'children', 'signal'];
-const ROWS = [...COMPARED_ROWS, 'sleeping', 'restarts', 'idle-schedules', 'due-schedules'];
+const ROWS = [...COMPARED_ROWS, 'sleeping', 'restarts', 'find', 'idle-schedules', 'due-schedules'];
 const FULL = { forMs: 2000, children: 1000, childrenMaxMs: 15_000, sleeping: 100_000, idleMs: 10_000 };
 const SHORT = { forMs: 300, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
 /** A run has reached its wait after this time. OpenWorkflow's idle worker polls once a second. */
@@ -164,6 +165,7 @@ export async function benchWorkflows(
     );
     await leave(entrant);
   }
+  if (wants('find')) await benchFind(urlOf('postgres'), short ? [1000, 10_000] : [10_000, 1_000_000], print);
   await server.stop();
   const rows: Record<string, Omit<Figure, 'samples'>> = {
     throughput: {

@@ -128,6 +128,12 @@ export type { Stream, StreamAdmin } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
 export type { AdminWorkflow } from './features/workflow/admin-workflow.ts';
 export type {
+  WorkflowCountOptions,
+  WorkflowFindOptions,
+  WorkflowRunFilter,
+  WorkflowRunPage,
+} from './features/workflow/finding/filter.ts';
+export type {
   WorkflowOptions,
   WorkflowRedriveOptions,
   WorkflowRequestOptions,

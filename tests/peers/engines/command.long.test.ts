@@ -317,11 +317,11 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       return wf.receive('payment');
     });
     orders.work();
-    for (const id of ['7', '8']) await orders.start(id, 'confidential');
+    for (const id of ['7', '8']) await orders.start(id, 'confidential', { tags: [`t${id}`] });
     await expect.poll(async () => (await orders.list('waiting')).runs.length, { timeout: 20_000 }).toBe(2);
     const run = (...args: string[]): Promise<Ended> => ask('workflows', ...args, '--schema', 'flows');
     const [all, listed, shown] = await Promise.all([run(), run('orders', '--json'), run('show', 'orders', '7')]);
-    expect(all.out).toMatch(/\norders +0 +0 +2 +0 +0 +0\n$/);
+    expect(all.out).toMatch(/\norders +0 +0 +2 +0 +0 +0 +0 +0\n$/);
     expect([objects(listed).length, listed.out.includes('confidential')]).toEqual([2, false]);
     expect(shown.out).toMatch(/step +reserve +done +0 +\S+ +"shelf 3"\n\S+ +receive +payment +waiting/);
     expect(shown.out).toMatch(/\nprogress +"reserved"\n/);
@@ -338,6 +338,17 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       status: 1,
       err: expect.stringContaining('it is terminated'),
     });
+    await orders.start('9', 'confidential', { key: 'k', delayMs: 3_600_000 });
+    const [tagged, ...changes] = await Promise.all([
+      run('list', 'orders', '--tag', 't7', '--since', '1h', '--limit', '5', '--json'),
+      run('cancel', 'orders', '--all'),
+      run('cancel', 'orders', '9', '--key', 'other'),
+      run('delete', 'orders', '8'),
+    ]);
+    expect([objects(tagged), tagged.out.includes('confidential')]).toMatchObject([[{ id: '7', tags: ['t7'] }], false]);
+    expect(changes.map(({ status }) => status)).toEqual([2, 2, 0]);
+    expect(await run('cancel', 'orders', '--all', '--key', 'k')).toMatchObject({ status: 0 });
+    expect((await orders.find()).runs.map(({ state }) => state)).toEqual(['cancelled', 'completed']);
     await shared.close();
   });
 

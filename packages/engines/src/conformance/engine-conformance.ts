@@ -27,6 +27,7 @@ import { syncTransactionCases } from './sync-transactions.ts';
 import { valueCases } from './values.ts';
 import { workflowContinuationCases } from './workflow-continuation.ts';
 import { workflowDeploymentCases } from './workflow-deployments.ts';
+import { workflowFindingCases } from './workflow-finding.ts';
 import { workflowListCases } from './workflow-lists.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
 import { workflowStepCases } from './workflow-steps.ts';
@@ -74,6 +75,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowRuleCases,
     ...workflowStorageCases,
     ...workflowListCases,
+    ...workflowFindingCases,
     ...workflowDeploymentCases,
     ...workflowContinuationCases,
     ...workflowWithoutCodeCases,

@@ -29,6 +29,9 @@ export interface ListingFlags {
   readonly id?: string;
   readonly idPrefix?: string;
   readonly input?: string;
+  readonly tag?: string;
+  readonly since?: Date;
+  readonly until?: Date;
   readonly cron?: string;
   readonly timeZone?: string;
   readonly every?: number;
@@ -173,12 +176,13 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
   const own = listing.actions?.find(({ name }) => name === first && args.length > 1)?.flags ?? [];
   for (const action of listing.actions ?? [])
     for (const flag of action.flags ?? [])
-      if (flag !== 'state' && flags[flag] !== undefined && !own.includes(flag))
+      if (flag !== 'state' && flag !== 'limit' && flags[flag] !== undefined && !own.includes(flag))
         throw new SettingsError(
           `--${flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} applies only to quorate ${listing.name} ${usageOf(action)}`,
         );
   const state = own.includes('state') ? undefined : flags.state;
-  if (limited === undefined && args.length !== 1 && (state ?? flags.limit) !== undefined) {
+  const limit = own.includes('limit') ? undefined : flags.limit;
+  if (limited === undefined && args.length !== 1 && (state ?? limit) !== undefined) {
     const flag = state === undefined ? 'limit' : 'state';
     const others = listing.actions?.filter((action) => action.flags?.includes(flag)) ?? [];
     const usages = [`<${listing.argument[0]}>`, ...others.map(usageOf)].map(

@@ -15,12 +15,15 @@ import { columns } from '../support/columns.ts';
 import { withoutControls, writeError, writeOutput } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { type Action, type Listing, type ListingFlags, listed, parsedJson, tableOf } from './engine-command.ts';
+import { FILTER_FLAGS, filterOf, filterOptions, hasFilter, refuseFilter } from './run-filters.ts';
 
 const STATES = ['stuck', 'running', 'queued', 'waiting', 'failed', 'cancelled', 'terminated', 'completed'] as const;
-const COUNTS = ['queued', 'running', 'waiting', 'stuck', 'completed', 'unsuccessful'] as const;
+const COUNTS = ['queued', 'running', 'waiting', 'stuck', 'completed', 'failed', 'cancelled', 'terminated'] as const;
 const LIMIT_DEFAULT = 20;
 const PAGE_MAX = 1000;
 const EXCERPT_MAX_LENGTH = 100;
+
+type ListedRun = Omit<WorkflowRunSummary, 'input' | 'result' | 'progress'>;
 
 const excerpt = (text: string | undefined): string | undefined =>
   text !== undefined && text.length > EXCERPT_MAX_LENGTH ? `${text.slice(0, EXCERPT_MAX_LENGTH)}…` : text;
@@ -32,7 +35,7 @@ async function listWorkflows(shared: Coordinator<never>, time: ListOptions): Ret
 
 async function listRuns(workflow: WorkflowRuns, flags: ListingFlags): ReturnType<Listing['ask']> {
   const { limit = LIMIT_DEFAULT } = flags;
-  const runs: Omit<WorkflowRunSummary, 'input' | 'progress' | 'result'>[] = [];
+  const runs: ListedRun[] = [];
   for (const state of STATES.filter((each) => each === (flags.state ?? each))) {
     let left = limit;
     let cursor: string | undefined;
@@ -47,11 +50,39 @@ async function listRuns(workflow: WorkflowRuns, flags: ListingFlags): ReturnType
   }
   if (runs.length === 0 && flags.state === undefined)
     writeError(`quorate: workflow ${workflow.name} has no runs; quorate workflows lists the workflows\n`);
+  return listedRuns(runs);
+}
+
+function listedRuns(runs: readonly ListedRun[]): ReturnType<typeof listed> {
   return listed(['ID', 'STATE', 'VERSION', 'STARTED', 'FINISHED', 'ERROR'], runs, (run) => [
-    ...[run.id, run.state, run.version],
-    ...[run.startedAt, run.finishedAt, excerpt(run.error)],
+    run.id,
+    run.state,
+    run.version,
+    run.startedAt,
+    run.finishedAt,
+    excerpt(run.error),
   ]);
 }
+
+const list: Action = {
+  name: 'list',
+  arguments: ['<name>'],
+  description: 'list the runs that match the filters, newest first',
+  flags: [...FILTER_FLAGS, 'limit'],
+  async run(shared, [name], time, flags) {
+    const { limit = LIMIT_DEFAULT } = flags;
+    const workflow = shared.admin.workflow(name!, time);
+    const runs: ListedRun[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await workflow.find({ ...filterOf(flags), limit: Math.min(limit - runs.length, PAGE_MAX), cursor });
+      for (const { input: _input, result: _result, progress: _progress, ...run } of page.runs) runs.push(run);
+      cursor = page.next;
+    } while (cursor !== undefined && runs.length < limit);
+    if (cursor !== undefined) writeError(`quorate: more than ${limit} runs match: raise --limit\n`);
+    return { message: tableOf(listedRuns(runs)).trimEnd(), object: {}, objects: runs };
+  },
+};
 
 async function findRun(workflow: WorkflowRuns, id: string): Promise<WorkflowRunInfo> {
   const run = await workflow.get(id);
@@ -65,6 +96,7 @@ function describe(run: WorkflowRunInfo): string {
     state: run.state,
     version: String(run.version),
     key: run.key,
+    tags: run.tags.join(', ') || undefined,
     parent: run.parent && `${run.parent.workflow} ${run.parent.id}`,
     started: run.startedAt.toISOString(),
     restarts: run.restarts === 0 ? undefined : String(run.restarts),
@@ -166,7 +198,29 @@ const output: Action = {
   },
 };
 
+const cancelAll = onWorkflow(async (workflow, _, flags) => {
+  if (!hasFilter(flags)) throw new SettingsError('cancel --all needs a filter, such as --state, --tag or --until 0s');
+  const count = await workflow.cancelAll(filterOf(flags));
+  if (count === 0) throw new Error(`workflow ${workflow.name} has no unfinished run that matches`);
+  return {
+    message: `workflow ${workflow.name}: cancellation requested for ${pluralize(count, 'run')}`,
+    object: { count },
+  };
+});
+
+const deletion: Action = {
+  name: 'delete',
+  arguments: ['<name>', '<id>'],
+  description: 'erase a finished run with its children',
+  isLong: true,
+  run: onWorkflow(async (workflow, [id]) => {
+    if (!(await workflow.delete(id!))) throw new Error(`workflow ${workflow.name} has no run ${id}`);
+    return { message: `run ${id} of workflow ${workflow.name}: deleted`, object: { id } };
+  }),
+};
+
 const actions: readonly Action[] = [
+  list,
   {
     name: 'show',
     arguments: ['<name>', '<id>'],
@@ -202,9 +256,15 @@ const actions: readonly Action[] = [
   request,
   {
     name: 'cancel',
-    arguments: ['<name>', '<id>'],
+    arguments: ['<name>', '<id | --all>'],
     description: 'stop a run and its children, and run their compensations',
-    run: stopping('cancel', 'cancellation requested'),
+    isLong: true,
+    flags: FILTER_FLAGS,
+    run(shared, args, time, flags) {
+      if (args.length === 1) return cancelAll(shared, args, time, flags);
+      refuseFilter(flags);
+      return stopping('cancel', 'cancellation requested')(shared, args, time, flags);
+    },
   },
   {
     name: 'terminate',
@@ -218,27 +278,31 @@ const actions: readonly Action[] = [
     arguments: ['<name>', '<id | --all>'],
     description: 'let a stuck or failed run continue, or rewind a run with --from-step',
     isLong: true,
-    flags: ['fromStep'],
-    run: onWorkflow(async (workflow, [id], { fromStep }) => {
+    flags: [...FILTER_FLAGS, 'fromStep'],
+    run: onWorkflow(async (workflow, [id], flags) => {
+      const { fromStep } = flags;
+      if (id !== undefined) refuseFilter(flags);
       if (id === undefined && fromStep !== undefined) throw new SettingsError('--from-step needs the id of one run');
-      const count = id === undefined ? await workflow.redriveAll() : +(await workflow.redrive(id, { fromStep }));
+      const count = id === undefined ? await workflow.redriveAll(filterOf(flags)) : +(await workflow.redrive(id, { fromStep }));
       if (count > 0)
         return { message: `workflow ${workflow.name}: resumed ${pluralize(count, 'run')}`, object: { id, count } };
-      if (id === undefined) throw new Error(`workflow ${workflow.name} has no stuck runs`);
+      if (id === undefined) throw new Error(`workflow ${workflow.name} has no ${flags.state ?? 'stuck'} runs${hasFilter(flags) ? ' that match' : ''}`);
       const { state, finishedAt } = await findRun(workflow, id);
       const advice = finishedAt === undefined ? 'it has not stopped' : 'pass --from-step to rewind it';
       throw new Error(`run ${id} is ${state}, and only a stuck or failed run can be continued: ${advice}`);
     }),
   },
+  deletion,
 ];
 
 export const workflows: Listing = {
   name: 'workflows',
-  description: 'list workflows and their runs, or start, show, signal, ask, cancel, terminate or redrive a run',
+  description: 'list workflows and their runs, or start, find, show, signal, ask, cancel, terminate, redrive or delete runs',
   argument: ['name', 'list the runs of this workflow, without their inputs'],
   examples: [
     'quorate workflows --engine postgres://app@db.example/shop',
     'quorate workflows orders --state stuck',
+    'quorate workflows list orders --tag tenant:acme --since 24h',
     'quorate workflows show orders order-7',
     `quorate workflows start orders order-7 '{"total":20}'`,
     `quorate workflows signal orders order-7 payment '{"amount":20}'`,
@@ -247,17 +311,19 @@ export const workflows: Listing = {
     'quorate workflows redrive orders --all',
   ],
   options: () => [
-    new Option('--state <state>', 'list only the runs in this state').choices(STATES),
-    new Option('--limit <count>', `the most runs to list per state (default: ${LIMIT_DEFAULT})`).argParser(
-      wholeNumber(1),
-    ),
+    new Option('--state <state>', 'only the runs in this state').choices(STATES),
+    ...filterOptions(),
+    new Option(
+      '--limit <count>',
+      `the most runs to list, or without list per state (default: ${LIMIT_DEFAULT})`,
+    ).argParser(wholeNumber(1)),
     new Option('-f, --follow', 'make output wait for new chunks'),
     new Option('--after <position>', 'make output begin behind this chunk'),
     new Option('--from-step <name>', 'make redrive repeat this call and all later ones, such as charge or page#3'),
     new Option('--dedupe-key <key>', 'a run receives only the first signal or request with this key'),
     new Option('--unencoded', 'store the value of a signal in plain text, although the run is stored with a codec'),
   ],
-  allFlag: 'redrive every stuck run of the workflow',
+  allFlag: 'cancel or redrive every run that matches the filters; redrive takes stuck runs, or --state failed',
   actions,
   ask: (shared, name, time, flags) =>
     name === undefined ? listWorkflows(shared, time) : listRuns(shared.admin.workflow(name, time), flags),

@@ -53,7 +53,9 @@ export interface FinishedPosition {
 }
 
 /** The store of the shards themselves. It takes names from {@link shardName} too. */
-export type ShardQueues = QueueStore & JournalStore & Required<Pick<QueueStore, 'update' | 'delete' | 'waitingMs'>>;
+export type ShardQueues = QueueStore &
+  JournalStore &
+  Required<Pick<QueueStore, 'update' | 'delete' | 'waitingMs' | 'listKey'>>;
 
 /** In each method, `home` and `shard` are the name of a shard. */
 export interface ShardStore {

@@ -1,5 +1,7 @@
 import type { Context } from '../../runtime/context.ts';
+import { countAll } from '../workflow/finding/queries.ts';
 import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
+import { RunStores } from '../workflow/storage/run-store.ts';
 import { listQueues, type QueuesOptions } from './queues.ts';
 
 /** A workflow as listed by `shared.workflows()`, with the number of its runs in each state. */
@@ -16,18 +18,23 @@ export interface WorkflowStatus {
   readonly stuck: number;
   /** Runs whose function has returned. */
   readonly completed: number;
+  /** Runs whose function has thrown. */
+  readonly failed: number;
+  /** Runs that were cancelled. */
+  readonly cancelled: number;
+  /** Runs that were stopped without compensation. */
+  readonly terminated: number;
   /** Runs that have failed, or were cancelled or terminated. */
   readonly unsuccessful: number;
 }
 
 export async function listWorkflows<Tx>(context: Context<Tx>, options?: QueuesOptions): Promise<WorkflowStatus[]> {
-  return (await listQueues(context, options, QUEUE_PREFIX)).map((queue) => ({
-    name: queue.name.slice(QUEUE_PREFIX.length),
-    queued: queue.waiting,
-    running: queue.running,
-    waiting: queue.delayed,
-    stuck: queue.dead,
-    completed: queue.completed,
-    unsuccessful: queue.cancelled,
-  }));
+  const workflows: WorkflowStatus[] = [];
+  for (const queue of await listQueues(context, options, QUEUE_PREFIX)) {
+    const name = queue.name.slice(QUEUE_PREFIX.length);
+    const store = context.state(RunStores).of(name, options?.timeoutMs);
+    const counts = await countAll(store, queue, options?.limit ?? Number.MAX_SAFE_INTEGER);
+    workflows.push({ name, ...counts, unsuccessful: queue.cancelled });
+  }
+  return workflows;
 }

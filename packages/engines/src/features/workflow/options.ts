@@ -46,6 +46,8 @@ export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = Workflo
 /** Options of {@link Workflow.start}. With a `key`, runs are ordered or limited like the jobs of a queue. */
 export interface WorkflowStartOptions<Tx = never>
   extends Pick<QueueJobOptions, 'delayMs' | 'runAt' | 'priority' | 'key' | 'keyConcurrentMax'> {
+  /** Up to 16 names by which `find()` and the other filters select the run. They are stored as plain text. */
+  readonly tags?: readonly string[] | undefined;
   /** Cancels the run if it has not finished this many milliseconds after it was due. Unlimited by default. */
   readonly deadlineMs?: number | undefined;
   /** An open transaction of the application. The run starts only if it commits. */

@@ -66,6 +66,8 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly input: I;
   /** The key that it was started with. */
   readonly key: string | undefined;
+  /** The tags that it was started with. */
+  readonly tags: readonly string[];
   /** The run that started it as a child. */
   readonly parent: { readonly workflow: string; readonly id: string } | undefined;
   /** When `start()` was called. */
@@ -135,7 +137,7 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
 }
 
 export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQueueJob): WorkflowRunSummary<I, R> {
-  const { id = job.id, version = 0, input, parent, deadline, restart } = runDataOf(values, job, 'inspect');
+  const { id = job.id, version = 0, input, tags = [], parent, deadline, restart } = runDataOf(values, job, 'inspect');
   const outcome = outcomeOf(values, workflow, id, job);
   const errorDetails = outcome?.kind === 'failed' ? outcome.error : undefined;
   return {
@@ -144,6 +146,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     version,
     input: input as I,
     key: job.key,
+    tags,
     parent: parent && { workflow: parent.workflow, id: parent.id },
     startedAt: new Date(job.addedAtMs),
     deadlineAt: deadline && new Date(deadline.atMs),

@@ -9,6 +9,18 @@ import { checkAbove, checkKnown, checkName } from '../../runtime/validation/argu
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
+import { cancelRuns, redriveRuns } from './finding/bulk.ts';
+import { deleteRuns } from './finding/deletion.ts';
+import {
+  CONDITIONS,
+  checkState,
+  queryOf,
+  type WorkflowCountOptions,
+  type WorkflowFindOptions,
+  type WorkflowRunFilter,
+  type WorkflowRunPage,
+} from './finding/filter.ts';
+import { countRuns, findPage } from './finding/queries.ts';
 import { MissingVersions } from './missing-versions.ts';
 import {
   checkWorkflowName,
@@ -32,20 +44,24 @@ import {
 } from './run-info.ts';
 import { schemaOf, type WorkflowSignalArguments, type WorkflowSignalInput, type WorkflowSignals } from './schemas.ts';
 import { cancelMessage, jobIdOf, type RunLimits, type Signal, storable } from './storage/format.ts';
+import type { PostResult } from './storage/inbox-writer.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
 import { snapshotOf } from './storage/snapshot.ts';
 import { terminate } from './terminate.ts';
 
 /** `get()` reads this many characters of a journal, and as many of an inbox. */
 const READ_MAX_LENGTH = 64 * 2 ** 20;
-/** Failed, cancelled and terminated runs share an index, so a page of one kind may need several requests. */
-const PAGES_PER_LIST = 20;
 /** How long `result()` looks for the reason after its wait has timed out. */
 const EXPLAIN_MAX_MS = 250;
-/** No further request is made for a page that has this many characters. Each may add 16 MiB. */
-const JOINED_MAX_LENGTH = 2 ** 20;
 /** The ids of children contain that of their parent, so they may be longer than those that `start()` accepts. */
 const ID_MAX_LENGTH = 65_536;
+
+const PAGE_OPTIONS = { limit: true, cursor: true, valueMaxBytes: true } as const;
+
+const pageLimitsOf = ({ limit = 100, valueMaxBytes }: QueueListOptions): { limit: number; valueMaxBytes: number } => ({
+  limit: checkInteger('limit', limit, 1, 1000),
+  valueMaxBytes: checkInteger('valueMaxBytes', valueMaxBytes ?? Number.MAX_SAFE_INTEGER, 0),
+});
 
 /**
  * Inspects and controls the runs of one workflow. It does not need the workflow's code. Get it from
@@ -273,35 +289,49 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Lists the runs in a state. Finished runs come latest first. Pass `next` as the `cursor` of the following page.
-   * Large inputs and results make a page shorter.
+   * Lists the runs in a state. Completed and stuck runs come latest end first, and unsuccessful ones as from `find()`.
+   * Pass `next` as the `cursor` of the following page. Large inputs and results make a page shorter.
    */
   async list(
     state: WorkflowRunState,
     options: QueueListOptions = {},
   ): Promise<{ readonly runs: readonly WorkflowRunSummary<I, R>[]; readonly next: string | undefined }> {
-    if (typeof state !== 'string' || !Object.hasOwn(JOB_STATES, state))
-      throw invalid(`state must be one of ${Object.keys(JOB_STATES).join(', ')}, not ${shown(state)}`);
-    checkKnown('workflow.list', options, { limit: true, cursor: true, valueMaxBytes: true });
-    const limit = checkInteger('limit', options.limit ?? 100, 1, 1000);
-    const valueMaxBytes = checkInteger('valueMaxBytes', options.valueMaxBytes ?? Number.MAX_SAFE_INTEGER, 0);
-    const { port, queue } = this.store;
-    const runs: WorkflowRunSummary<I, R>[] = [];
-    let next = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
-    let length = 0;
-    for (let pages = 1; ; pages++) {
-      // The id and the state of a run are in its job's values, so the store must not leave those out.
-      const page = await this.store.call(() => port.list(queue, JOB_STATES[state], limit - runs.length, next));
-      for (const job of page.jobs) {
-        if (stateOf(job) !== state) continue;
-        runs.push(abridged(await this.#summaryOf(job), job, valueMaxBytes));
-        length += job.data.length + (job.result?.length ?? 0);
-      }
-      next = page.next;
-      const isFull = runs.length === limit || length >= JOINED_MAX_LENGTH;
-      const isEnough = isFull || JOB_STATES[state] !== 'cancelled' || (pages >= PAGES_PER_LIST && runs.length > 0);
-      if (next === undefined || isEnough) return { runs, next };
+    checkKnown('workflow.list', options, PAGE_OPTIONS);
+    if (JOB_STATES[checkState(state)] === 'cancelled') {
+      const { runs, next } = await this.find({ ...options, state });
+      return { runs, next };
     }
+    const { limit, valueMaxBytes } = pageLimitsOf(options);
+    const { port, queue } = this.store;
+    const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
+    // The id of a run is in its job's payload, so the store must not leave that out.
+    const { jobs, next } = await this.store.call(() => port.list(queue, JOB_STATES[state], limit, cursor));
+    return { runs: await this.#summariesOf(jobs, valueMaxBytes), next };
+  }
+
+  /**
+   * Lists the runs that match a filter, newest start first. Pass `next` or `previous` as the `cursor` of another page.
+   *
+   * @example
+   * const { runs, next } = await chats.find({ tag: 'tenant:acme', state: 'failed', since });
+   */
+  async find(options: WorkflowFindOptions = {}): Promise<WorkflowRunPage<I, R>> {
+    checkKnown('workflow.find', options, { ...CONDITIONS, ...PAGE_OPTIONS, state: true });
+    const { limit, valueMaxBytes } = pageLimitsOf(options);
+    const { jobs, next, previous } = await findPage(this.store, queryOf(options), limit, options.cursor);
+    return { runs: await this.#summariesOf(jobs, valueMaxBytes), next, ...(previous !== undefined && { previous }) };
+  }
+
+  /** Returns how many of the runs that match a filter are in each state. */
+  async counts(options: WorkflowCountOptions = {}): Promise<Readonly<Record<WorkflowRunState, number>>> {
+    checkKnown('workflow.counts', options, { ...CONDITIONS, limit: true });
+    return countRuns(this.store, queryOf(options), checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1));
+  }
+
+  async #summariesOf(jobs: readonly StoredQueueJob[], valueMaxBytes: number): Promise<WorkflowRunSummary<I, R>[]> {
+    const runs: WorkflowRunSummary<I, R>[] = [];
+    for (const job of jobs) runs.push(abridged(await this.#summaryOf(job), job, valueMaxBytes));
+    return runs;
   }
 
   /**
@@ -314,8 +344,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   async cancel(id: string): Promise<boolean> {
     const { store } = this;
     const jobId = this.jobId(id);
-    const message = cancelMessage(this.name, id, await this.#serverTime());
-    const result = await store.send((isRepeat) => store.cancel(jobId, message, isRepeat));
+    const result = await this.#requestCancellation(id);
     if (result !== 'stuck') return result !== 'ended';
     await store.jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
     const job = await this.#job(id);
@@ -323,6 +352,20 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     const { error } = summaryOf(this.#context.values, this.name, job);
     const text = `${this.#describe(id)} cannot be cancelled while it is stuck: call terminate() to stop it without compensation, or fix the cause and redrive it, which then cancels it. The cause: ${error}`;
     throw new EngineError('refused', text, { reason: 'run-stuck', outcome: 'applied' });
+  }
+
+  /**
+   * Cancels the unfinished runs that match a filter, which must have a condition. Returns their number. It does not wait
+   * for stuck runs.
+   */
+  cancelAll(filter: WorkflowRunFilter): Promise<number> {
+    return cancelRuns(this.store, filter ?? {}, async (id) => (await this.#requestCancellation(id)) !== 'ended');
+  }
+
+  async #requestCancellation(id: string): Promise<PostResult> {
+    const { store } = this;
+    const message = cancelMessage(this.name, id, await this.#serverTime());
+    return store.send((isRepeat) => store.cancel(this.jobId(id), message, isRepeat));
   }
 
   /**
@@ -344,9 +387,19 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return redriveRun(this.store, this.jobId(id), options);
   }
 
-  /** Lets all stuck runs continue, and returns their number. */
-  redriveAll(): Promise<number> {
-    return this.store.jobQueue.redriveAll();
+  /** Lets the stuck runs that match a filter continue, or with `state: 'failed'` the failed ones. Returns their number. */
+  redriveAll(filter: WorkflowRunFilter = {}): Promise<number> {
+    return redriveRuns(this.store, filter);
+  }
+
+  /**
+   * Erases a finished run with its descendants, and frees its id. Returns false if it does not exist. Rejects with
+   * `refused` and the reason `run-unfinished` if one of these runs has not finished. If it rejects, call it again.
+   */
+  async delete(id: string): Promise<boolean> {
+    const job = await this.#job(id);
+    if (job !== undefined) await deleteRuns(this.store, [job]);
+    return job !== undefined;
   }
 
   /** @internal */

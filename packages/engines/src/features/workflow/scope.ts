@@ -98,6 +98,8 @@ export interface WorkflowTransactionOptions<Tx = never, T = unknown>
 export interface WorkflowChildOptions<T = unknown>
   extends WorkflowCallOptions,
     Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority' | 'delayMs'> {
+  /** As for `start()`. A child does not inherit the tags of its parent. */
+  readonly tags?: readonly string[] | undefined;
   /** Cancels the child if it has not finished this many milliseconds after it was due. Unlimited by default. */
   readonly deadlineMs?: number | undefined;
   /** Undoes a completed child if this run fails or is cancelled. A child that fails compensates its own steps. */

@@ -29,6 +29,7 @@ const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
   key: true,
   keyConcurrentMax: true,
   deadlineMs: true,
+  tags: true,
 };
 
 /**

@@ -83,6 +83,7 @@ export type EngineErrorReason =
   | 'run-failed'
   | 'run-cancelled'
   | 'run-stuck'
+  | 'run-unfinished'
   | 'run-finished'
   | 'request-rejected'
   | 'request-unanswered'

@@ -141,7 +141,12 @@ export class Children {
       deadline,
       token: childTokenOf(data, call, epoch),
     };
-    return runJob(definition.context, spec.workflow, child, isCancelled ? { delayMs: HELD_MS } : spec.options);
+    return runJob(
+      definition.context,
+      spec.workflow,
+      child,
+      isCancelled ? { delayMs: HELD_MS, tags: spec.options.tags } : spec.options,
+    );
   }
 
   async #add(workflow: string, children: readonly NewChild[], jobs: readonly NewQueueJob[]): Promise<void> {

@@ -33,7 +33,7 @@ export function finishedOutcome(
     context.warnings.once('QUORATE_WORKFLOW', message, { key: `failed ${name} ${outcome.error.message}`, error });
   }
   const failure: RunFailure = { state: isCancelled ? 'cancelled' : 'failed', error: outcome.error };
-  return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true };
+  return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true, hasFailed: !isCancelled };
 }
 
 export function stuckOutcome({ definition: { context, name }, id }: Run, defect: Defect): QueueOutcome {

@@ -10,6 +10,7 @@ import { withCompanions } from '../../queue/companions.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
 import { ANY_VERSION, assignVersion } from '../any-version.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
+import { Backfills } from '../finding/backfill.ts';
 import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, type RunData } from '../storage/format.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
@@ -60,6 +61,10 @@ function runWorker(
   const cache = new RunCache();
   const state: WorkerState = { definition, store, cache, ttlMs, pollMs: pollMs ?? 1000, draining: draining.signal };
 
+  const backfills = context.state(Backfills);
+  // If this fails, the first query does it.
+  backfills.ensure(store).catch(() => {});
+
   const putOff = ({ id, format }: RunData): QueueOutcome => {
     const message = `run ${id} of workflow ${name} needs a newer release of Quorate, and is left to other workers: upgrade this process`;
     context.warnings.once('QUORATE_WORKFLOW', message, { key: `format ${name} ${format}` });
@@ -70,6 +75,7 @@ function runWorker(
     if (typeof data?.format !== 'number') return { kind: 'fail', error: 'this job is not a run of a workflow' };
     if (data.format > FORMAT) return putOff(data);
     if (data.version === ANY_VERSION) return assignVersion(definition, data);
+    if (data.format === 1) await backfills.addClaimed(store, claim.job).catch(() => {});
     const run = definition.functions.get(data.version);
     // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
     if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };

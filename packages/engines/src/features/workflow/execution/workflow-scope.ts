@@ -27,6 +27,7 @@ const CHILD_OPTIONS = {
   priority: true,
   delayMs: true,
   deadlineMs: true,
+  tags: true,
   compensate: true,
 } as const;
 

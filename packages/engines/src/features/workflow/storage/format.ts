@@ -24,6 +24,7 @@ import { type Reading, readableError, type Values } from '../../../runtime/value
 import { storedIdOf } from '../../queue/job-ids.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue/new-jobs.ts';
 import type { QueueJobOptions } from '../../queue/options.ts';
+import { checkTags, termsOf } from '../finding/terms.ts';
 
 /** A worker leaves a run with a later format to a newer release. */
 export const FORMAT = 2;
@@ -121,6 +122,8 @@ export interface RunData {
   readonly token?: string | undefined;
   /** Set if it has a key with one slot. */
   readonly isOrdered?: true | undefined;
+  /** Unless it has none. */
+  readonly tags?: readonly string[] | undefined;
   /** The run that waits for this one, and its call. */
   readonly parent?: Parent | undefined;
   /** When it is cancelled, and the `deadlineMs` from which that follows. */
@@ -146,14 +149,20 @@ export const jobIdOf = (workflow: string, id: string): string => storedIdOf(queu
 export function runJob(
   { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
   workflow: string,
-  run: Omit<RunData, 'format' | 'isOrdered'>,
-  { delayMs, runAt, priority, key, keyConcurrentMax }: QueueJobOptions,
+  run: Omit<RunData, 'format' | 'isOrdered' | 'tags'>,
+  { delayMs, runAt, priority, key, keyConcurrentMax, tags }: QueueJobOptions & Pick<RunData, 'tags'>,
 ): NewQueueJob {
   const isOrdered = key !== undefined && (keyConcurrentMax ?? 1) === 1;
-  const data: RunData = { format: FORMAT, ...run, token: run.token ?? randomId(env), ...(isOrdered && { isOrdered }) };
+  const data: RunData = {
+    format: FORMAT,
+    ...run,
+    token: run.token ?? randomId(env),
+    tags: checkTags(tags),
+    ...(isOrdered && { isOrdered }),
+  };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
   const job = newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax });
-  return { ...job, id: jobIdOf(workflow, run.id), isNamed: true, version: run.version || undefined };
+  return { ...job, id: jobIdOf(workflow, run.id), isNamed: true, version: run.version || undefined, terms: termsOf(data, key) };
 }
 
 /**

@@ -1,0 +1,44 @@
+/** The flags of `quorate workflows` that select runs. */
+import type { WorkflowRunFilter, WorkflowRunState } from '@quorate/engines';
+import { InvalidArgumentError, Option } from 'commander';
+import { SettingsError } from 'quorate/internal/config/settings-error';
+import type { ListingFlags } from './engine-command.ts';
+
+export const FILTER_FLAGS = ['state', 'key', 'tag', 'idPrefix', 'since', 'until'] as const;
+
+const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Parses an age such as `24h`, a date, or a time with its offset from UTC. */
+function pastTime(text: string): Date {
+  const [, count, unit] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
+  if (unit !== undefined) return new Date(Date.now() - Number(count) * UNIT_MS[unit]!);
+  const time = new Date(text);
+  if (/^\d{4}-\d\d-\d\d(T[\d:.]+(Z|[+-]\d\d:\d\d))?$/.test(text) && !Number.isNaN(time.getTime())) return time;
+  throw new InvalidArgumentError('expected an age such as 30m, 24h or 7d, or a time such as 2027-01-05T10:00Z.');
+}
+
+export const filterOptions = (): Option[] => [
+  new Option('--key <key>', 'only the runs with this key'),
+  new Option('--tag <tag>', 'only the runs with this tag'),
+  new Option('--id-prefix <text>', 'only the runs whose id starts with this text'),
+  new Option('--since <time>', 'only the runs started since this time, or within an age such as 24h').argParser(
+    pastTime,
+  ),
+  new Option('--until <time>', 'only the runs started before this time or age').argParser(pastTime),
+];
+
+export const filterOf = ({ state, key, tag, idPrefix, since, until }: ListingFlags): WorkflowRunFilter => ({
+  state: state as WorkflowRunState | undefined,
+  key,
+  tag,
+  idPrefix,
+  since,
+  until,
+});
+
+export const hasFilter = (flags: ListingFlags): boolean => FILTER_FLAGS.some((flag) => flags[flag] !== undefined);
+
+/** For an action on one run, which would ignore a filter. */
+export function refuseFilter(flags: ListingFlags): void {
+  if (hasFilter(flags)) throw new SettingsError('a filter needs --all in the place of the id');
+}

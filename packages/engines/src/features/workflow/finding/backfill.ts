@@ -1,0 +1,81 @@
+/**
+ * Indexes the runs that were stored before the index existed. The first worker or query of a workflow reads all its runs
+ * once, and a record then says that none is missing.
+ */
+import type { JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
+import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { stateOf } from '../run-info.ts';
+import type { RunData } from '../storage/format.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { phaseOf } from './filter.ts';
+import { withValues } from './large-jobs.ts';
+import { termsOf } from './terms.ts';
+
+const PAGE = 1000;
+/** A run moves through the states in this order, unless it is claimed. Its worker then indexes it. */
+const STATES: readonly QueueJobState[] = ['dead', 'delayed', 'waiting', 'running', 'completed', 'cancelled'];
+
+type Job = Pick<StoredQueueJob, 'id' | 'data' | 'key'>;
+
+function unindexed({ id, data, key }: Job, phase: JobPhase): UnindexedJob {
+  const run: Partial<RunData> | null = JSON.parse(data);
+  const isRun = typeof run?.format === 'number';
+  return { id, phase, terms: termsOf(isRun ? (run as RunData) : { id }, key) };
+}
+
+export class Backfills {
+  readonly #context: Context<unknown>;
+  readonly #running = new Map<string, Promise<void>>();
+  readonly #complete = new Set<string>();
+
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+  }
+
+  /** Resolves once every run of the workflow is in the index. */
+  async ensure(store: RunStore): Promise<void> {
+    const { workflow } = store;
+    if (this.#complete.has(workflow)) return;
+    if (!this.#running.has(workflow))
+      this.#running.set(
+        workflow,
+        this.#fill(store).finally(() => this.#running.delete(workflow)),
+      );
+    await this.#running.get(workflow);
+  }
+
+  /** Indexes a run that a worker has claimed, so that it cannot slip past a listing. */
+  async addClaimed(store: RunStore, job: Job): Promise<void> {
+    if (!this.#complete.has(store.workflow))
+      await store.request(() => store.port.addToIndex(store.queue, [unindexed(job, 'open')]));
+  }
+
+  async #fill(store: RunStore): Promise<void> {
+    const { records } = this.#context.backend;
+    const key = `workflow-index/${fingerprintOf([store.workflow])}`;
+    if ((await store.call(() => records.get(key))) === undefined) {
+      const counts = await store.call(() => store.port.counts(store.queue, 1));
+      if (STATES.some((state) => counts[state] > 0)) for (const state of STATES) await this.#fillState(store, state);
+      const value = new TextEncoder().encode(JSON.stringify({ workflow: store.workflow }));
+      // The record only saves work. A process that may not write has to do without it.
+      await store.call(() => records.put(key, value, 0n)).catch(() => {});
+    }
+    this.#complete.add(store.workflow);
+  }
+
+  async #fillState(store: RunStore, state: QueueJobState): Promise<void> {
+    const { port, queue } = store;
+    let cursor: string | undefined;
+    do {
+      this.#context.shutdown.closing.throwIfAborted();
+      const page = await store.call(() => port.list(queue, state, PAGE, cursor, 4096));
+      const missing = page.jobs.filter(({ index }) => index === undefined);
+      const jobs: UnindexedJob[] = [];
+      for await (const job of withValues(store, missing)) jobs.push(unindexed(job, phaseOf(stateOf(job))));
+      if (jobs.length > 0) await store.call(() => port.addToIndex(queue, jobs));
+      cursor = page.next;
+    } while (cursor !== undefined);
+  }
+}

@@ -1,0 +1,62 @@
+/** Erases a finished run with its descendants. Children go first, so that an interrupted call can be repeated. */
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { stateOf } from '../run-info.ts';
+import { QUEUE_PREFIX } from '../storage/format.ts';
+import { listStartsOf } from '../storage/generations.ts';
+import { Replies } from '../storage/replies.ts';
+import { type RunStore, RunStores } from '../storage/run-store.ts';
+import { groupsOf, runIdOf } from './queries.ts';
+import { parentTerm } from './terms.ts';
+
+const STATES = ['completed', 'cancelled'] as const;
+
+function checkFinished({ workflow }: RunStore, job: StoredQueueJob): void {
+  if (job.state === 'completed' || job.state === 'cancelled') return;
+  const message = `run ${runIdOf(job)} of workflow ${workflow} cannot be deleted, because it is ${stateOf(job)}: cancel or terminate it first`;
+  throw new EngineError('refused', message, { reason: 'run-unfinished' });
+}
+
+/** Returns the workflows in which a run may have children. */
+async function childWorkflows(store: RunStore, job: StoredQueueJob): Promise<Set<string>> {
+  // A restart has dropped the entries of earlier children.
+  if (listStartsOf(job).journal > 0) {
+    const queues = (await store.call(() => store.port.names())).filter((name) => name.startsWith(QUEUE_PREFIX));
+    return new Set(queues.map((name) => name.slice(QUEUE_PREFIX.length)));
+  }
+  const workflows = new Set<string>();
+  for await (const item of store.items(job.id, 'journal')) {
+    if (item.kind === 'starting') workflows.add(item.child.workflow);
+    else if (item.kind === 'waiting' && item.workflow !== undefined) workflows.add(item.workflow);
+  }
+  return workflows;
+}
+
+async function deleteBelongings(store: RunStore, job: StoredQueueJob): Promise<void> {
+  const { context, workflow, timeoutMs } = store;
+  const query = { terms: [parentTerm(workflow, runIdOf(job))], isReversed: true };
+  for (const name of await childWorkflows(store, job)) {
+    const children = context.state(RunStores).of(name, timeoutMs);
+    for await (const group of groupsOf(children, query)) await deleteRuns(children, group);
+  }
+  await store.call(() => context.state(Replies).deleteAll(job.id));
+}
+
+export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[]): Promise<void> {
+  const { port, queue } = store;
+  if (port.delete === undefined)
+    throw new EngineError('unsupported', `${store.context.backend.name} cannot delete runs`);
+  for (const job of jobs) checkFinished(store, job);
+  await Promise.all(jobs.map((job) => deleteBelongings(store, job)));
+  for (const state of STATES) {
+    const ids = jobs.filter((job) => job.state === state).map(({ id }) => id);
+    if (ids.length === 0) continue;
+    await store.send(async () => {
+      if ((await store.call(() => port.delete!(queue, ids, state))) === ids.length) return;
+      // The others are gone already, have been redriven, or were locked.
+      const left = await store.jobs(ids);
+      for (const job of left.values()) checkFinished(store, job);
+      if (left.size > 0) throw new EngineError('unavailable', `a run of workflow ${store.workflow} is busy: try again`);
+    });
+  }
+}

@@ -1,0 +1,19 @@
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { RunStore } from '../storage/run-store.ts';
+
+/** Each may have more than a megabyte. */
+const LARGE_JOBS_PER_READ = 25;
+
+/** Yields jobs in order. It reads the abridged ones again, a few at a time, and leaves out those that are gone. */
+export async function* withValues(store: RunStore, jobs: readonly StoredQueueJob[]): AsyncGenerator<StoredQueueJob> {
+  const abridged = jobs.filter(({ isAbridged }) => isAbridged).map(({ id }) => id);
+  let read = new Map<string, StoredQueueJob>();
+  for (const job of jobs) {
+    if (job.id === abridged[0]) {
+      const ids = abridged.splice(0, LARGE_JOBS_PER_READ);
+      read = new Map((await store.call(() => store.port.get(store.queue, ids))).map((each) => [each.id, each]));
+    }
+    const whole = job.isAbridged ? read.get(job.id) : job;
+    if (whole !== undefined) yield whole;
+  }
+}

@@ -1,0 +1,147 @@
+/** Lists, counts and visits the runs that match a query. */
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { JOB_STATES, type WorkflowRunState } from '../run-info.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { Backfills } from './backfill.ts';
+import { beyond, inState, isUnfiltered, phaseOf, RUN_STATES, type RunQuery } from './filter.ts';
+import { withValues } from './large-jobs.ts';
+import { matches, search } from './search.ts';
+
+const CURSOR = /^(older|newer)-([\da-f]{38,80})$/;
+/** Larger values are read only for the jobs that match. */
+const SCANNED_VALUE_MAX_BYTES = 2048;
+/** A page ends with the job that brings it to this many characters. */
+const PAGE_MAX_LENGTH = 16 * 2 ** 20;
+const VISITS_AT_ONCE = 100;
+
+/** Yields the jobs with their values. */
+async function* jobsOf(store: RunStore, query: RunQuery, expected: number): AsyncGenerator<StoredQueueJob, void> {
+  await store.context.state(Backfills).ensure(store);
+  for await (const page of search(store, query, expected, SCANNED_VALUE_MAX_BYTES))
+    for await (const job of withValues(store, page)) if (matches(query, job)) yield job;
+}
+
+export interface JobPage {
+  readonly jobs: readonly StoredQueueJob[];
+  readonly next: string | undefined;
+  readonly previous: string | undefined;
+}
+
+function queryFrom(query: RunQuery, cursor: string | undefined): RunQuery {
+  if (cursor === undefined) return query;
+  const [, direction, position] = (typeof cursor === 'string' && CURSOR.exec(cursor)) || [];
+  if (position === undefined) throw invalid(`cursor must be the "next" value of a page, not ${shown(cursor)}`);
+  return beyond({ ...query, isReversed: direction === 'older' }, position);
+}
+
+/** Returns the jobs newest first, whichever way the cursor leads. */
+export async function findPage(store: RunStore, wanted: RunQuery, limit: number, cursor?: string): Promise<JobPage> {
+  const query = queryFrom(wanted, cursor);
+  const jobs: StoredQueueJob[] = [];
+  let length = 0;
+  let hasMore = false;
+  for await (const job of jobsOf(store, query, limit + 1)) {
+    hasMore = jobs.length === limit || length >= PAGE_MAX_LENGTH;
+    if (hasMore) break;
+    jobs.push(job);
+    length += job.data.length + (job.result?.length ?? 0);
+  }
+  if (!query.isReversed) jobs.reverse();
+  const cursorAt = (direction: string, job: StoredQueueJob | undefined): string | undefined =>
+    job && `${direction}-${job.index!.position}`;
+  const hasOlder = !query.isReversed || hasMore;
+  const hasNewer = query.isReversed ? cursor !== undefined : hasMore;
+  return {
+    jobs,
+    next: hasOlder ? cursorAt('older', jobs.at(-1)) : undefined,
+    previous: hasNewer ? cursorAt('newer', jobs[0]) : undefined,
+  };
+}
+
+export type RunCounts = Record<WorkflowRunState, number>;
+
+const countsOf = async (count: (state: WorkflowRunState) => number | Promise<number>): Promise<RunCounts> =>
+  Object.fromEntries(await Promise.all(RUN_STATES.map(async (state) => [state, await count(state)])));
+
+/** Counts all runs, given the counts of their jobs. */
+export async function countAll(
+  store: RunStore,
+  jobs: Readonly<Record<StoredQueueJob['state'], number>>,
+  limit: number,
+): Promise<RunCounts> {
+  if (jobs.cancelled > 0) await store.context.state(Backfills).ensure(store);
+  return countsOf((state) =>
+    JOB_STATES[state] === 'cancelled' && jobs.cancelled > 0
+      ? store.call(() => store.port.countPhase(store.queue, phaseOf(state), limit))
+      : jobs[JOB_STATES[state]],
+  );
+}
+
+export async function countRuns(store: RunStore, query: RunQuery, limit: number): Promise<RunCounts> {
+  if (isUnfiltered(query)) return countAll(store, await store.call(() => store.port.counts(store.queue, limit)), limit);
+  await store.context.state(Backfills).ensure(store);
+  const count = async (some: RunQuery): Promise<{ counts: RunCounts; total: number }> => {
+    const counts = await countsOf(() => 0);
+    const states = RUN_STATES.map((state) => ({ state, query: inState({ terms: [], isReversed: true }, state) }));
+    let total = 0;
+    for await (const jobs of search(store, some, limit, 0)) {
+      for (const { state, query } of states) counts[state] += jobs.filter((job) => matches(query, job)).length;
+      total += jobs.length;
+      if (total >= limit) break;
+    }
+    return { counts, total };
+  };
+  // Most filters select few runs, and one pass counts them all.
+  const { counts, total } = await count(query);
+  if (total < limit) return counts;
+  return countsOf(async (state) =>
+    Math.min(limit, counts[state] >= limit ? limit : (await count(inState(query, state))).total),
+  );
+}
+
+/** Yields the jobs in groups. Runs that start meanwhile are left out, so that it ends. */
+export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerator<StoredQueueJob[], void> {
+  let query = wanted;
+  if (!query.isReversed) {
+    const { value: newest } = await jobsOf(store, { ...query, isReversed: true }, 1).next();
+    if (newest === undefined) return;
+    const nextMs = (newest.addedAtMs + 1).toString(16).padStart(14, '0');
+    query = { ...query, before: nextMs };
+  }
+  let group: StoredQueueJob[] = [];
+  for await (const job of jobsOf(store, query, VISITS_AT_ONCE)) {
+    if (group.push(job) < VISITS_AT_ONCE) continue;
+    yield group;
+    group = [];
+  }
+  if (group.length > 0) yield group;
+}
+
+export const runIdOf = (job: StoredQueueJob): string => (JSON.parse(job.data) as { id?: string } | null)?.id ?? job.id;
+
+/**
+ * Changes each matching run, and returns how many changes have returned true. The runs of one key are changed one after
+ * another, in the order of the query.
+ */
+export async function changeAll(
+  store: RunStore,
+  query: RunQuery,
+  change: (id: string) => Promise<boolean>,
+): Promise<number> {
+  let count = 0;
+  for await (const group of groupsOf(store, query)) {
+    const lines = new Map<unknown, Promise<void>>();
+    for (const job of group) {
+      const earlier = lines.get(job.key ?? job);
+      const changeOne = async (): Promise<void> => {
+        await earlier;
+        if (await change(runIdOf(job))) count++;
+      };
+      lines.set(job.key ?? job, changeOne());
+    }
+    for (const result of await Promise.allSettled(lines.values()))
+      if (result.status === 'rejected') throw result.reason;
+  }
+  return count;
+}

@@ -1,0 +1,112 @@
+/**
+ * Finds the jobs that meet several conditions, although the index has no range for their combination.
+ *
+ * Each condition has a list that contains all matches. A round reads a page of each list, and checks the jobs of the
+ * page that reaches farthest. So the cost follows the most selective condition, without statistics.
+ */
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { beyond, type RunQuery } from './filter.ts';
+import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
+
+const PAGE_MAX = 1000;
+/** The runs with a prefix, or in an open state, are not ordered by time. Up to this many are read whole and sorted. */
+const UNORDERED_MAX = 10_000;
+const GROWTH = 4;
+const ID_LENGTH = 24;
+
+/** Candidates in the order of the query. Unless they are all, the others follow the last one. */
+interface Candidates {
+  readonly positions: readonly string[];
+  readonly isComplete: boolean;
+}
+
+export function matches({ terms, phase, state, idPrefix }: RunQuery, job: StoredQueueJob): boolean {
+  const { index } = job;
+  if (index === undefined || index.phase !== (phase ?? index.phase) || job.state !== (state ?? job.state)) return false;
+  if (!terms.every((term) => index.terms.includes(term))) return false;
+  if (idPrefix === undefined) return true;
+  const prefix = idTerm(idPrefix);
+  if (!index.terms.some((term) => term.startsWith(prefix))) return false;
+  return !isAmbiguous(idPrefix) || (JSON.parse(job.data) as { id: string }).id.startsWith(idPrefix);
+}
+
+function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<Candidates>[] {
+  const { terms, phase, after, before, isReversed } = query;
+  const lists = [...terms.map((term) => ({ term })), ...(phase === undefined ? [] : [{ phase }])];
+  return (lists.length === 0 ? [{ term: ANY_RUN }] : lists).map(async (list) => {
+    const range = { ...list, after, before, isReversed };
+    const positions = await store.call(() => store.port.search(store.queue, range, limit));
+    return { positions, isComplete: positions.length < limit };
+  });
+}
+
+/** Each list is undefined if it has `limit` jobs or more. */
+function readUnordered(store: RunStore, query: RunQuery, limit: number): Promise<Candidates | undefined>[] {
+  const { port, queue } = store;
+  const { idPrefix, state, after = '', before = '~', isReversed } = query;
+  const sorted = (all: readonly string[]): Candidates | undefined => {
+    if (all.length >= limit) return undefined;
+    const positions = [...new Set(all)].filter((position) => position > after && position < before).sort();
+    return { positions: isReversed ? positions.reverse() : positions, isComplete: true };
+  };
+  const withPrefix = (prefix: string): Promise<readonly string[]> =>
+    store.call(() => port.search(queue, { prefix }, limit));
+  const inState = async (): Promise<string[]> => {
+    const positions: string[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await store.call(() => port.list(queue, state!, Math.min(limit, PAGE_MAX), cursor, 0));
+      for (const { index } of page.jobs) positions.push(index?.position ?? '');
+      cursor = page.next;
+    } while (cursor !== undefined && positions.length < limit);
+    return positions;
+  };
+  return [
+    ...(idPrefix === undefined ? [] : [withPrefix(idTerm(idPrefix)).then(sorted)]),
+    ...(state === undefined ? [] : [inState().then(sorted)]),
+  ];
+}
+
+function better(a: Candidates, b: Candidates, isReversed: boolean): Candidates {
+  if (a.isComplete !== b.isComplete) return a.isComplete ? a : b;
+  if (a.isComplete) return a.positions.length <= b.positions.length ? a : b;
+  return a.positions.at(-1)! < b.positions.at(-1)! === isReversed ? a : b;
+}
+
+/**
+ * Yields the matching jobs in order, in pages that are not empty.
+ *
+ * @param expected How many the caller is likely to take.
+ * @param valueMaxBytes Jobs with larger values may be abridged.
+ */
+export async function* search(
+  store: RunStore,
+  wanted: RunQuery,
+  expected: number,
+  valueMaxBytes: number,
+): AsyncGenerator<StoredQueueJob[], void> {
+  const maxBytes = isAmbiguous(wanted.idPrefix ?? '') ? undefined : valueMaxBytes;
+  let query = wanted;
+  for (let size = Math.min(expected, PAGE_MAX); ; size *= GROWTH) {
+    const limit = Math.min(size, PAGE_MAX);
+    const lists = await Promise.all([
+      ...readOrdered(store, query, limit),
+      ...(size < UNORDERED_MAX * GROWTH ? readUnordered(store, query, Math.min(size, UNORDERED_MAX)) : []),
+    ]);
+    const { positions, isComplete } = lists
+      .filter((list) => list !== undefined)
+      .reduce((a, b) => better(a, b, wanted.isReversed));
+    for (let start = 0; start < positions.length; start += limit) {
+      const page = positions.slice(start, start + limit);
+      const ids = page.map((position) => position.slice(-ID_LENGTH));
+      const found = await store.call(() => store.port.get(store.queue, ids, maxBytes));
+      // A job with another position has taken the id of a deleted one.
+      const byPosition = new Map(found.map((job) => [job.index?.position, job]));
+      const jobs = page.flatMap((position) => byPosition.get(position) ?? []).filter((job) => matches(wanted, job));
+      if (jobs.length > 0) yield jobs;
+    }
+    if (isComplete) return;
+    query = beyond(query, positions.at(-1)!);
+  }
+}
