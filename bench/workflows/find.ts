@@ -23,7 +23,7 @@ const FILL = `with model as (
   select left(md5(n::text), 24), queue, state, due_at, priority, 'k' || n % 1000, key_limit, size,
     replace(data::text, '"model"', '"run-' || n || '"')::json, result, version, named,
     'all id:run-' || n || ' tag:t' || n % 1000 || ' key:k' || n % 1000
-  from model, generate_series($1::int, $2::int - 1) n
+  from model, generate_series($1::int, $2::int - 1) n order by 1
   returning id, seq, terms, (extract(epoch from added_at) * 1000000)::bigint as us
 ) insert into quorate_queue_list (id, list, position, record)
 select id, 'term', n, (select prefix from model) || term || '/' || lpad(to_hex(us / 1000), 14, '0')
@@ -45,13 +45,18 @@ export async function benchFind(url: string, sizes: readonly number[], print: (t
   await Promise.allSettled([...ids, 'model'].map((id) => orders.result(id)));
   await worker.stop();
 
-  // Skips the check of the foreign key for each copied term.
+  // The copies skip the checks of the foreign key, and their terms are indexed afterwards.
   const filler = await pool.connect();
-  await filler.query('set session_replication_role = replica');
+  await filler.query(
+    `set session_replication_role = replica; set work_mem = '256MB'; set maintenance_work_mem = '512MB'`,
+  );
+  const { rows } = await filler.query(`select pg_get_indexdef('quorate_queue_list_term'::regclass) as definition`);
   const firstMs = new Map<string, number>();
   let count = WANTED + 1;
   for (const size of sizes) {
+    await filler.query('drop index quorate_queue_list_term');
     await filler.query(FILL, [count, size]);
+    await filler.query(rows[0].definition);
     await filler.query('vacuum analyze');
     await filler.query('checkpoint');
     count = size;

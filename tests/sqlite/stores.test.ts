@@ -43,3 +43,13 @@ test.skipIf(LACKS_SQLITE)('a SQLite file of schema version 1 opens whole', async
   }).toMatchObject({ result: 'placed', value: 'hello', outboxes: [{ name: 'events', waiting: 1 }], items: ['tea'] });
   await expectSampleRuns(async () => shared);
 });
+
+test.skipIf(LACKS_SQLITE)('the migration to version 2 indexes the delayed jobs of unordered keys', async () => {
+  const path = newPath();
+  const options = { key: 'é/k', keyConcurrentMax: 2, delayMs: 3_600_000 };
+  await (await openApplication(path)).shared.queue('mail').add('later', options);
+  const db = connect(path);
+  db.exec('update quorate_job set turn = null; update quorate_migration set version = 1');
+  db.close();
+  expect(await (await openApplication(path)).shared.queue('mail').cancelAll({ key: options.key })).toBe(1);
+});

@@ -82,6 +82,15 @@ export function testQueues(connect: () => Promise<Client>): void {
   describe('job queues', () => {
     testQueueStore(open);
 
+    test('a delayed job that an earlier release has not indexed is found by its key', async () => {
+      const queue = (await open()).queue('unindexed');
+      await queue.add(1, { key: 'k', keyConcurrentMax: 2, delayMs: HOUR_MS });
+      const client = await connect();
+      onTestFinished(() => client.close());
+      expect(await client.delete({ prefix: 'queues/queue/1/unindexed/idle/' })).toMatchObject({ deleted: 1 });
+      expect(await queue.cancelAll({ key: 'k' })).toBe(1);
+    });
+
     test('an idle worker is woken by a watch', () => expectWakeUps(open));
 
     test('a sample of format 1 runs', async () => {

@@ -119,6 +119,25 @@ const outputCases: readonly EngineCase[] = [
   }),
 ];
 
+const deletionCases: readonly EngineCase[] = [
+  listCase('purging and retention take jobs out of the index', async (worker, lists, world) => {
+    const { name } = world.queue;
+    await worker.store.add(
+      name,
+      [1, 2, 3].map(() => ({ ...newJob(world.subject.env, '0', {}), terms: ['all'] })),
+    );
+    for (const job of await worker.claim()) {
+      await lists.append([job, 0, 0]);
+      await worker.settle(job);
+    }
+    expectEqual(await worker.store.purge(name, 'completed', 1), 1, 'the purged jobs');
+    await world.until('the others to be deleted', async () => {
+      await worker.store.maintain(name, { keepMs: 0, keepDeadMs: 0 });
+      return (await lists.store.search(name, { prefix: 'all' }, 10)).length === 0;
+    });
+  }),
+];
+
 const indexCases: readonly EngineCase[] = [
   listCase('the index follows jobs through their phases', async (worker, lists, { queue, subject }) => {
     const { store } = lists;
@@ -173,4 +192,9 @@ const indexCases: readonly EngineCase[] = [
   }),
 ];
 
-export const workflowListCases: readonly EngineCase[] = [...restartCases, ...outputCases, ...indexCases];
+export const workflowListCases: readonly EngineCase[] = [
+  ...restartCases,
+  ...outputCases,
+  ...deletionCases,
+  ...indexCases,
+];

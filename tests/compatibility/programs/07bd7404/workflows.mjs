@@ -21,6 +21,10 @@ export async function workflows(shared, { runs }) {
     (await orders.list('completed')).runs.map(({ id }) => id),
     ['completed'],
   );
+  const found = async (filter) => (await orders.find(filter)).runs.map(({ id }) => id).sort();
+  same('the runs that are found', await found({}), Object.keys(runs).sort());
+  for (const [id, { state }] of Object.entries(runs))
+    same(`the run ${id} by its state`, (await found({ state, idPrefix: id })).includes(id), true);
   same('a stuck run', (await faulty.get('stuck')).state, 'stuck');
   same('results of runs', await forValues((id) => mirror.result(`echo/${id}/child`)), VALUES);
   same(

@@ -283,10 +283,14 @@ const actions: readonly Action[] = [
       const { fromStep } = flags;
       if (id !== undefined) refuseFilter(flags);
       if (id === undefined && fromStep !== undefined) throw new SettingsError('--from-step needs the id of one run');
-      const count = id === undefined ? await workflow.redriveAll(filterOf(flags)) : +(await workflow.redrive(id, { fromStep }));
+      const count =
+        id === undefined ? await workflow.redriveAll(filterOf(flags)) : +(await workflow.redrive(id, { fromStep }));
       if (count > 0)
         return { message: `workflow ${workflow.name}: resumed ${pluralize(count, 'run')}`, object: { id, count } };
-      if (id === undefined) throw new Error(`workflow ${workflow.name} has no ${flags.state ?? 'stuck'} runs${hasFilter(flags) ? ' that match' : ''}`);
+      if (id === undefined)
+        throw new Error(
+          `workflow ${workflow.name} has no ${flags.state ?? 'stuck'} runs${hasFilter(flags) ? ' that match' : ''}`,
+        );
       const { state, finishedAt } = await findRun(workflow, id);
       const advice = finishedAt === undefined ? 'it has not stopped' : 'pass --from-step to rewind it';
       throw new Error(`run ${id} is ${state}, and only a stuck or failed run can be continued: ${advice}`);
@@ -297,7 +301,8 @@ const actions: readonly Action[] = [
 
 export const workflows: Listing = {
   name: 'workflows',
-  description: 'list workflows and their runs, or start, find, show, signal, ask, cancel, terminate, redrive or delete runs',
+  description:
+    'list workflows and their runs, or start, find, show, signal, ask, cancel, terminate, redrive or delete runs',
   argument: ['name', 'list the runs of this workflow, without their inputs'],
   examples: [
     'quorate workflows --engine postgres://app@db.example/shop',

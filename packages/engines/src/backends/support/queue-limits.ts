@@ -10,6 +10,8 @@ export const MAINTAIN_MAX = 1000;
 
 /** `maintain` and `purge` delete no further job once they have deleted this many records of lists. */
 export const DELETED_RECORDS_MAX = 5000;
+/** The same for the SQL stores, which serve other clients meanwhile. */
+export const DELETED_ROWS_MAX = 50_000;
 
 export const jobStopping = (): EngineError =>
   new EngineError(

@@ -1,10 +1,11 @@
 /** The work that becomes due by itself. Only this file gives a job a slot of its key. */
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
-import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { ENDED_STATES, hasEnded, type JobStage, retentionOf } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import { byId, bySeq, type Given, type JobTable, type Selection } from './job-table.ts';
+import { endOf } from './journals.ts';
 import { EXPIRED, GIVEN_SLOT, HAS_SLOT, IN_LINE, ONLY_ID, PROMOTED, SLOT_FREED } from './transitions.ts';
 
 /** The most hints in one step, and the most jobs that it gives a slot. */
@@ -14,15 +15,31 @@ const ASSIGNMENTS_MAX = 2000;
 const HAS_ENDED = `stage in (${ENDED_STATES.map((state) => `'${state}'`)})`;
 const HINT = 'seq, job_key, turn, concat(hint) as seen';
 
+/** An upper bound for the records that are deleted with a job. */
+const records = (table: JobTable): string =>
+  `if(phase is null, 0, inbox + ${endOf(table, 'journal')} + ${endOf(table, 'output')}) as records`;
+
+/** Returns the first rows, until they have too many `records` for one deletion. */
+function affordable(rows: readonly Row[]): readonly Row[] {
+  let left = DELETED_ROWS_MAX;
+  return rows.filter((row) => {
+    const isTaken = left > 0;
+    left -= Number(row['records']);
+    return isTaken;
+  });
+}
+
 /** Returns whether old jobs remain. */
 export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
   const isDue = (stage: JobStage): string =>
     `due_at <= ${NOW} - ${microseconds(hasEnded(stage) ? retentionOf(stage, retention).ms : 0)}`;
   const parts = (['running', 'delayed', ...ENDED_STATES] as const).map(
     (stage) =>
-      `(select stage, seq from ${table.inStage(stage)} and ${isDue(stage)} order by due_at limit ${MAINTAIN_MAX})`,
+      `(select stage, seq, ${hasEnded(stage) ? records(table) : '0 as records'} from ${table.inStage(stage)} and ${isDue(stage)} order by due_at limit ${MAINTAIN_MAX})`,
   );
-  const { rows } = await table.query(`${parts.join(' union all ')} ${ALL}`, Array(parts.length).fill(table.queue));
+  const found = await table.query(`${parts.join(' union all ')} ${ALL}`, Array(parts.length).fill(table.queue));
+  const rows = affordable(found.rows);
+  let isCut = rows.length < found.rows.length;
   const due = (stage: JobStage, condition: string = 'true'): Selection => ({
     given: bySeq(rows.filter((row) => String(row['stage']) === stage).map(({ seq }) => Number(seq))),
     where: `stage = '${stage}' and ${isDue(stage)} and ${condition}`,
@@ -42,15 +59,18 @@ export async function maintain(table: JobTable, retention: QueueRetention): Prom
     deleted += await remove(table, due(state), keepsIds);
     const { max } = retentionOf(state, retention);
     if (max === undefined) continue;
-    const excess = `select ${HINT} from ${table.inStage(state)} order by due_at desc, seq desc limit ${max}, ${MAINTAIN_MAX}`;
-    deleted += await deleteRows(table, (await table.query(excess, [table.queue])).rows, `stage = '${state}'`, keepsIds);
+    const excess = `select ${HINT}, ${records(table)} from ${table.inStage(state)} order by due_at desc, seq desc limit ${max}, ${MAINTAIN_MAX}`;
+    const beyond = (await table.query(excess, [table.queue])).rows;
+    const taken = affordable(beyond);
+    isCut ||= taken.length < beyond.length;
+    deleted += await deleteRows(table, taken, `stage = '${state}'`, keepsIds);
   }
-  return deleted >= MAINTAIN_MAX;
+  return deleted >= MAINTAIN_MAX || (isCut && deleted > 0);
 }
 
 export async function purge(table: JobTable, state: EndedJobState, limit: number): Promise<number> {
-  const sql = `select ${HINT} from ${table.inStage(state)} order by due_at, seq limit ?`;
-  return deleteRows(table, (await table.query(sql, [table.queue, limit])).rows, `stage = '${state}'`);
+  const sql = `select ${HINT}, ${records(table)} from ${table.inStage(state)} order by due_at, seq limit ?`;
+  return deleteRows(table, affordable((await table.query(sql, [table.queue, limit])).rows), `stage = '${state}'`);
 }
 
 export async function deleteFinished(

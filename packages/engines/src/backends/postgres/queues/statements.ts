@@ -8,7 +8,7 @@
  * The statements that make and end claims are in `exchange.ts`.
  */
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
-import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import type { Floors } from './floors.ts';
@@ -33,7 +33,7 @@ import {
 } from './fragments.ts';
 import { termInsertion } from './job-index.ts';
 import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
-import { RANK, TURN, USES_SLOT } from './tables.ts';
+import { PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
 
 /** Floors stay this far behind the clock, so that a job whose `add` commits within this time is not missed. */
 const FLOOR_MARGIN_MS = 1000;
@@ -210,13 +210,31 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
 ), outdated as materialized (
   select array(${due('completed', '$2', floors?.completed)}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')})
     || array(${due('expired', '$4')})${beyond('completed', keepMax)}${beyond('cancelled', keepMax)}${beyond('dead', keepDeadMax)} as ids
+), affordable as materialized (
+  select ${this.#affordable('outdated')} as ids
 ), deleted as (
-  delete from ${job} where id = any ((select ids from outdated)::text[]) and not ${keepsId} ${CHANGED}
+  delete from ${job} where id = any ((select ids from affordable)::text[]) and not ${keepsId} ${CHANGED}
 ), expired as (
   update ${job} set state = 'expired', size = 0, data = 'null', options = null, progress = null, result = null, error = null, key = null
   where id = any ((select ids from outdated)::text[]) and ${keepsId}
 ), ${hintsFor(this.#tables, '(table recovered union all select * from deleted where keeps_slot) freed')}, ${this.#assignSlots(floors)}
-select (select cardinality(ids) from outdated) >= ${MAINTAIN_MAX} as more, exists (select from due_hints where ${IS_PIN}) as pins, ${asyncCommit} as durable`;
+select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(affordable.ids) + 1) from outdated, affordable) as more,
+  exists (select from due_hints where ${IS_PIN}) as pins, ${asyncCommit} as durable`;
+  }
+
+  /**
+   * The first of the `ids` of `source`, until they have too many records for one deletion. Only a queue with an index
+   * has lists. The last positions are an upper bound for the records.
+   */
+  #affordable(source: string): string {
+    const { queueJob, queueList } = this.#tables;
+    const length = (list: string): string =>
+      `coalesce((select position from ${queueList} where id = old.id and list = '${list}' order by position desc limit 1), 0)::bigint`;
+    return `(select case when (select true from ${queueJob} where terms is not null and ${IN_QUEUE} order by ${PHASE} limit 1) then array(
+    select id from (select id, sum(records) over (order by n) - records as before from (
+      select id, n, ${['journal', 'inbox', 'output'].map(length).join(' + ')} as records
+      from unnest(ids) with ordinality as old (id, n) offset 0) weighed) summed where before < ${DELETED_ROWS_MAX}
+  ) else ids end from ${source})`;
   }
 
   /**
@@ -274,7 +292,7 @@ select (select cardinality(ids) from outdated) >= ${MAINTAIN_MAX} as more, exist
   /** `$2` is a list of ids, or a limit. */
   redrive(byId: boolean): string {
     return this.#counting(`update ${this.#tables.queueJob}
-  set ${REDRIVEN} where ${byId ? `${IDS} and state = 'dead'` : this.#oldest('dead')}`);
+  set ${REDRIVEN} where ${byId ? `${IDS} and state = 'dead'` : `id = any (${this.#oldest('dead')})`}`);
   }
 
   /** `$3` is the payload that the job must have, `$4` its new payload, and `$5` its new version or null. */
@@ -302,7 +320,8 @@ select (select cardinality(ids) from outdated) >= ${MAINTAIN_MAX} as more, exist
 
   /** `$2` is a limit. */
   purge(state: EndedJobState): string {
-    return this.#deleting(this.#oldest(state));
+    const source = `(select ${this.#oldest(state)} as ids offset 0) oldest`;
+    return this.#deleting(`id = any (${this.#affordable(source)}::text[])`);
   }
 
   /** `$2` is a list of ids. */
@@ -317,8 +336,8 @@ select count(*)::text as count, bool_or(keeps_slot) as freed from deleted`;
   }
 
   #oldest(state: EndedJobState): string {
-    return `id = any (array(select id from ${this.#tables.queueJob} where ${inState(state)}
-    order by due_at, seq ${limit('$2')} for update skip locked))`;
+    return `array(select id from ${this.#tables.queueJob} where ${inState(state)}
+    order by due_at, seq ${limit('$2')} for update skip locked)`;
   }
 
   setPaused(): string {

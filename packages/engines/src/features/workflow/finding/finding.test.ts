@@ -6,7 +6,7 @@ import type { WorkflowFindOptions } from './filter.ts';
 
 test('the cost of a page follows the most selective condition', () =>
   simulated(async ({ shared, backend }) => {
-    const orders = shared.workflow('orders', () => {});
+    const orders = shared.workflow('orders', async () => {});
     await orders.start('rare-1', undefined, { tags: ['common'], key: 'rare' });
     await orders.start('rare-2', undefined, { tags: ['common'], delayMs: DAY });
     await orders.cancel('rare-2');
@@ -25,7 +25,7 @@ test('the cost of a page follows the most selective condition', () =>
 
 test('pages in both directions match a plain filter of all runs', () =>
   simulated(async ({ shared, pass }) => {
-    const orders = shared.workflow('orders', () => {});
+    const orders = shared.workflow('orders', async () => {});
     for (let n = 0; n < 120; n++) {
       await orders.start(`${n % 3}-${n}`, undefined, { tags: [`t${n % 2}`], key: `k${n % 5}`, delayMs: (n % 4) * DAY });
       if (n % 7 === 0) await orders.cancel(`${n % 3}-${n}`);
@@ -79,7 +79,7 @@ test('runs that were stored without terms are indexed once', () =>
 
 test('invalid tags, filters and cursors are refused', () =>
   simulated(async ({ shared }) => {
-    const orders = shared.workflow('orders', () => {});
+    const orders = shared.workflow('orders', async () => {});
     const calls = [
       orders.start('1', undefined, { tags: 'one' as never }),
       orders.start('1', undefined, { tags: Array.from({ length: 17 }, String) }),

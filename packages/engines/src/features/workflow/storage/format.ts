@@ -162,7 +162,13 @@ export function runJob(
   };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
   const job = newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax });
-  return { ...job, id: jobIdOf(workflow, run.id), isNamed: true, version: run.version || undefined, terms: termsOf(data, key) };
+  return {
+    ...job,
+    id: jobIdOf(workflow, run.id),
+    isNamed: true,
+    version: run.version || undefined,
+    terms: termsOf(data, key),
+  };
 }
 
 /**
