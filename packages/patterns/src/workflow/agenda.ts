@@ -2,7 +2,7 @@
  * Puts what has happened to a run in order: messages, deadlines and the ends of attempts. On a tie they come in that
  * order. An event is released only when no earlier one can still turn up in the inbox.
  */
-import type { Call } from './call.ts';
+import { type Call, isWait } from './call.ts';
 import { compareLetters, type Letter, WorkflowInbox } from './inbox.ts';
 import type { WorkflowCallEntry, WorkflowCallId } from './journal.ts';
 import { SortedList } from './sorted-list.ts';
@@ -49,6 +49,8 @@ export class Agenda<E> {
   readonly #timerOf = new Map<Call<E>, Timer<E>>();
   /** By name, the receives whose timeout is paused, because a signal is waiting in case they are awaited again. */
   readonly #paused = new Map<string, Set<Call<E>>>();
+  /** The calls that a cancellation would reject at once. */
+  readonly #waits = new Set<Call<E>>();
   readonly #attempts = new SortedList<Attempt<E>>((a, b) => a.sequence - b.sequence);
   #attemptCount = 0;
 
@@ -69,6 +71,8 @@ export class Agenda<E> {
       this.inbox.listen(call, call.cancellation === undefined && call.isAwaited && phase !== 'over');
     // A child may have ended before its call was recorded, if the worker that started it has crashed.
     else if (id.type === 'child') this.inbox.listen(call, phase !== 'over');
+    if (phase !== 'over' && (isWait(id) || call.untilMs !== undefined)) this.#waits.add(call);
+    else this.#waits.delete(call);
     this.#resetTimer(call);
     if (id.type !== 'receive' || phase !== 'over') return;
     // It may have taken the signal for which others were paused.
@@ -129,9 +133,7 @@ export class Agenda<E> {
     // The result of a child that is being started must follow the entry of that start.
     if (event.kind === 'message') return isSignal(event) || this.inbox.addresseeOf(event.letter).phase !== 'busy';
     if (event.atMs <= this.asOfMs) return true;
-    return (
-      event.kind === 'attempt' && isSuccess(event) && this.inbox.listeners === 0 && this.#timers.first === undefined
-    );
+    return event.kind === 'attempt' && isSuccess(event) && this.inbox.listeners === 0 && this.#waits.size === 0;
   }
 
   /**
@@ -145,11 +147,11 @@ export class Agenda<E> {
 
   /**
    * After the first event, the function may ask for a signal that is older than this one. It may also cancel the call
-   * of this one, which changes every outcome except a success.
+   * of this one, which changes every outcome except a success, or a wait, whose rejection would come first.
    */
   #mayFollow(event: Candidate<E>, first: Candidate<E>): boolean {
     if (this.#isSolitary(event) || event.atMs >= (this.inbox.firstSignal?.message.atMs ?? Infinity)) return false;
-    return event.atMs <= first.atMs || isSuccess(event);
+    return event.atMs <= first.atMs || (isSuccess(event) && this.#waits.size === 0);
   }
 
   #remove(event: Candidate<E>): AgendaEvent<E> {

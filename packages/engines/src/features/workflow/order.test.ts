@@ -140,3 +140,43 @@ test('a child that has told its parent a result is not cancelled afterwards', ()
     await orders.start('1');
     expect([await orders.result('1'), await parts.result('orders/1/part')]).toEqual(['made', 'made']);
   }));
+
+test('a cancelled wait rejects before a later result of a child, although both have passed without a worker', () =>
+  simulated(async ({ shared, pass }) => {
+    const seen = new Set<unknown>();
+    const parts = shared.workflow('parts', (wf) => wf.sleep('make', 2000).then(() => 'made'));
+    const orders = shared.workflow('orders', (wf) =>
+      wf.race([
+        wf.sleep('limit', 1000),
+        async (wf) => {
+          const first = Promise.race([wf.receive('never'), wf.child('part', parts, undefined)]);
+          seen.add(await first.catch(({ name }) => name));
+        },
+      ]),
+    );
+    parts.work();
+    const worker = orders.work();
+    await orders.start('1');
+    await pass(100);
+    await worker.stop();
+    await pass(5000);
+    orders.work();
+    await orders.result('1');
+    expect([...seen]).toEqual(['AbortError']);
+  }));
+
+test('a cancellation rejects a receive that has lost a race before a later step returns', () =>
+  simulated(async ({ shared, open, pass }) => {
+    const seen: string[] = [];
+    const orders = shared.workflow('orders', async (wf) => {
+      const paid = async (): Promise<unknown> => wf.receive('payment').catch(() => seen.push('rejected'));
+      await Promise.race([paid(), wf.sleep('wait', 100)]);
+      seen.push(await wf.step('ship', () => pass(300).then(() => 'shipped')));
+    });
+    orders.work();
+    await orders.start('1');
+    await pass(200);
+    await open().shared.admin.workflow('orders').cancel('1');
+    await pass(1000);
+    expect(seen).toEqual(['rejected', 'shipped']);
+  }));
