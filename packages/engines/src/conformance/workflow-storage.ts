@@ -19,6 +19,16 @@ const outcomeOf = (call: Promise<unknown>): Promise<string> =>
   );
 
 const failoverCases: readonly EngineCase[] = [
+  listCase('a read ends at its limit', async (worker, lists, { client, queue }) => {
+    if (client.shared.backend.guarantees.afterFailover === 'kept') return;
+    await queue.add('a');
+    const [job] = await worker.claim();
+    for (const position of [0, 1, 2]) await lists.append([job, position, position]);
+    const read = { id: job!.id, list: 'journal', from: 1 } as const;
+    const page = await lists.store.load(queue.name, [{ ...read, limit: 1 }, read]);
+    expectEqual([page.records, page.complete], [[['1'], ['1', '2']], 2], 'the page');
+  }),
+
   listCase('a record must directly follow the journal', async (worker, lists, { client, queue }) => {
     await queue.addMany([{ data: 'a' }, { data: 'b' }]);
     const [a, b] = await worker.claim();

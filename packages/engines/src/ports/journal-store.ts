@@ -101,6 +101,8 @@ export interface JournalRead {
    * read: the result may be any of the records that follow.
    */
   readonly from: number;
+  /** The read is complete after this many records. A store that never loses a write may ignore it. */
+  readonly limit?: number | undefined;
 }
 
 /** The result of {@link JournalStore.load}. */

@@ -105,11 +105,12 @@ export const payload = ({ table }: QueueModel, id: string): string | undefined =
 
 export function load({ table }: QueueModel, reads: readonly JournalRead[]): JournalPage {
   function* rows(): Generator<[number, string]> {
-    for (const [index, { id, list, from }] of reads.entries()) {
+    for (const [index, { id, list, from, limit = Infinity }] of reads.entries()) {
       const job = table.get(id);
       const end = job?.[list] ?? 0;
       const first = Math.max(from < 0 ? end - 1 : from, job?.[`${list}From`] ?? 0);
-      for (let position = first; position < end; position++) yield [index, table.record(id, list, position)];
+      for (let position = first; position < Math.min(end, first + limit); position++)
+        yield [index, table.record(id, list, position)];
     }
   }
   return pageOf(reads, rows());

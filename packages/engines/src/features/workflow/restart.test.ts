@@ -128,3 +128,18 @@ test('no signal is lost or repeated when a worker loses its connection at any re
       await Promise.all([worker.stop(), doomed.shared.close({ timeoutMs: 0 })]);
     }
   }));
+
+test('a restart carries both an unreceived signal and a cancellation that has come too late', () =>
+  simulated(async ({ shared, pass }) => {
+    const turns = shared.workflow('turns', async (wf) => {
+      await wf.race([wf.step('slow', () => pass(2000)), wf.sleep('limit', 100)]);
+      return wf.restart(undefined);
+    });
+    turns.work();
+    await turns.start('1');
+    await pass(1000);
+    await turns.signal('1', 'note');
+    await turns.cancel('1');
+    await expect(turns.result('1')).rejects.toMatchObject({ reason: 'run-cancelled' });
+    expect(await turns.get('1')).toMatchObject({ restarts: 1, signals: [{ name: 'note' }] });
+  }));

@@ -296,7 +296,8 @@ export async function load(table: JobTable, asked: readonly JournalRead[]): Prom
     const on = 'job = wanted and list = wanted_list and position >= from_position and position < to_position';
     return [`from ${tableOf(given)} straight_join ${table.tables.queueList} ${BY_KEY} on ${on}`, parametersOf(given)];
   };
-  const [all, values] = from(reads.map((read, n) => [n, Math.min(2 ** 31, read.from + PAGE_RECORDS_MAX + 1)]));
+  const endOf = (read: JournalRead): number => read.from + Math.min(read.limit ?? Infinity, PAGE_RECORDS_MAX + 1);
+  const [all, values] = from(reads.map((read, n) => [n, Math.min(2 ** 31, endOf(read))]));
   const sql = `${SELECT_BY_KEYS} n, position, length(record) as size ${all} order by n, position limit ${PAGE_RECORDS_MAX + 1}`;
   const ends = new Map<number, number>();
   let [sizeBytes, cut] = [0, undefined as number | undefined];

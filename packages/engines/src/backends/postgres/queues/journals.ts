@@ -231,9 +231,9 @@ select id, 'locked', false from ${queueJob} where ${ids} and id not in (select i
       : 'first';
     const statement = `select n::text, case when before < ${PAGE_MAX_BYTES} then record end as record from (
   select n, position, record, sum(octet_length(record)) over (order by n, position) - octet_length(record) as before
-  from rows from (json_to_recordset($1::text::json) as (id text, list text, "from" int)) with ordinality as wanted (id, list, first, n),
+  from rows from (json_to_recordset($1::text::json) as (id text, list text, "from" int, "limit" int)) with ordinality as wanted (id, list, first, most, n),
     lateral (select position, record from ${this.#tables.queueList}
-      where id = wanted.id and list = wanted.list and position >= ${first} order by position limit (select ${PAGE_RECORDS_MAX + 1})) found
+      where id = wanted.id and list = wanted.list and position >= ${first} order by position limit (select least(most, ${PAGE_RECORDS_MAX + 1}))) found
   order by n, position limit ${PAGE_RECORDS_MAX + 1}
 ) page order by page.n, position`;
     const isOneJob = reads.every(({ id }) => id === reads[0]!.id);

@@ -94,6 +94,7 @@ local rows, size = {}, 0
 for i, job in ipairs(jobs) do
   local read = input[i]
   local last = (job and job[read.list] or 0) - 1
+  if read.limit then last = math.min(last, read.from + read.limit - 1) end
   for position = math.max(read.from < 0 and last or read.from, job and job[read.list .. 'From'] or 0), last do
     if #rows == ${PAGE_RECORDS_MAX} or size >= ${PAGE_MAX_BYTES} then
       rows[#rows + 1] = {i - 1}

@@ -26,6 +26,7 @@ import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children, checkChild, KeyDeadlock, type ParentRun } from './children.ts';
 import { finishedOutcome, reportDefect, stuckOutcome, warnOfLeftovers } from './endings.ts';
+import { isOrphan, orphanOutcome } from './family-writes.ts';
 import {
   cancellationOf,
   type Defect,
@@ -57,6 +58,7 @@ export interface WorkerState {
   readonly cache: RunCache;
   readonly ttlMs: number;
   readonly pollMs: number;
+  readonly keepMs: number;
   /** Aborts when the worker stops claiming. Its runs then start no further step, and go back to the queue. */
   readonly draining: AbortSignal;
 }
@@ -151,6 +153,7 @@ export class Activation implements StepRun, ParentRun {
       const isResumed = await this.#resume();
       if (!isResumed) await this.#load();
       if (this.journal.usage > 1) return this.#oversized();
+      if (await isOrphan(this)) return orphanOutcome(this);
       this.#host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
       if (isResumed) this.kernel.unblock();
@@ -397,7 +400,9 @@ export class Activation implements StepRun, ParentRun {
     this.#gate?.close();
     host.onDefect = defectReporter({ definition, store, cache }, jobId, journal.count);
     // A claim that has brought nothing new may be the one that was scheduled to check all children.
-    const all = journal.hasWritten || journal.seen > this.#seenBefore ? undefined : host.kernel.children;
+    const isRoutine = !journal.hasWritten && journal.seen <= this.#seenBefore;
+    const all = isRoutine || journal.lostSenders.needsCheck ? host.kernel.children : undefined;
+    journal.lostSenders.needsCheck = false;
     await this.#children.reconcile((call) => host.kernel.isOpen(call), all);
     const follows = await journal.suspend();
     if (!this.#repeats) cache.add(jobId, { data: this.#claim.job.data, host, journal });
@@ -413,9 +418,10 @@ export class Activation implements StepRun, ParentRun {
       return restartOutcome(this, this.#host, restart.input);
     }
     const follows = await this.journal.finish();
-    if (this.data.parent !== undefined) await this.#children.report(this.data.parent, finished.outcome);
+    const { parent } = this.data;
+    if (parent !== undefined) await this.#children.report(parent, finished.outcome, this.#worker.keepMs);
     warnOfLeftovers(this, this.#host);
-    return { ...finishedOutcome(this, finished), follows };
+    return { ...finishedOutcome(this, finished), follows: { ...follows, ...this.journal.follows } };
   }
 
   /** The entry tells a redrive that the run has stopped at a failure, and at which. */
@@ -426,7 +432,7 @@ export class Activation implements StepRun, ParentRun {
   }
 
   #stuck(defect: Defect): QueueOutcome {
-    return stuckOutcome(this, defect);
+    return { ...stuckOutcome(this, defect), follows: this.journal?.follows };
   }
 }
 

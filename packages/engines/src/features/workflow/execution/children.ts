@@ -15,11 +15,13 @@ import {
   type Outcome,
   outcomeOf,
   type Parent,
+  type Proof,
   type RunData,
   resultMessage,
   runJob,
 } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
+import { add, post, revive } from './family-writes.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
 import type { ChildSpec } from './workflow-scope.ts';
 
@@ -52,6 +54,9 @@ const CHECKED_AT_ONCE = 100;
 /** A child that is created only to be cancelled must not begin before its message has arrived. */
 const HELD_MS = 365 * 86_400_000;
 
+/** Other workers may have a lower `keepMs`, so a child promises no more than this. */
+const KEPT_MAX_MS = 60_000;
+
 /** Throws if the options of a child are invalid. */
 export function checkChild(context: Context<unknown>, { workflow, options }: ChildSpec): void {
   deadlineOf(0, options);
@@ -62,8 +67,8 @@ export class Children {
   readonly #run: ParentRun;
   /** The children that were started or cancelled under this claim. They may have ended before, and then send nothing. */
   readonly #addressed = new Map<string, Child>();
-  /** The jobs of the children that were started under this claim, and have not been cancelled. */
-  readonly #added = new Map<string, NewQueueJob>();
+  /** The keys of the calls that were cancelled under this claim. */
+  readonly #cancelled = new Set<string>();
   /** By workflow and key, the id of the run that holds it: this one or an ancestor. */
   #holders: Promise<Map<string, string>> | undefined;
 
@@ -77,15 +82,19 @@ export class Children {
     await this.#checkKeys(children);
     const isWanted = new Set(wanted);
     for (const child of children) if (!isWanted.has(child)) void this.#record('abandoned', child);
+    if (wanted.length === 0) return;
+    const { journal } = this.#run;
+    await journal.announce(wanted.map(({ call, workflow }) => ({ workflow, id: this.#idOf(call) })));
+    const proof = await journal.proof();
     for (const [workflow, group] of groupByWorkflow(wanted)) {
       for (let next = 0; next < group.length; ) {
         const first = next;
         const jobs: NewQueueJob[] = [];
         for (let length = 0; next < group.length && jobs.length < JOBS_MAX && length < LENGTH_MAX; next++) {
-          jobs.push(this.#jobOf(group[next]!));
+          jobs.push(this.#jobOf(group[next]!, proof));
           length += jobs.at(-1)!.data.length;
         }
-        await this.#add(workflow, group.slice(first, next), jobs);
+        await this.#add(workflow, group.slice(first, next), jobs, proof);
       }
     }
   }
@@ -93,7 +102,7 @@ export class Children {
   /** @param child If it `isDetached`, the run does not wait for its end. */
   async cancel(child: Child & { readonly isDetached: boolean }): Promise<void> {
     const id = this.#idOf(child.call);
-    this.#added.delete(workflowCallKey(child.call));
+    this.#cancelled.add(workflowCallKey(child.call));
     await this.#post(child.workflow, id, cancelMessage(child.workflow, id, this.#nowMs));
     if (child.isDetached) await this.#record('abandoned', child);
     else this.#addressed.set(workflowCallKey(child.call), child);
@@ -114,8 +123,10 @@ export class Children {
   }
 
   /** The message goes first. If the run then fails to finish, its replay has the same outcome. */
-  report(parent: Parent, outcome: Outcome): Promise<unknown> {
-    return this.#post(parent.workflow, parent.id, resultMessage(parent, outcome, this.#nowMs));
+  report(parent: Parent, outcome: Outcome, keepMs: number): Promise<void> {
+    const message = resultMessage(parent, outcome, this.#nowMs);
+    const keptUntilMs = message.atMs + Math.min(keepMs, KEPT_MAX_MS);
+    return this.#post(parent.workflow, parent.id, message, parent.seen, keptUntilMs);
   }
 
   /**
@@ -126,10 +137,17 @@ export class Children {
     return this.#run.data.token === undefined || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));
   }
 
-  #jobOf({ call, spec, isCancelled }: NewChild): NewQueueJob {
-    const { definition, id, data } = this.#run;
+  #jobOf({ call, spec, isCancelled }: NewChild, proof: Proof | undefined): NewQueueJob {
+    const { definition, id, data, journal } = this.#run;
     const epoch = this.#run.journal.epochOf(call);
-    const parent = { workflow: definition.name, id, call, ...(epoch > 0 && { epoch }) };
+    const parent = {
+      workflow: definition.name,
+      id,
+      call,
+      ...(epoch > 0 && { epoch }),
+      proof,
+      seen: proof && journal.seen,
+    };
     const deadline = deadlineOf(this.#nowMs, spec.options);
     const { version, limits, input } = spec;
     const child = {
@@ -149,21 +167,22 @@ export class Children {
     );
   }
 
-  async #add(workflow: string, children: readonly NewChild[], jobs: readonly NewQueueJob[]): Promise<void> {
-    const { journal } = this.#run;
-    await journal.announce(children.map(({ call }) => ({ workflow, id: this.#idOf(call) })));
+  async #add(
+    workflow: string,
+    children: readonly NewChild[],
+    jobs: readonly NewQueueJob[],
+    proof: Proof | undefined,
+  ): Promise<void> {
     if (this.#run.isOver) return;
     await this.#redrive(workflow, children, jobs);
-    const starts = await journal.persist(() => this.#storeOf(workflow).start(jobs));
+    const starts = await add(this.#run, this.#storeOf(workflow), jobs, proof);
     const refusals = children.map(({ call }, index) => {
       const { mismatch } = starts[index]!;
       return mismatch && this.#postResult(call, { kind: 'failed', error: errorDetailsOf(mismatch) });
     });
     await Promise.all(refusals);
-    for (const [index, child] of children.entries()) {
-      this.#addressed.set(workflowCallKey(child.call), child);
-      this.#added.set(workflowCallKey(child.call), jobs[index]!);
-    }
+    for (const [index, child] of children.entries())
+      if (starts[index]!.isRunning !== true) this.#addressed.set(workflowCallKey(child.call), child);
     await Promise.all(children.map((child) => this.#record('waiting', child)));
   }
 
@@ -196,16 +215,18 @@ export class Children {
   async #check(workflow: string, children: readonly Child[]): Promise<void> {
     const jobIds = children.map(({ call }) => jobIdOf(workflow, this.#idOf(call)));
     const jobs = await this.#jobs(workflow, jobIds);
-    const posts = children.map((child, index) => {
+    const revived: Child[] = [];
+    const checks = children.map(async (child, index) => {
       const job = jobs.get(jobIds[index]!);
-      const added = this.#added.get(workflowCallKey(child.call));
-      // A failover can lose a new child, and then accept the entry which says that it exists.
-      if (job === undefined && added !== undefined)
-        return this.#run.journal.persist(() => this.#storeOf(workflow).start([added]));
+      const isWanted = !this.#cancelled.has(workflowCallKey(child.call));
+      if (isWanted && (await revive(this.#run, this.#storeOf(workflow), job))) return void revived.push(child);
       const outcome = this.#outcomeOf(child, job);
-      return outcome && this.#postResult(child.call, outcome);
+      if (outcome !== undefined) await this.#postResult(child.call, outcome);
     });
-    await Promise.all(posts);
+    await Promise.all(checks);
+    if (revived.length === 0) return;
+    await this.#run.journal.checkpoint();
+    await this.#check(workflow, revived);
   }
 
   #outcomeOf({ call, workflow }: Child, job: StoredQueueJob | undefined): Outcome | undefined {
@@ -267,11 +288,15 @@ export class Children {
 
   #postResult(call: WorkflowCallId, outcome: Outcome): Promise<unknown> {
     const { definition, id, journal } = this.#run;
-    return this.report({ workflow: definition.name, id, call, epoch: journal.epochOf(call) }, outcome);
+    const message = resultMessage({ call, epoch: journal.epochOf(call) }, outcome, this.#nowMs);
+    return this.#post(definition.name, id, message, journal.seen);
   }
 
-  #post(workflow: string, id: string, message: Message): Promise<unknown> {
-    return this.#run.journal.persist(() => this.#storeOf(workflow).post(jobIdOf(workflow, id), message));
+  /** @param first The message will not be at an earlier position of that inbox. */
+  async #post(workflow: string, id: string, message: Message, first: number = 0, keptUntilMs?: number): Promise<void> {
+    const own = await this.#run.journal.proof();
+    const proof = own && { ...own, ...(keptUntilMs !== undefined && { keptUntilMs }) };
+    await post(this.#run, this.#storeOf(workflow), jobIdOf(workflow, id), { ...message, proof }, first);
   }
 }
 

@@ -28,13 +28,16 @@ import {
   isNote,
   type Message,
   type Note,
+  type Proof,
   type RunData,
 } from '../storage/format.ts';
+import { digestOf, isLost } from '../storage/proofs.ts';
 import { itemsIn, itemText, RECORD_LENGTH } from '../storage/records.ts';
 import { Replies, type Reply } from '../storage/replies.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { relayCommitted } from '../storage/signal-relay.ts';
 import { ListState } from './list-state.ts';
+import { LostSenders } from './lost-senders.ts';
 import { Messages } from './messages.ts';
 import { OpenWaits } from './open-waits.ts';
 
@@ -71,6 +74,9 @@ export interface Reservation {
 
 export const claimLost = (): EngineError => new EngineError('lease-lost', 'this worker no longer has the run');
 
+/** Each child reads the record that its proof names, so a longer one is not used. */
+const PROOF_MAX_LENGTH = 2000;
+
 /** The entries that say that the function has ended. */
 const ENDINGS: readonly string[] = ['aborted', 'returned'];
 
@@ -92,6 +98,9 @@ export class Journal {
   /** Whether the inbox is known to have grown. */
   isStale = false;
   readonly messages: Messages;
+  readonly lostSenders: LostSenders = new LostSenders((proof) =>
+    this.persist(() => isLost(this.#run.definition.context, proof)),
+  );
   /** The entry that precedes the calls, if there is one. */
   begun: (Entry & { readonly kind: 'begun' }) | undefined;
   /** Set if the run has been redriven. */
@@ -111,6 +120,7 @@ export class Journal {
   /** Whether this worker has closed the inbox to signals. */
   #isClosed = false;
   #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
+  #reading: Promise<boolean> | undefined;
   /** Settles when all writes so far have. After a failure, all later ones fail too. */
   #tail: Promise<void> = Promise.resolve();
 
@@ -126,6 +136,7 @@ export class Journal {
       data,
       epochOf: (call) => this.epochOf(call),
       reply: (replyTo, reply) => this.reply(replyTo, reply),
+      isLost: (message) => this.lostSenders.haveSent(message),
     });
   }
 
@@ -147,6 +158,11 @@ export class Journal {
   /** The number of records of both lists that are known. */
   get records(): number {
     return this.#journal.length + this.#inbox.length;
+  }
+
+  /** What a settlement must follow. */
+  get follows(): ListLengths {
+    return { journal: this.#journal.length };
   }
 
   /** The fraction of its limits that the run has used. */
@@ -180,7 +196,16 @@ export class Journal {
     return this.persist(() => store.request(() => store.context.state(Replies).put(jobId, replyTo, reply)));
   }
 
-  /** Writes a record without entries, and returns its position. Nothing else may be in flight. */
+  /** Names the last record, for a write to a parent or a child. Undefined if the backend loses no writes. */
+  async proof(): Promise<Proof | undefined> {
+    const { definition, jobId } = this.#run;
+    if (definition.context.backend.guarantees.afterFailover === 'kept') return undefined;
+    if ((this.#journal.last?.length ?? Infinity) > PROOF_MAX_LENGTH) await this.checkpoint();
+    const position = this.#journal.length - 1;
+    return { workflow: definition.name, jobId, position, digest: digestOf(jobId, position, this.#journal.last!) };
+  }
+
+  /** Writes a record without entries. Returns its position, if nothing else is in flight. */
   async checkpoint(): Promise<number> {
     await this.#join({ kind: 'checkpoint', atMs: this.#nowMs }).written;
     return this.#journal.length - 1;
@@ -251,7 +276,7 @@ export class Journal {
   /** Prepares the release of a run that waits. Returns what the settlement must follow. */
   async suspend(): Promise<ListLengths> {
     if (this.seen > this.#proven) await this.checkpoint();
-    return { journal: this.#journal.length };
+    return this.follows;
   }
 
   /** Prepares the completion of the run, and reports its unread signals. Returns what the settlement must follow. */
@@ -265,7 +290,7 @@ export class Journal {
     if (this.isStale) await this.#read('inbox', false, (each) => this.#received(each));
     const { definition, id } = this.#run;
     this.messages.unread.report(definition.context, definition.name, id);
-    return { journal: this.#journal.length };
+    return this.follows;
   }
 
   /** Waits for the earlier writes, and then lets a transaction write one entry. */
@@ -400,6 +425,7 @@ export class Journal {
     for (const entry of entries) {
       this.messages.unread.addEntry(entry);
       this.#waits.add(entry);
+      this.lostSenders.addEntry(entry);
       if (entry.kind === 'begun') this.begun = entry;
       if (entry.kind !== 'running') this.lastKind = entry.kind;
     }
@@ -421,7 +447,8 @@ export class Journal {
   }
 
   #readJournal(isChecked: boolean): Promise<boolean> {
-    return this.#read('journal', isChecked, (record) => this.#recorded(record));
+    this.#reading = this.#read('journal', isChecked, (record) => this.#recorded(record));
+    return this.#reading;
   }
 
   /**
@@ -438,6 +465,7 @@ export class Journal {
       const from = state.length - overlap;
       const { records, isComplete } = await this.persist(() => store.read({ id, list, from }));
       if (overlap > 0 && !state.endsWith(records[0])) throw new Diverged();
+      if (list === 'inbox') await this.lostSenders.check(records.slice(overlap), this.#reading);
       for (const record of records.slice(overlap)) await take(record);
       if (isComplete || this.usage > 1) return isComplete;
     }

@@ -19,6 +19,8 @@ export interface MessagesOptions {
   readonly data: RunData;
   epochOf(call: WorkflowCallId): number;
   reply(replyTo: string, reply: Reply): Promise<void>;
+  /** Whether a failover has lost the history in which a message was sent. */
+  isLost(message: Message): boolean;
 }
 
 /** Undefined in the place of a signal that its schema has rejected. */
@@ -33,6 +35,8 @@ export class Messages {
   /** The same for the copies that this generation has made for the next. */
   readonly copies = { count: 0, sizeBytes: 0 };
   cancellation: Cancellation | undefined;
+  /** How often it has been sent or copied. */
+  cancellationCount = 0;
   readonly #options: MessagesOptions;
   #position = 0;
 
@@ -63,17 +67,21 @@ export class Messages {
   }
 
   #add(message: Message, checked: Message | undefined): WorkflowMessage<ErrorDetails> {
-    const { data, epochOf } = this.#options;
+    const { data, epochOf, isLost } = this.#options;
     const position = this.#position++;
     const isIgnored =
       isObsolete(data, message, position) ||
+      isLost(message) ||
       (message.kind === 'result' && (message.epoch ?? 0) !== epochOf(message.call));
     if (message.kind === 'signal' && !isIgnored && !this.unread.has(message))
       this.signals.set(position, { ...message, value: undefined });
     this.unread.addMessage(message, isIgnored);
     if (isIgnored || checked === undefined) return { kind: 'ignored', id: '', atMs: message.atMs };
     if (checked.kind === 'terminate') throw new Terminated();
-    if (checked.kind === 'cancel') this.cancellation ??= checked;
+    if (checked.kind === 'cancel') {
+      this.cancellation ??= checked;
+      this.cancellationCount++;
+    }
     return { ...checked, id: messageKey(checked) };
   }
 

@@ -27,17 +27,20 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
   const totals = { ...messages.totals };
   const copiesBefore = { ...messages.copies };
-  const { cancellation } = messages;
+  const { cancellation, cancellationCount } = messages;
   const unanswered = received.flatMap(({ replyTo }) =>
     replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
   );
   await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
   if (unread.size > 0 || cancellation !== undefined) {
-    const carried = [...(await signalsAt(run, unread)), ...(cancellation === undefined ? [] : [cancellation])];
+    const carried = await signalsAt(run, unread);
     await journal.persist(() => Promise.all(carried.map((message) => run.store.post(run.jobId, message))));
+    // Only a record that has nothing else counts as copies.
+    if (cancellation !== undefined) await journal.persist(() => run.store.post(run.jobId, cancellation));
     // The checkpoint then proves that a failover has not lost the copies.
     await journal.refresh();
-    if (journal.seen === inboxFrom || messages.copies.count - copiesBefore.count < unread.size) throw claimLost();
+    const lacksCancellation = cancellation !== undefined && messages.cancellationCount === cancellationCount;
+    if (lacksCancellation || messages.copies.count - copiesBefore.count < unread.size) throw claimLost();
   }
   const journalFrom = await journal.checkpoint();
   const restart: Restart = {

@@ -59,7 +59,15 @@ function runWorker(
   const { concurrentMax, ttlMs = 10_000, pollMs, keepMs } = options;
   const draining = new AbortController();
   const cache = new RunCache();
-  const state: WorkerState = { definition, store, cache, ttlMs, pollMs: pollMs ?? 1000, draining: draining.signal };
+  const state: WorkerState = {
+    definition,
+    store,
+    cache,
+    ttlMs,
+    pollMs: pollMs ?? 1000,
+    keepMs: keepMs ?? KEEP_MS,
+    draining: draining.signal,
+  };
 
   const backfills = context.state(Backfills);
   // If this fails, the first query does it.

@@ -35,11 +35,22 @@ export const VALUE_MAX_BYTES: number = 2 ** 19;
 export type Entry = WorkflowEntry<ErrorDetails>;
 export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }>;
 export type CallEntry = WorkflowCallEntry<ErrorDetails>;
-export type Message =
+export type Message = (
   | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'ignored' }>
-  | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number };
+  | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number }
+) & { readonly proof?: Proof | undefined };
 export type Cancellation = Extract<Message, { kind: 'cancel' }>;
 export type Outcome = WorkflowOutcome<ErrorDetails>;
+
+/** A record of the run that has written to its parent or its child. The write counts only if the record is stored. */
+export interface Proof {
+  readonly workflow: string;
+  readonly jobId: string;
+  readonly position: number;
+  readonly digest: string;
+  /** For a result: until this time, its sender is not deleted for its age. */
+  readonly keptUntilMs?: number;
+}
 
 export interface ChildRun {
   readonly workflow: string;
@@ -89,6 +100,9 @@ export interface Parent extends Partial<Epoch> {
   readonly workflow: string;
   readonly id: string;
   readonly call: WorkflowCallId;
+  /** The record that has announced the child, and the length of the parent's inbox then. */
+  readonly proof?: Proof | undefined;
+  readonly seen?: number | undefined;
 }
 
 export interface Restart extends Epoch {
@@ -137,6 +151,8 @@ export interface RunData {
 export interface RunFailure {
   readonly state: 'failed' | 'cancelled';
   readonly error: ErrorDetails;
+  /** That of the cancellation, if it has ended the run without a worker. */
+  readonly proof?: Proof | undefined;
 }
 
 export const QUEUE_PREFIX = 'workflow/';

@@ -27,6 +27,7 @@ import {
   outcomeOf,
   queueOf,
   type RunData,
+  type RunFailure,
   type RunLimits,
   resultMessage,
   runDataOf,
@@ -35,6 +36,7 @@ import {
 } from './format.ts';
 import { listStartsOf, wasReceived } from './generations.ts';
 import { InboxWriter, type Post, type PostResult } from './inbox-writer.ts';
+import { Receipts } from './receipts.ts';
 import { BATCH, itemsIn, itemText } from './records.ts';
 import { UnreadSignals } from './unread-signals.ts';
 
@@ -87,6 +89,7 @@ export class RunStore {
   readonly queue: string;
   readonly jobQueue: Queue<unknown, unknown, unknown>;
   readonly signalQueue: Queue<RelayedSignal, void, unknown>;
+  readonly receipts: Receipts = new Receipts((id, from) => this.records(id, 'inbox', from));
   readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
   readonly #reads: Batcher<JournalRead, Records>;
   readonly #payloads: Batcher<string, string | undefined>;
@@ -209,7 +212,8 @@ export class RunStore {
     const posted = await this.#write(id, message);
     if (posted === 'stuck') await this.jobQueue.redrive(id);
     if (posted === 'stuck' || (posted === 'ended' && !isRepeat)) return posted;
-    const result = failureText(this.context.values, { state: 'cancelled', error: message.error });
+    const { error, proof } = message;
+    const result = failureText(this.context.values, { state: 'cancelled', error, proof });
     const hasEnded = (await this.call(() => this.port.cancel(this.queue, [id], { result }))) > 0;
     const job = hasEnded || posted === 'ended' ? await this.job(id) : undefined;
     if (job?.state !== 'cancelled' || job.startedAtMs !== undefined || job.result === undefined) return posted;
@@ -224,7 +228,9 @@ export class RunStore {
     const { id, parent } = fieldsIn(job.data);
     if (parent === undefined) return;
     const message = resultMessage(parent, outcomeOf(values, this.workflow, id!, job)!, Math.round(serverClock.now()));
-    await this.context.state(RunStores).of(parent.workflow).post(jobIdOf(parent.workflow, parent.id), message);
+    const { proof } = (job.state === 'cancelled' ? JSON.parse(job.result ?? '{}') : {}) as Partial<RunFailure>;
+    const parents = this.context.state(RunStores).of(parent.workflow);
+    await parents.post(jobIdOf(parent.workflow, parent.id), { ...message, proof });
   }
 
   /**

@@ -1,0 +1,30 @@
+/**
+ * A failover can lose a run's last records, and then accept what its worker writes to a parent or a child. Each such
+ * write therefore names a record of its sender, and counts only if that is stored. The record is older than the write,
+ * so any later failover that keeps the write keeps the record too. See docs/decisions/0050-workflow-storage.md.
+ */
+import type { Context } from '../../../runtime/context.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import type { Proof } from './format.ts';
+import { listStartsOf } from './generations.ts';
+import { RunStores } from './run-store.ts';
+
+/** A store may return other text for a record than was written. */
+export const digestOf = (jobId: string, position: number, record: string): string =>
+  fingerprintOf([`${jobId} ${position} ${JSON.stringify(JSON.parse(record))}`]).slice(0, 16);
+
+/** Whether the record is stored. The write that names it must have been read before this call. */
+export async function isProven(context: Context<unknown>, proof: Proof): Promise<boolean> {
+  const { workflow, jobId, position, digest } = proof;
+  const read = { id: jobId, list: 'journal', from: position, limit: 1 } as const;
+  const [record] = (await context.state(RunStores).of(workflow).read(read)).records;
+  return record !== undefined && digestOf(jobId, position, record) === digest;
+}
+
+/** Whether the record was lost, and not merely dropped by a restart or deleted with its run. */
+export async function isLost(context: Context<unknown>, proof: Proof): Promise<boolean> {
+  if (await isProven(context, proof)) return false;
+  const job = await context.state(RunStores).of(proof.workflow).job(proof.jobId);
+  if (job === undefined) return context.serverClock.now() < (proof.keptUntilMs ?? 0);
+  return listStartsOf(job).journal <= proof.position;
+}

@@ -1,0 +1,53 @@
+/** Finds out whether an inbox still has a message that was posted to it. */
+import { Batcher } from '@quorate/env/async';
+import { LruMap } from '@quorate/patterns/resilience';
+import { BATCH } from './records.ts';
+
+const INBOXES_MAX = 1000;
+
+export interface Receipt {
+  /** The id of the job. */
+  readonly id: string;
+  /** No later than the position of the message. */
+  readonly from: number;
+  /** Text that only this message and its repeats contain. */
+  readonly text: string;
+}
+
+type Reader = (id: string, from: number) => AsyncIterable<string>;
+
+export class Receipts {
+  readonly #read: Reader;
+  /** By job id, the last known length of the inbox. Otherwise each of many children would read all earlier results. */
+  readonly #lengths = new LruMap<number>(INBOXES_MAX);
+  readonly #checks: Batcher<Receipt, boolean>;
+
+  constructor(read: Reader) {
+    this.#read = read;
+    this.#checks = new Batcher({ ...BATCH, concurrentMax: 2, send: async (receipts) => this.#check(receipts) });
+  }
+
+  /** Returns a position that the next message to this job will not precede, unless a failover shortens its inbox. */
+  nextPosition(id: string): number {
+    return this.#lengths.get(id) ?? 0;
+  }
+
+  has(receipt: Receipt): Promise<boolean> {
+    return this.#checks.add(receipt);
+  }
+
+  async #check(receipts: readonly Receipt[]): Promise<boolean[]> {
+    const found = new Set<Receipt>();
+    const search = async (id: string): Promise<void> => {
+      const wanted = receipts.filter((receipt) => receipt.id === id);
+      let position = Math.min(...wanted.map(({ from }) => from));
+      for await (const record of this.#read(id, position)) {
+        position++;
+        for (const receipt of wanted) if (record.includes(receipt.text)) found.add(receipt);
+      }
+      this.#lengths.set(id, position);
+    };
+    await Promise.all(Array.from(new Set(receipts.map(({ id }) => id)), search));
+    return receipts.map((receipt) => found.has(receipt));
+  }
+}
