@@ -14,7 +14,7 @@ const TEST_FILE = 'packages/engines/src/features/workflow/generated/programs.tes
 
 export interface Trial {
   readonly deployment: Deployment;
-  readonly runs: ReadonlyMap<string, ObservedRun>;
+  readonly runs: readonly ObservedRun[];
   readonly models: readonly ModelRun[];
   /** Undefined if the engine agrees with the model. */
   readonly disagreement: string | undefined;
@@ -23,11 +23,13 @@ export interface Trial {
 /** @param seed Decides the faults. */
 export async function runTrial(program: Program, seed: number, way: WayName): Promise<Trial> {
   const deployment = new Deployment(program, seed);
-  let runs = new Map<string, ObservedRun>();
+  let runs: ObservedRun[] = [];
   try {
     WAYS[way].begin(deployment);
-    runs = await observe(deployment, program);
-    return { deployment, runs, models: judge(program, runs, WAYS[way]), disagreement: undefined };
+    const lives = await observe(deployment, program);
+    runs = lives.flatMap((life) => [...life.runs.values()]);
+    const models = lives.flatMap((life) => judge(program, life, WAYS[way]));
+    return { deployment, runs, models, disagreement: undefined };
   } catch (error) {
     return { deployment, runs, models: [], disagreement: (error as Error).message };
   }
@@ -62,7 +64,9 @@ export const seedsFrom = (first: number, count: number): number[] =>
 function showWrite({ method, parameters, worker }: Write): string {
   const text = JSON.stringify(parameters[1], (key, value) => {
     if (key === 'record' || key === 'data') return JSON.parse(value);
-    return ['claimId', 'stack', 'lastRead', 'signals', 'nonce', 'token', 'ttlMs'].includes(key) ? undefined : value;
+    return ['claimId', 'stack', 'lastRead', 'signals', 'nonce', 'token', 'ttlMs', 'jobId'].includes(key)
+      ? undefined
+      : value;
   });
   return `${worker ? `worker ${worker.number}` : 'client'} ${method} ${text.replaceAll('"', '')}`;
 }
@@ -82,7 +86,7 @@ export async function report({ seed, way, disagreement }: Finding): Promise<stri
     atMs,
     text: typeof event === 'string' ? event : showWrite(event),
   }));
-  for (const { id, log, trace } of trial.runs.values()) {
+  for (const { id, log, trace } of trial.runs) {
     lines.push(...trace.map(({ atMs, text }) => ({ atMs, text: `${id}: ${text}` })));
     for (const { token, attempt, startMs, endMs, ending } of [...log.executions.values()].flat())
       lines.push({ atMs: startMs, text: `${id}: ${token} is attempt ${attempt}, and ${ending} at ${endMs} ms` });

@@ -4,18 +4,21 @@ import type { SeededStream } from '@quorate/sim/random';
 import { type SimNode, World } from '@quorate/sim/world';
 import { MemoryBackend } from '../../../backends/memory/index.ts';
 import { Coordinator } from '../../../coordinator.ts';
+import type { JobReopening } from '../../../ports/journal-store.ts';
 import type { QueueSettlement } from '../../../ports/queue-store.ts';
 import { sleep } from '../../../runtime/async/time.ts';
-import { queueOf } from '../storage/format.ts';
+import { queueOf, type RunData } from '../storage/format.ts';
 import { ForgetfulQueues } from './forgetful-queues.fixture.ts';
 import { define, type GeneratedWorkflow } from './interpreter.fixture.ts';
-import { ROOT_ID, RunLog, WORKFLOW } from './observation.fixture.ts';
+import { generationId, ROOT_ID, RunLog, WORKFLOW } from './observation.fixture.ts';
 import type { Block, Program } from './program.fixture.ts';
 
 export const POLL_MS = 1000;
 export const TTL_MS = 3000;
 const QUEUE = queueOf(WORKFLOW);
 const STREAMS: readonly unknown[] = ['wakeups', 'endings', 'outputs'];
+/** A run that writes in a loop would keep virtual time from advancing. Its workers are cut off, so it never finishes. */
+const EVENTS_MAX = 1000;
 const NEVER = (): Promise<never> => new Promise(() => {});
 
 export interface WorkerOptions {
@@ -32,14 +35,19 @@ export interface Write {
   readonly worker: Worker | undefined;
 }
 
+export interface Restarted {
+  readonly atMs: number;
+  readonly worker: number;
+  /** The position of the first record of the new generation. */
+  readonly journalFrom: number;
+}
+
 export interface Worker {
   readonly number: number;
   readonly node: SimNode;
   readonly options: WorkerOptions;
   shared?: Coordinator;
   isAlive: boolean;
-  /** Set if not even its requests in flight arrive. */
-  isDisconnected?: true;
 }
 
 export class Deployment {
@@ -51,6 +59,8 @@ export class Deployment {
   readonly client: GeneratedWorkflow;
   /** By job id, the last worker that has finished the job or made it a dead letter. */
   readonly finishers: Map<string, number> = new Map();
+  /** By the number of the generation that each has begun. */
+  readonly restarts: Map<number, Restarted> = new Map();
   /** The writes and faults, for the report of a disagreement. */
   readonly events: { readonly atMs: number; readonly event: Write | string }[] = [];
   readonly writeListeners: ((write: Write) => void)[] = [];
@@ -62,6 +72,9 @@ export class Deployment {
   readonly #bodies: Map<string, Block>;
   readonly #epochMs: number;
   #workers = 0;
+  /** No failover loses these first writes, which have started or redriven the run. */
+  #safeWrites = 1;
+  #isRedriven = false;
 
   constructor(program: Program, seed: number) {
     this.world = new World({ seed: BigInt(seed), turnMs: 0, guard: false });
@@ -70,20 +83,24 @@ export class Deployment {
     this.server.start(() => {});
     const { env } = this.server;
     this.#epochMs = env.clock.wall();
-    this.#bodies = new Map([[ROOT_ID, program.body]]);
+    this.#bodies = new Map([program.body, ...program.restarts].map((body, index) => [generationId(index), body]));
     this.#backend = new MemoryBackend(env);
     this.store = new ForgetfulQueues(env.clock, QUEUE);
     this.client = this.#define(this.#connect(env, undefined), env, undefined);
   }
 
-  /** Whether any function has called a child so far. */
-  get hasChildren(): boolean {
-    return this.#bodies.size > 1;
-  }
-
   /** Converts a time of the engine to one of the simulation. */
   sinceStart(wallMs: number): number {
     return wallMs - this.#epochMs;
+  }
+
+  /** Returns when a run was last redriven, or given its present payload in place of that of a lost history, or 0. */
+  replacedMs(jobId: string): number {
+    const isReplacement = ({ method, parameters }: Write): boolean => {
+      const { id, before, data } = parameters[1] as JobReopening;
+      return method === 'reopen' && id === jobId && before !== data && data === this.store.payload(jobId);
+    };
+    return this.events.findLast(({ event }) => typeof event !== 'string' && isReplacement(event))?.atMs ?? 0;
   }
 
   logOf(runId: string): RunLog {
@@ -127,7 +144,17 @@ export class Deployment {
     );
   }
 
-  rollBackTo(writes: number): void {
+  /** Continues the failed run. Its logs begin again. */
+  async redrive(): Promise<void> {
+    this.#isRedriven = true;
+    this.#logs.clear();
+    this.finishers.clear();
+    if (!(await this.client.redrive(ROOT_ID))) throw new Error('redrive() has refused a failed run');
+    this.#safeWrites = this.store.writes;
+  }
+
+  rollBackTo(kept: number): void {
+    const writes = Math.max(kept, this.#safeWrites);
     this.note(`a failover loses the last ${this.store.writes - writes} writes`);
     this.store.rollBackTo(writes);
     for (const listener of this.rollbackListeners) listener();
@@ -139,6 +166,7 @@ export class Deployment {
       worker: worker?.number ?? 0,
       bodies: this.#bodies,
       logOf: (runId) => this.logOf(runId),
+      isRepaired: () => this.#isRedriven,
       nowMs: () => this.world.nowMs,
     });
   }
@@ -162,10 +190,9 @@ export class Deployment {
     const { worker } = request;
     const latencyMaxMs = worker?.options.latencyMaxMs ?? 0;
     const isDead = (): boolean => worker?.isAlive === false;
-    if (isDead()) return NEVER();
+    if (isDead() || (worker !== undefined && this.events.length > EVENTS_MAX)) return NEVER();
     // The server's timer lets a request arrive although its sender has crashed or is paused.
     if (latencyMaxMs > 0) await sleep(this.server.env, this.dice.between(1, latencyMaxMs));
-    if (worker?.isDisconnected) return NEVER();
     const writes = this.store.writes;
     const response = call();
     if (this.store.writes > writes) this.#written(request);
@@ -174,11 +201,19 @@ export class Deployment {
     return isDead() ? NEVER() : value;
   }
 
+  #settled(settlement: QueueSettlement, { number: worker }: Worker): void {
+    const { id, kind } = settlement;
+    if (kind === 'complete' || kind === 'fail') this.finishers.set(id, worker);
+    const restart = kind === 'release' ? settlement.restart : undefined;
+    if (restart === undefined || restart.data !== this.store.payload(id)) return;
+    const { count } = (JSON.parse(restart.data) as RunData).restart!;
+    this.restarts.set(count, { atMs: this.world.nowMs, worker, journalFrom: restart.journalFrom });
+  }
+
   #written(write: Write): void {
     this.note(write);
     if (write.method === 'exchange')
-      for (const { id, kind } of write.parameters[1] as QueueSettlement[])
-        if (kind === 'complete' || kind === 'fail') this.finishers.set(id, write.worker!.number);
+      for (const settlement of write.parameters[1] as QueueSettlement[]) this.#settled(settlement, write.worker!);
     if (write.method === 'cancel') for (const id of write.parameters[1] as string[]) this.finishers.delete(id);
     for (const listener of this.writeListeners) listener(write);
   }

@@ -6,22 +6,33 @@ import type { JobValues } from '../../../backends/queue-model/job-table.ts';
 import { ModelQueues } from '../../../backends/queue-model/model-queues.ts';
 import { QueueModel } from '../../../backends/queue-model/queue-model.ts';
 
+interface Change {
+  readonly id: string;
+  readonly before: Job | undefined;
+  readonly values: JobValues;
+}
+
 class UndoTable extends MemoryJobTable {
-  changes: { readonly id: string; readonly before: Job | undefined }[] = [];
+  changes: Change[] = [];
 
   override put(job: Job, values?: JobValues): void {
-    this.changes.push({ id: job.id, before: this.get(job.id) });
+    const { id } = job;
+    const old = { data: this.value(id, 'data'), result: this.value(id, 'result') ?? null };
+    this.changes.push({ id, before: this.get(id), values: old });
     super.put(job, values);
   }
 
-  undo(changes: UndoTable['changes']): void {
-    for (const { id, before } of changes.toReversed()) {
+  /** A failover may bring them back. Meanwhile, the job itself keeps reads from them. */
+  override dropRecords(): void {}
+
+  undo(changes: readonly Change[]): void {
+    for (const { id, before, values } of changes.toReversed()) {
       // Otherwise a lost record would come back if the store accepted the one after it.
       for (const list of ['journal', 'inbox'] as const)
         for (let position = before?.[list] ?? 0; position < (this.get(id)![list] ?? 0); position++)
           this.putRecord(id, list, position, '[]');
       if (before === undefined) this.delete(id);
-      else super.put(before);
+      else super.put(before, values);
     }
   }
 }
@@ -30,7 +41,7 @@ export class ForgetfulQueues extends ModelQueues {
   readonly #clock: Clock;
   readonly #queue: string;
   readonly #table = new UndoTable();
-  readonly #writes: UndoTable['changes'][] = [];
+  readonly #writes: Change[][] = [];
 
   constructor(clock: Clock, queue: string) {
     super();
@@ -49,15 +60,30 @@ export class ForgetfulQueues extends ModelQueues {
     return created.map(({ id }) => this.#table.get(id)!);
   }
 
+  /** Returns a record of a list, if it has been written and no failover has lost it. */
+  record(id: string, list: 'journal' | 'inbox', position: number): string | undefined {
+    return position < (this.#table.get(id)?.[list] ?? 0) ? this.#table.record(id, list, position) : undefined;
+  }
+
+  payload(id: string): string | undefined {
+    return this.#table.value(id, 'data');
+  }
+
+  result(id: string): string | undefined {
+    return this.#table.value(id, 'result');
+  }
+
   /** Keeps only the first `writes`, like a replica that is promoted while it lags. */
   rollBackTo(writes: number): void {
     while (this.#writes.length > writes) this.#table.undo(this.#writes.pop()!);
   }
 
   protected transact<T>(queue: string, _access: 'read' | 'write', work: (model: QueueModel) => T): T {
-    if (queue !== this.#queue) throw new RangeError(`this store has only the queue ${this.#queue}, not ${queue}`);
+    const nowMs = Math.floor(this.#clock.wall());
+    // A worker also polls for schedules, and there are none.
+    if (queue !== this.#queue) return work(new QueueModel(new MemoryJobTable(), nowMs));
     const table = this.#table;
-    const result = work(new QueueModel(table, Math.floor(this.#clock.wall())));
+    const result = work(new QueueModel(table, nowMs));
     if (table.changes.length > 0) this.#writes.push(table.changes.splice(0));
     return result;
   }

@@ -1,5 +1,6 @@
 /** Generates the program of a seed. */
 import { parseSeed, SeededStream } from '@quorate/sim/random';
+import { REQUEST } from './observation.fixture.ts';
 import type {
   AsyncFunction,
   Block,
@@ -37,27 +38,37 @@ class Generator {
   /** Once the program has about this many calls, nothing more is nested. */
   #callsMax: number;
   #calls = 0;
+  /** A caller stops waiting when the run fails, so a program that is redriven gets no requests. */
+  readonly #theme: 'plain' | 'requests' | 'redrive';
 
   constructor(seed: number) {
     this.#dice = new SeededStream(parseSeed(BigInt(seed)), 'program');
     this.#callsMax = this.#dice.between(3, 10);
+    this.#theme = this.#dice.pick(['plain', 'plain', 'requests', 'redrive'] as const);
   }
 
   program(): Program {
     const dice = this.#dice;
     const place = { depth: 3, isInChild: false, isInLoop: false, isExempt: false, isCleaning: false };
-    const body = [this.#statement(place), ...this.#block(place)];
+    const isRedriven = this.#theme === 'redrive';
+    const restartCount = !isRedriven && dice.chance(0.3) ? dice.between(1, 2) : 0;
+    const first = restartCount > 0 ? [] : [this.#statement(place)];
+    if (this.#theme === 'requests' && dice.chance(0.6)) first.unshift(this.#answer(inside(place)));
+    const body = [...first, ...this.#block(place)];
+    if (isRedriven) body.push({ ...this.#step(place), ending: dice.pick(['fails', 'refuses'] as const) });
+    const restarts = Array.from({ length: restartCount }, () => this.#block(place));
+    const names = this.#theme === 'requests' ? [...SIGNALS, REQUEST, REQUEST, REQUEST] : SIGNALS;
     const inputs = Array.from(
       { length: dice.below(6) },
       (_, index): Input => ({
         kind: 'signal',
         atMs: dice.between(1, INPUTS_WITHIN_MS),
-        name: dice.pick(SIGNALS),
+        name: dice.pick(names),
         value: `signal ${index + 1}`,
       }),
     );
-    if (dice.chance(0.4)) inputs.push({ kind: 'cancel', atMs: this.#ms(INPUTS_WITHIN_MS) });
-    return { body, inputs: inputs.sort((a, b) => a.atMs - b.atMs) };
+    if (dice.chance(isRedriven ? 0.1 : 0.4)) inputs.push({ kind: 'cancel', atMs: this.#ms(INPUTS_WITHIN_MS) });
+    return { body, restarts, isRedriven, inputs: inputs.sort((a, b) => a.atMs - b.atMs) };
   }
 
   /** A block begins with a call, so no member of a combinator settles by the mere order of microtasks. */
@@ -70,6 +81,7 @@ class Generator {
   }
 
   #statement(place: Place): Statement {
+    if (this.#theme === 'requests' && !place.isInChild && this.#dice.chance(0.3)) return this.#answer(inside(place));
     if (this.#isLeaf(place)) return this.#call(place);
     const inner = inside(place);
     return this.#weighted<Statement>([
@@ -97,6 +109,11 @@ class Generator {
         }),
       ],
     ]);
+  }
+
+  #answer(place: Place): Statement {
+    const request = { ...this.#receive(place), name: REQUEST };
+    return { kind: 'answer', request, body: [this.#call(place)] };
   }
 
   #loop(place: Place): Statement {

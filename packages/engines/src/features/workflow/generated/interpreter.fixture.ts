@@ -3,19 +3,22 @@ import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import type { Coordinator } from '../../../coordinator.ts';
 import { sleep, sleepUnlessAborted } from '../../../runtime/async/time.ts';
-import type { WorkflowAttempt, WorkflowScope, WorkflowUndo } from '../scope.ts';
+import type { WorkflowAttempt, WorkflowRequest, WorkflowScope, WorkflowUndo } from '../scope.ts';
 import type { Workflow } from '../workflow.ts';
 import {
   ALL_REJECTED,
   CANCELLED,
   CallIds,
   type Execution,
+  generationId,
+  ROOT_ID,
   type RunLog,
+  replyTo,
   showValue,
   type TraceLine,
   WORKFLOW,
 } from './observation.fixture.ts';
-import type { Block, Call, Combinator, Expression, Reminder, Statement, Step, Try } from './program.fixture.ts';
+import type { Answer, Block, Call, Combinator, Expression, Reminder, Statement, Step, Try } from './program.fixture.ts';
 
 /** The input of a run is the name of its body. */
 export type GeneratedWorkflow = Workflow<string, string>;
@@ -27,6 +30,8 @@ export interface Host {
   /** The bodies of the runs that have been started, by name. */
   readonly bodies: Map<string, Block>;
   logOf(runId: string): RunLog;
+  /** Whether the cause of the failures has been fixed, for a redrive. */
+  isRepaired(): boolean;
   nowMs(): number;
 }
 
@@ -70,6 +75,8 @@ class Interpreter {
         return this.#try(wf, node);
       case 'remind':
         return this.#remind(wf, node);
+      case 'answer':
+        return this.#answer(wf, node);
       default:
         return this.#await('name' in node ? node.name : node.kind, this.#expression(wf, node));
     }
@@ -93,6 +100,21 @@ class Interpreter {
       await this.block(wf, node.body);
     }
     return this.#await('reply', reply);
+  }
+
+  async #answer(wf: WorkflowScope, { request: node, body }: Answer): Promise<unknown> {
+    const { name, cleanup, timeoutMs } = node;
+    let request: WorkflowRequest<string, string> | undefined;
+    this.#trace(`calls ${this.#ids.next(node)}`);
+    const received = wf.request<string, string>(name, { cleanup, timeoutMs }).then((each) => {
+      request = each;
+      return each?.value;
+    });
+    await this.#await(name, received);
+    if (request === undefined) return undefined;
+    await this.block(wf, body);
+    this.#trace(`calls ${this.#ids.next(node)}`);
+    return this.#await('answer', request.reply(replyTo(request.value)));
   }
 
   /** Only what the program awaits is traced. A listener on a member of a race would keep it from losing. */
@@ -149,13 +171,16 @@ class Interpreter {
   async #execute(id: string, step: Step, { key, attempt, signal }: WorkflowAttempt): Promise<string> {
     const { env, worker, nowMs } = this.#host;
     const earlier = this.#log.executions.get(id) ?? [];
-    const token = `${id}.${earlier.length + 1}`;
+    const isRepaired = this.#host.isRepaired();
+    const token = `${id}.${isRepaired ? 'r' : ''}${earlier.length + 1}`;
     const execution: Execution = { token, key, attempt, worker, startMs: nowMs() };
     this.#log.executions.set(id, [...earlier, execution]);
     await sleepUnlessAborted(env, step.durationMs, step.ignoresAbort ? undefined : signal);
     const isAborted = signal.aborted && !step.ignoresAbort;
     if (isAborted) await sleep(env, ABORT_MS);
-    const planned = attempt <= step.failures ? 'throws' : step.ending;
+    // Some steps fail again, so that a redriven run is compensated too.
+    const ending = isRepaired && step.durationMs % 4 > 0 ? 'succeeds' : step.ending;
+    const planned = attempt <= step.failures ? 'throws' : ending;
     execution.ending = isAborted ? 'aborts' : planned;
     execution.endMs = nowMs();
     if (execution.ending === 'succeeds') return token;
@@ -175,8 +200,11 @@ class Interpreter {
 
 /** Children are runs of the same workflow, so that one worker is enough. */
 export function define(shared: Coordinator, host: Host): GeneratedWorkflow {
-  const workflow: GeneratedWorkflow = shared.workflow(WORKFLOW, async (wf, name: string) =>
-    showValue(await new Interpreter(host, workflow, wf.id).block(wf, host.bodies.get(name)!)),
-  );
+  const workflow: GeneratedWorkflow = shared.workflow(WORKFLOW, async (wf, name: string) => {
+    const isRoot = wf.id === ROOT_ID;
+    const value = await new Interpreter(host, workflow, isRoot ? name : wf.id).block(wf, host.bodies.get(name)!);
+    const next = generationId(Number(name.split('#')[1] ?? 0) + 1);
+    return isRoot && host.bodies.has(next) ? wf.restart(next) : showValue(value);
+  });
   return workflow;
 }

@@ -1,7 +1,15 @@
 /** The model of each kind of call: how and when it can end. */
-import type { Continuation, Outcome, Part } from './model-function.fixture.ts';
-import { type Allowances, CANCELLED, childId, type Execution, type ObservedRun } from './observation.fixture.ts';
-import type { Call, Child, Input, Receive, Step } from './program.fixture.ts';
+import type { Continuation, Part } from './model-function.fixture.ts';
+import { withKept } from './model-redrive.fixture.ts';
+import {
+  type Allowances,
+  CANCELLED,
+  type Execution,
+  type ObservedRun,
+  type Outcome,
+  recordedToken,
+} from './observation.fixture.ts';
+import type { Call, Child, Input, Receive, Reply, Step } from './program.fixture.ts';
 
 export type Signal = Extract<Input, { kind: 'signal' }>;
 
@@ -13,9 +21,9 @@ export interface Span {
 
 export const instant = (atMs: number): Span => ({ fromMs: atMs, untilMs: atMs });
 
-export interface ModelCall<Node extends Call = Call> {
+export interface ModelCall {
   readonly id: string;
-  readonly node: Node;
+  readonly node: Call | Reply;
   readonly part: Part;
   readonly continuation: Continuation;
   readonly calledAt: Span;
@@ -23,6 +31,7 @@ export interface ModelCall<Node extends Call = Call> {
   readonly isRejected: boolean;
   cancelledAt?: Span;
   outcome?: Outcome;
+  isKept?: boolean | undefined;
 }
 
 /** One way in which a call can end. */
@@ -32,6 +41,8 @@ export interface Ending extends Span {
   readonly signal?: Signal;
   /** The manual allows it, but also lets the call end later. */
   readonly isOptional?: boolean;
+  /** It is the outcome from before a redrive. */
+  readonly isKept?: boolean;
 }
 
 /** How a child's run has ended, by its own model. */
@@ -49,8 +60,8 @@ export interface Situation {
   /** When the function has returned or thrown, if it has. */
   readonly endedAt: Span | undefined;
   readonly hasReturned: boolean;
-  /** Returns undefined if that run does not exist. */
-  childEnd(id: string, node: Child): ChildEnd | undefined;
+  /** Returns undefined if the run of that call does not exist. */
+  childEnd(call: string, node: Child): ChildEnd | undefined;
 }
 
 const REJECTION: Outcome = { error: CANCELLED };
@@ -62,7 +73,7 @@ export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
   // "Every later call rejects."
   if (call.isRejected) return immediately;
   const { endedAt, hasReturned } = situation;
-  const endings = ownEndings(call, situation, immediately);
+  const endings = withKept(call, situation, ownEndings(call, situation, immediately), immediately);
   // The run waits for its calls "except waits that have lost a race", and after a return "not for a child" that has.
   const isLostChild = node.kind === 'child' && hasReturned && cancelledAt !== undefined && call.part.isWithinLoser;
   const isLostWait = (node.kind === 'sleep' || node.kind === 'receive') && !call.part.isAwaited;
@@ -81,6 +92,10 @@ function ownEndings(call: ModelCall, situation: Situation, immediately: Ending[]
       return cancelledAt
         ? orOnTie(call, timer(call, node.timeoutMs, situation), situation, immediately)
         : receiveEndings(call, node, situation);
+    case 'reply': {
+      const atMs = situation.run.repliedAt.get(call.id);
+      return atMs === undefined ? [] : [{ ...instant(atMs), outcome: { value: undefined } }];
+    }
     case 'step':
       return stepEndings(call, node, situation, immediately);
     case 'child':
@@ -127,7 +142,7 @@ function stepEndings(call: ModelCall, step: Step, situation: Situation, immediat
   const { cancelledAt } = call;
   // Among repeats, only the journal can tell which one counts.
   const last = allowances.repeats
-    ? executions.find(({ token }) => token === run.recorded.get(call.id))
+    ? executions.find(({ token }) => token === recordedToken(run, call.id))
     : executions.at(-1);
   if (last?.ending === 'succeeds') return [{ ...instant(last.endMs!), outcome: { value: last.token } }];
   const failure = last && isFinal(last, step) ? [{ ...instant(last.endMs!), outcome: { error: last.token } }] : [];
@@ -145,7 +160,7 @@ function stepEndings(call: ModelCall, step: Step, situation: Situation, immediat
 }
 
 function childEndings(call: ModelCall, child: Child, situation: Situation, immediately: Ending[]): Ending[] {
-  const end = situation.childEnd(childId(situation.run.id, call.id), child);
+  const end = situation.childEnd(call.id, child);
   if (end === undefined) return immediately;
   if (call.cancelledAt === undefined) return [end];
   return 'value' in end.outcome ? [end] : orOnTie(call, [end], situation, [{ ...end, outcome: REJECTION }]);

@@ -1,28 +1,53 @@
 /** Compares what a run has done outside its function with a model whose trace agrees. */
 import { isFinal, type ModelCall } from './model-calls.fixture.ts';
+import { hasNewIdentity } from './model-redrive.fixture.ts';
 import type { ModelRun } from './model-run.fixture.ts';
-import { childId, Disagreement, type ObservedRun } from './observation.fixture.ts';
+import { childId, childOf, Disagreement, type ObservedRun, recordedToken } from './observation.fixture.ts';
 import type { Step } from './program.fixture.ts';
 
 function ensure(holds: boolean, otherwise: string): void {
   if (!holds) throw new Disagreement(otherwise);
 }
 
-export function checkEffects(model: ModelRun, runs: ReadonlyMap<string, ObservedRun>): void {
-  const { run, state, outcome } = model;
+type Runs = ReadonlyMap<string, ObservedRun>;
+
+/** @param restarts Whether the function restarts where it would return. */
+export function checkEffects(model: ModelRun, runs: Runs, restarts: boolean): void {
+  const { run, outcome } = model;
+  const state = restarts && model.state === 'completed' ? 'restarted' : model.state;
   ensure(run.state === state, `expected the run to be ${state}, but it is ${run.state}: ${run.outcome}`);
   if (outcome === undefined) return;
-  const expected = 'error' in outcome ? outcome.error : outcome.value;
+  const expected = 'error' in outcome ? outcome.error : restarts ? undefined : outcome.value;
   ensure(run.outcome === expected, `expected the run to end with ${expected}, but it has ended with ${run.outcome}`);
   const left = model.signals.map(({ value }) => value).join();
   ensure(run.unreceived.join() === left, `expected the unreceived signals [${left}], but saw [${run.unreceived}]`);
   checkOneHistory(model);
   for (const call of model.calls) {
     if (call.node.kind === 'step') checkStep(model, call, call.node);
-    else if (call.node.kind === 'child') checkChild(model, call, runs.get(childId(run.id, call.id)));
+    else if (call.node.kind === 'child') checkChild(model, call, childOf(runs, run, call.id));
     else checkTimer(model, call);
   }
-  checkCompensations(model);
+  if (run.earlier !== undefined) checkRedrive(model, run.earlier, runs);
+  checkCompensations(model, runs);
+}
+
+function checkRedrive({ run, calls, outcome }: ModelRun, earlier: ObservedRun, runs: Runs): void {
+  const isOldFailure = outcome !== undefined && 'error' in outcome && /^step\S+\.\d/.test(outcome.error);
+  ensure(
+    !isOldFailure || earlier.outcome !== run.outcome,
+    `the call that has failed with ${run.outcome} is not repeated`,
+  );
+  for (const call of calls) {
+    const { id, node, isKept } = call;
+    const key = run.log.executions.get(id)?.[0]?.key;
+    const child = node.kind === 'child' ? childOf(runs, run, id) : undefined;
+    ensure(isKept !== true || (key ?? child) === undefined, `${id} was executed again, although its outcome was kept`);
+    const keyBefore = earlier.log.executions.get(id)?.[0]?.key;
+    const hasNewKey = key !== undefined && keyBefore !== undefined ? key !== keyBefore : undefined;
+    const isNew = child === undefined ? hasNewKey : child.id !== childId(run, id);
+    const expected = hasNewIdentity(call, earlier) ?? isNew;
+    ensure(isNew === undefined || isNew === expected, `${id} ${expected ? 'has kept its' : 'has a new'} key or id`);
+  }
 }
 
 /** "A run has one history." */
@@ -72,7 +97,7 @@ function checkStep({ run, allowances }: ModelRun, { id, calledAt, cancelledAt }:
       repeats || before === undefined || (attempt > before.attempt && !isFinal(before, step)),
       `${token} is a repeat`,
     );
-    ensure(before === undefined || before.token !== run.recorded.get(id), `${token} repeats a recorded step`);
+    ensure(before === undefined || before.token !== recordedToken(run, id), `${token} repeats a recorded step`);
     ensure(
       cancelledAt === undefined || failure === undefined || failure.endMs! <= cancelledAt.untilMs + tieMs,
       `${token} retries a step that had been cancelled`,
@@ -114,14 +139,14 @@ function compensationOf({ run, allowances }: ModelRun, { id, node, outcome }: Mo
   if (outcome !== undefined && 'value' in outcome) return 'must';
   if (node.kind === 'child') return 'never';
   const executions = run.log.executions.get(id) ?? [];
-  const isRefused = executions.some(({ ending, token }) => ending === 'refuses' && token === run.recorded.get(id));
+  const isRefused = executions.some(({ ending, token }) => ending === 'refuses' && token === recordedToken(run, id));
   if (isRefused) return 'never';
   // "A step's compensate can run although the step did nothing."
   const isCertain = executions.length > 0 && !executions.some(({ ending }) => ending === 'refuses');
   return isCertain && !allowances.lostHistory ? 'must' : 'may';
 }
 
-function checkCompensations(model: ModelRun): void {
+function checkCompensations(model: ModelRun, runs: Runs): void {
   const { run, allowances, state } = model;
   const seen = run.log.compensations;
   const undone = (call: ModelCall): boolean => seen.some((each) => each.call === call.id);
@@ -133,7 +158,7 @@ function checkCompensations(model: ModelRun): void {
   for (const { id, node, outcome } of expected) {
     const last = seen.findLast(({ call }) => call === id);
     ensure(last !== undefined, `${id} was not compensated`);
-    const undoes = node.kind === 'child' ? childId(run.id, id) : run.log.executions.get(id)?.[0]?.key;
+    const undoes = node.kind === 'child' ? childOf(runs, run, id)?.id : run.log.executions.get(id)?.[0]?.key;
     ensure(undoes === undefined || last!.undoes === undoes, `the compensation of ${id} undoes another key`);
     // The last compensation of a call that is only possibly compensated may belong to a lost history.
     const result = outcome !== undefined && 'value' in outcome ? outcome.value : undefined;

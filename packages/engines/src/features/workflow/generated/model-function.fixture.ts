@@ -1,8 +1,17 @@
 /** The model of a workflow function: its control flow, and which of its parts have lost or are cancelled. */
-import { ALL_REJECTED, showValue } from './observation.fixture.ts';
-import type { Block, Call, Combinator, Expression, Reminder, Statement, Try } from './program.fixture.ts';
+import { ALL_REJECTED, type Outcome, showValue } from './observation.fixture.ts';
+import type {
+  Answer,
+  Block,
+  Call,
+  Combinator,
+  Expression,
+  Reminder,
+  Reply,
+  Statement,
+  Try,
+} from './program.fixture.ts';
 
-export type Outcome = { readonly value: unknown } | { readonly error: string };
 export type Continuation = (outcome: Outcome) => void;
 
 /** The whole function, or a member of a combinator. */
@@ -41,7 +50,7 @@ export class Part {
 /** What the function needs of its run. */
 export interface Runtime {
   /** `then` is called by a later event, never by this call itself. */
-  call(node: Call, part: Part, then: Continuation): void;
+  call(node: Call | Reply, part: Part, then: Continuation): void;
   trace(text: string): void;
 }
 
@@ -79,6 +88,9 @@ export class ModelFunction {
         break;
       case 'remind':
         this.#remind(node, part, then);
+        break;
+      case 'answer':
+        this.#answer(node, part, then);
         break;
       default:
         this.#expression(node, part, this.#traced('name' in node ? node.name : node.kind, then));
@@ -124,6 +136,17 @@ export class ModelFunction {
       awaitReply(settle);
     };
     round(times);
+  }
+
+  #answer({ request, body }: Answer, part: Part, then: Continuation): void {
+    this.#statement(request, part, (outcome) => {
+      if ('error' in outcome || outcome.value === undefined) return then(outcome);
+      // "A reply goes ahead after a cancellation too."
+      const reply: Reply = { kind: 'reply', name: request.name, to: String(outcome.value), cleanup: true };
+      this.block(body, part, (last) =>
+        'error' in last ? then(last) : this.#runtime.call(reply, part, this.#traced('answer', then)),
+      );
+    });
   }
 
   #expression(node: Expression, part: Part, then: Continuation): void {

@@ -9,21 +9,22 @@ import {
   type Situation,
   type Span,
 } from './model-calls.fixture.ts';
-import { type Continuation, ModelFunction, type Outcome, Part, type Runtime } from './model-function.fixture.ts';
+import { type Continuation, ModelFunction, Part, type Runtime } from './model-function.fixture.ts';
 import {
   type Allowances,
   CANCELLED,
   CallIds,
   Disagreement,
   type ObservedRun,
+  type Outcome,
   showValue,
 } from './observation.fixture.ts';
-import type { Block, Call, Child } from './program.fixture.ts';
+import type { Block, Call, Child, Reply } from './program.fixture.ts';
 
 /** What the model of a run gets from outside. */
 export interface Surroundings {
   readonly allowances: Allowances;
-  childEnd(id: string, node: Child): ChildEnd | undefined;
+  childEnd(call: string, node: Child): ChildEnd | undefined;
   /** Picks one of `count` possibilities that the manual leaves open. */
   choose(count: number): number;
 }
@@ -79,11 +80,11 @@ export class ModelRun implements Runtime, Situation {
     if (extra !== undefined) throw new Disagreement(`expected the end of the trace, but saw "${extra.text}"`);
   }
 
-  childEnd(id: string, node: Child): ChildEnd | undefined {
-    return this.#surroundings.childEnd(id, node);
+  childEnd(call: string, node: Child): ChildEnd | undefined {
+    return this.#surroundings.childEnd(call, node);
   }
 
-  call(node: Call, part: Part, continuation: Continuation): void {
+  call(node: Call | Reply, part: Part, continuation: Continuation): void {
     const id = this.#ids.next(node);
     this.trace(`calls ${id}`);
     const isRejected = !node.cleanup && part.isWithinCancelled;
@@ -137,11 +138,12 @@ export class ModelRun implements Runtime, Situation {
     return true;
   }
 
-  #eventOf(call: ModelCall, { fromMs, untilMs, isOptional, outcome, signal }: Ending): Event {
+  #eventOf(call: ModelCall, { fromMs, untilMs, isOptional, isKept, outcome, signal }: Ending): Event {
     const happen = (): void => {
       this.pending = this.pending.filter((other) => other !== call);
       this.signals = this.signals.filter((other) => other !== signal);
       call.outcome = outcome;
+      call.isKept = isKept;
       call.continuation(outcome);
     };
     return { fromMs, untilMs, isOptional, happen };
@@ -154,7 +156,7 @@ export class ModelRun implements Runtime, Situation {
       this.#root.isCancelled = true;
     };
     // "Only a run that has recorded nothing yet is cancelled ahead of" the earlier events.
-    const fromMs = this.run.isCancelledUnbegun ? this.run.startedMs : input.atMs;
+    const fromMs = this.run.isCancelledUnbegun ? 0 : input.atMs;
     return [{ fromMs, untilMs: input.atMs, happen }];
   }
 }

@@ -5,10 +5,19 @@
  * timer, when each attempt and each child has ended, and which repeat of a step counts. It derives everything else.
  * Where the manual allows several orders, it tries each.
  */
-import type { ChildEnd } from './model-calls.fixture.ts';
+import type { ChildEnd, ModelCall } from './model-calls.fixture.ts';
 import { checkEffects } from './model-effects.fixture.ts';
 import { ModelRun } from './model-run.fixture.ts';
-import { type Allowances, childId, Disagreement, type ObservedRun, ROOT_ID } from './observation.fixture.ts';
+import {
+  type Allowances,
+  childOf,
+  Disagreement,
+  generationId,
+  type Life,
+  type ObservedRun,
+  REQUEST,
+  replyTo,
+} from './observation.fixture.ts';
 import type { Block, Program } from './program.fixture.ts';
 
 const TRIES_MAX = 20_000;
@@ -49,20 +58,20 @@ class Judge {
   }
 
   /** Returns a model that agrees with the run. Otherwise it reports the one that has got furthest. */
-  explain(run: ObservedRun, body: Block): ModelRun {
+  explain(run: ObservedRun, body: Block, restarts: boolean = false): ModelRun {
     const choices = new Choices();
     let best = { matched: -1, message: '' };
     for (let tries = 0; tries < TRIES_MAX; tries++) {
       const model = new ModelRun(run, {
         allowances: this.#allowances,
         choose: (count) => choices.choose(count),
-        childEnd: (id, node) => this.#childEnd(id, node.body),
+        childEnd: (call, node) => this.#childEnd(childOf(this.#runs, run, call), node.body),
       });
       let bonus = 0;
       try {
         model.execute(body);
         bonus = 1;
-        checkEffects(model, this.#runs);
+        checkEffects(model, this.#runs, restarts);
         this.models.set(run.id, model);
         return model;
       } catch (error) {
@@ -74,25 +83,39 @@ class Judge {
     throw new RunDisagreement(`${run.id}: none of the first ${TRIES_MAX} orders agrees. The best: ${best.message}`);
   }
 
-  #childEnd(id: string, body: Block): ChildEnd | undefined {
-    const run = this.#runs.get(id);
+  #childEnd(run: ObservedRun | undefined, body: Block): ChildEnd | undefined {
     if (run === undefined) return undefined;
-    const { outcome, now } = this.models.get(id) ?? this.explain(run, body);
+    const { outcome, now } = this.models.get(run.id) ?? this.explain(run, body);
     return { fromMs: now.fromMs, untilMs: run.finishedMs, outcome: outcome! };
   }
 }
 
 /** Returns the models of the runs, or throws a {@link RunDisagreement}. */
-export function judge(program: Program, runs: ReadonlyMap<string, ObservedRun>, allowances: Allowances): ModelRun[] {
+export function judge(program: Program, { runs, replies }: Life, allowances: Allowances): ModelRun[] {
   const judge = new Judge(runs, allowances);
   const stuck = [...runs.values()].find(({ state }) => state === 'stuck');
   if (stuck !== undefined) throw new RunDisagreement(`${stuck.id} is stuck: ${stuck.outcome}`);
-  judge.explain(runs.get(ROOT_ID)!, program.body);
+  for (const [generation, body] of [program.body, ...program.restarts].entries()) {
+    const run = runs.get(generationId(generation));
+    if (run !== undefined) judge.explain(run, body, generation < program.restarts.length);
+  }
   const models = [...judge.models.values()];
-  const called = models.flatMap(({ run, calls }) => calls.map(({ id }) => childId(run.id, id)));
-  const orphan = [...runs.keys()].find((id) => id !== ROOT_ID && !called.includes(id));
+  const called = models.flatMap(({ run, calls }) => calls.map(({ id }) => childOf(runs, run, id)?.id));
+  const orphan = [...runs.keys()].find((id) => id.includes('/') && !called.includes(id));
   if (orphan !== undefined) throw new RunDisagreement(`${orphan} exists, but no run has called it`);
   const keys = [...runs.values()].flatMap(({ log }) => [...log.executions.values()].map(([first]) => first!.key));
   if (new Set(keys).size < keys.length) throw new RunDisagreement('two steps have the same key');
+  for (const [request, reply] of replies) checkReply(models, request, reply, allowances);
   return models;
+}
+
+function checkReply(models: readonly ModelRun[], request: string, reply: string, { lostHistory }: Allowances): void {
+  const isReplied = models.some(({ calls }) => calls.some(({ node }) => node.kind === 'reply' && node.to === request));
+  const isTaken = ({ node, outcome }: ModelCall): boolean =>
+    node.name === REQUEST && outcome !== undefined && 'value' in outcome && outcome.value === request;
+  const isDropped = models.some(({ run, calls }) => run.state === 'restarted' && calls.some(isTaken));
+  const expected = isReplied ? replyTo(request) : isDropped ? 'request-unanswered' : 'run-finished';
+  // The caller may have been told the outcome of a history that was then lost.
+  const allowed = lostHistory ? [replyTo(request), 'request-unanswered', 'run-finished'] : [expected];
+  if (!allowed.includes(reply)) throw new RunDisagreement(`expected "${expected}" for ${request}, but saw "${reply}"`);
 }

@@ -1,6 +1,8 @@
 /** What is seen of a program on the engine. Times are milliseconds since the start of the simulation. */
 import type { WorkflowRunState } from '../run-info.ts';
-import type { Call, Input } from './program.fixture.ts';
+import type { Input } from './program.fixture.ts';
+
+export type Outcome = { readonly value: unknown } | { readonly error: string };
 
 /** One thing that the function has done or learnt. */
 export interface TraceLine {
@@ -35,8 +37,13 @@ export class RunLog {
   readonly compensations: Compensation[] = [];
 }
 
+/** A run, or its part between two restarts, or its part since a redrive. */
 export interface ObservedRun {
   readonly id: string;
+  /** The number of restarts before it. */
+  readonly generation: number;
+  /** The same run before it was redriven. */
+  readonly earlier?: ObservedRun | undefined;
   readonly log: RunLog;
   /** The trace of the function that has ended the run. Empty if no worker was involved. */
   readonly trace: readonly TraceLine[];
@@ -44,9 +51,13 @@ export interface ObservedRun {
   readonly inputs: readonly Input[];
   /** By call, when a worker has started its timer. */
   readonly timerStarts: ReadonlyMap<string, number>;
-  /** By step, the token of the execution whose outcome the journal has. */
-  readonly recorded: ReadonlyMap<string, string>;
-  readonly state: WorkflowRunState;
+  /** By call, when a worker has stored its reply. */
+  readonly repliedAt: ReadonlyMap<string, number>;
+  /** By call, the outcome in the journal. That of a step is the token of an execution. */
+  readonly recorded: ReadonlyMap<string, Outcome>;
+  /** The calls whose compensation is in the journal. */
+  readonly compensated: ReadonlySet<string>;
+  readonly state: WorkflowRunState | 'restarted';
   /** The result, or the message of the error. */
   readonly outcome: string | undefined;
   readonly startedMs: number;
@@ -55,6 +66,13 @@ export interface ObservedRun {
   readonly finishedMs: number;
   /** The values of the signals that the run still lists. */
   readonly unreceived: readonly unknown[];
+}
+
+/** What has happened from the start or a redrive of the root until all runs had ended. */
+export interface Life {
+  readonly runs: ReadonlyMap<string, ObservedRun>;
+  /** By the value of a request, its reply or the reason of its rejection. */
+  readonly replies: ReadonlyMap<string, string>;
 }
 
 /** What a way of running permits. */
@@ -71,15 +89,36 @@ export interface Allowances {
 
 export const WORKFLOW = 'generated';
 export const ROOT_ID = 'run';
+/** The name of all requests. */
+export const REQUEST = 'ask';
+
+export const generationId = (generation: number): string => (generation === 0 ? ROOT_ID : `${ROOT_ID}#${generation}`);
+export const replyTo = (request: string): string => `reply to ${request}`;
+
+/** Returns the token of the execution whose outcome the journal has. */
+export function recordedToken({ recorded }: ObservedRun, call: string): unknown {
+  const outcome = recorded.get(call);
+  return outcome && ('value' in outcome ? outcome.value : outcome.error);
+}
 
 export const callId = (name: string, occurrence = 0): string => (occurrence === 0 ? name : `${name}~${occurrence + 1}`);
-export const childId = (parentId: string, call: string): string => `${WORKFLOW}/${parentId}/${call}`;
+
+/** @param epoch The number of restarts of its parent, or 1 if a redrive has given the call a new identity. */
+export const childId = (parent: ObservedRun, call: string, epoch: number = parent.generation): string =>
+  `${WORKFLOW}/${parent.generation > 0 ? ROOT_ID : parent.id}/${call}${epoch === 0 ? '' : `~r${epoch}`}`;
+
+/** Returns the run of a child call, if it has been started or continued. */
+export const childOf = (
+  runs: ReadonlyMap<string, ObservedRun>,
+  parent: ObservedRun,
+  call: string,
+): ObservedRun | undefined => runs.get(childId(parent, call)) ?? (parent.earlier && runs.get(childId(parent, call, 1)));
 
 /** Numbers the calls of one function that have the same name. */
 export class CallIds {
   readonly #counts = new Map<string, number>();
 
-  next({ name }: Call): string {
+  next({ name }: { readonly name: string }): string {
     const occurrence = this.#counts.get(name) ?? 0;
     this.#counts.set(name, occurrence + 1);
     return callId(name, occurrence);

@@ -23,6 +23,8 @@ function statement(node: Statement): string {
         `repeat (${node.times}) until (await Promise.race([reply, ${expression(node.sleep)}])) ${block(node.body)}`,
         'await reply;',
       ].join('\n');
+    case 'answer':
+      return `if (request = await ${expression(node.request).replace('receive', 'request')}) ${block(node.body)} and reply;`;
     default:
       return `await ${expression(node)};`;
   }
@@ -56,10 +58,11 @@ function work({ durationMs, failures, retryDelayMs, ending, ignoresAbort }: Step
   return `<${[`takes ${durationMs} ms`, retries, ending, ignoresAbort && 'ignores its signal'].filter(Boolean).join(', ')}>`;
 }
 
-export function print({ body, inputs }: Program): string {
+export function print({ body, restarts, isRedriven, inputs }: Program): string {
   const sent = inputs.map(
     (input) =>
       `at ${input.atMs} ms: ${input.kind === 'cancel' ? 'cancel()' : `signal('${input.name}', '${input.value}')`}`,
   );
-  return [`async (wf) => ${block(body)}`, ...sent].join('\n');
+  const functions = [`async (wf) => ${block(body)}`, ...restarts.map((each) => `then it restarts: ${block(each)}`)];
+  return [...functions, ...sent, ...(isRedriven ? ['if it fails: redrive()'] : [])].join('\n');
 }

@@ -29,6 +29,12 @@ export interface Receive extends CallBase {
   readonly timeoutMs: number | undefined;
 }
 
+/** The reply to the request whose value is `to`. It is not part of a program, which has an {@link Answer} instead. */
+export interface Reply extends CallBase {
+  readonly kind: 'reply';
+  readonly to: string;
+}
+
 export interface Child extends CallBase {
   readonly kind: 'child';
   readonly body: Block;
@@ -58,6 +64,13 @@ export interface Reminder {
   readonly body: Block;
 }
 
+/** Waits for a request. If one comes, it runs `body`, and then replies. */
+export interface Answer {
+  readonly kind: 'answer';
+  readonly request: Receive;
+  readonly body: Block;
+}
+
 export interface Try {
   readonly kind: 'try';
   readonly body: Block;
@@ -68,6 +81,7 @@ export interface Try {
 export type Statement =
   | Expression
   | Reminder
+  | Answer
   | Try
   | { readonly kind: 'if'; readonly condition: Expression; readonly body: Block; readonly otherwise: Block }
   | { readonly kind: 'loop'; readonly times: number; readonly body: Block }
@@ -82,6 +96,10 @@ export type Input =
 
 export interface Program {
   readonly body: Block;
+  /** The function restarts with each of these in turn, instead of returning. */
+  readonly restarts: readonly Block[];
+  /** Whether the run is redriven if it fails. */
+  readonly isRedriven: boolean;
   /** In the order of their times, which count from the start of the run. */
   readonly inputs: readonly Input[];
 }

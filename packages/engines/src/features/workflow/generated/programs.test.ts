@@ -1,14 +1,15 @@
 import { expect, test } from 'vitest';
 import { findDisagreement, report, seedsFrom, type Trial } from './check.fixture.ts';
-import { WAY_NAMES } from './ways.fixture.ts';
+import { WAY_NAMES, type WayName } from './ways.fixture.ts';
 
-const PROGRAMS_PER_WAY = 50;
+/** A replayed program costs three times as much as another. */
+const PROGRAMS: Readonly<Record<WayName, number>> = { uninterrupted: 60, replayed: 25, interrupted: 55, failover: 60 };
 const SEED = process.env['QUORATE_SEED'];
 
 /** Names the situations that a trial has reached, to show that the programs and the faults are not idle. */
 function situationsOf({ models, runs }: Trial): string[] {
   const calls = models.flatMap((model) => model.calls);
-  const logs = [...runs.values()].map(({ log }) => log);
+  const logs = runs.map(({ log }) => log);
   const executions = logs.flatMap((log) => [...log.executions.values()]);
   const reached = {
     compensation: logs.some(({ compensations }) => compensations.length > 0),
@@ -17,6 +18,9 @@ function situationsOf({ models, runs }: Trial): string[] {
     replay: logs.some(({ traces }) => traces.length > 1),
     'call after a cancellation': calls.some(({ isRejected }) => isRejected),
     'losing receive': calls.some(({ node, part }) => node.kind === 'receive' && !part.isAwaited),
+    restart: runs.some(({ generation }) => generation > 0),
+    redrive: runs.some(({ earlier }) => earlier !== undefined),
+    reply: calls.some(({ node }) => node.kind === 'reply'),
     'cancelled child': models.some(({ run, state }) => state === 'cancelled' && run.id.includes('/')),
   };
   return [...models.map(({ state }) => state), ...Object.entries(reached).flatMap(([name, is]) => (is ? [name] : []))];
@@ -24,8 +28,8 @@ function situationsOf({ models, runs }: Trial): string[] {
 
 // Each way has programs of its own here. The long test runs every program in every way.
 test.each(WAY_NAMES)('generated programs agree with the model: %s', async (way) => {
-  const first = 1 + WAY_NAMES.indexOf(way) * PROGRAMS_PER_WAY;
-  const seeds = SEED === undefined ? seedsFrom(first, PROGRAMS_PER_WAY) : [Number(SEED)];
+  const first = 1 + WAY_NAMES.indexOf(way) * 100;
+  const seeds = SEED === undefined ? seedsFrom(first, PROGRAMS[way]) : [Number(SEED)];
   const situations: string[] = [];
   const finding = await findDisagreement(seeds, [way], (trial) => situations.push(...situationsOf(trial)));
   if (finding !== undefined) expect.fail(await report(finding));
@@ -33,7 +37,7 @@ test.each(WAY_NAMES)('generated programs agree with the model: %s', async (way) 
   expect([...new Set(situations)]).toEqual(
     expect.arrayContaining([
       ...['completed', 'failed', 'cancelled', 'compensation', 'retry'],
-      ...['call after a cancellation', 'losing receive', 'cancelled child'],
+      ...['call after a cancellation', 'losing receive', 'cancelled child', 'restart', 'redrive', 'reply'],
       ...(way === 'uninterrupted' ? [] : ['repeat', 'replay']),
     ]),
   );

@@ -14,6 +14,7 @@ function* replacements(node: Statement): Generator<Block> {
   if ('body' in node) yield node.body;
   switch (node.kind) {
     case 'throw':
+    case 'answer':
       return;
     case 'if':
       yield [node.condition, ...node.body];
@@ -48,9 +49,13 @@ function* smallerMembers<Node extends Expression | AsyncFunction>(node: Node): G
   }
 }
 
-function* smallerPrograms({ body, inputs }: Program): Generator<Program> {
-  for (const smaller of smallerBlocks(body)) yield { body: smaller, inputs };
-  for (const index of inputs.keys()) yield { body, inputs: inputs.toSpliced(index, 1) };
+function* smallerPrograms(program: Program): Generator<Program> {
+  const { body, restarts, inputs } = program;
+  if (restarts.length > 0) yield { ...program, restarts: restarts.slice(0, -1) };
+  for (const smaller of smallerBlocks(body)) yield { ...program, body: smaller };
+  for (const [index, block] of restarts.entries())
+    for (const smaller of smallerBlocks(block)) yield { ...program, restarts: restarts.with(index, smaller) };
+  for (const index of inputs.keys()) yield { ...program, inputs: inputs.toSpliced(index, 1) };
 }
 
 export async function reduce(program: Program, fails: (program: Program) => Promise<boolean>): Promise<Program> {

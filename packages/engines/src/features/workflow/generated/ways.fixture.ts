@@ -87,23 +87,13 @@ function interruptWorkers(deployment: Deployment): void {
 
 function loseLastWrites(deployment: Deployment): void {
   const { dice, store } = deployment;
-  let workers = Array.from({ length: dice.between(1, 2) }, () => deployment.startWorker(REMOTE));
-  const replace = (worker: Worker): Worker => {
-    worker.isDisconnected = true;
-    deployment.crash(worker);
-    return deployment.startWorker(REMOTE, worker.node);
-  };
+  for (let workers = dice.between(1, 2); workers > 0; workers--) deployment.startWorker(REMOTE);
   afterSomeWrites(deployment, () => {
-    // The first write has started the run.
-    const kept = Math.max(1, store.writes - dice.pick([1, 1, 2, 3, 6]));
+    const kept = store.writes - dice.pick([1, 1, 2, 3, 6]);
     deployment.pendingFaults++;
     deployment.after(dice.pick([0, dice.below(20), dice.below(1000)]), () => {
       deployment.pendingFaults--;
-      const isExecuting = store.jobs.some(({ claim }) => claim !== undefined);
       deployment.rollBackTo(kept);
-      // A known issue: a write to a parent or a child is not checked against the journal of its sender, so a
-      // claim that outlives the failover can keep one without the other. Remove this line once that is fixed.
-      if (isExecuting && deployment.hasChildren) workers = workers.map(replace);
     });
   });
 }

@@ -1,0 +1,154 @@
+/** Collects what the store and the workflow's own code have seen of each run, once all have ended. */
+import { type Entry, isNote, jobIdOf, type Message, type Note, type Proof, type RunData } from '../storage/format.ts';
+import { digestOf } from '../storage/proofs.ts';
+import type { Deployment } from './deployment.fixture.ts';
+import { showError } from './interpreter.fixture.ts';
+import {
+  callId,
+  generationId,
+  type ObservedRun,
+  type Outcome,
+  ROOT_ID,
+  type TraceLine,
+  WORKFLOW,
+} from './observation.fixture.ts';
+import type { Input } from './program.fixture.ts';
+
+type Runs = ReadonlyMap<string, ObservedRun>;
+
+/**
+ * Returns the runs by their id. Each generation of the root counts as a run.
+ *
+ * @param earlier The runs before a redrive. Those that it has not continued are left out.
+ */
+export async function observeRuns(
+  deployment: Deployment,
+  sent: readonly Input[],
+  earlier: Runs | undefined,
+): Promise<Runs> {
+  const { store } = deployment;
+  const runs = new Map<string, ObservedRun>();
+  for (const { id: jobId } of store.jobs) {
+    const { id, parent, restart, redrive } = JSON.parse(store.payload(jobId)!) as RunData;
+    // A child that a lost history has started or cancelled is not part of the program, unless it has begun.
+    const proofs = [parent?.proof, JSON.parse(store.result(jobId) ?? 'null')?.proof];
+    const isLost = proofs.some((proof) => isFromLostHistory(deployment, proof));
+    if (isLost && store.record(jobId, 'journal', 0) === undefined) continue;
+    if (earlier?.has(id) === true && redrive === undefined) continue;
+    let inputs = id === ROOT_ID ? sent : cancellationOf(deployment, jobId, redrive?.messages ?? 0);
+    const generation = restart?.count ?? 0;
+    for (let each = 0; each < generation; each++) {
+      const run = observeGeneration(deployment, each, inputs);
+      runs.set(run.id, run);
+      inputs = inputs.filter((input) => input.kind === 'cancel' || run.unreceived.includes(input.value));
+    }
+    const run = await observeRun(deployment, id, generation, inputs);
+    runs.set(run.id, { ...run, earlier: earlier?.get(id) });
+  }
+  return runs;
+}
+
+function itemsOf<T>({ store }: Deployment, jobId: string, list: 'journal' | 'inbox', from = 0, end = Infinity): T[] {
+  const items: T[] = [];
+  for (let position = from; position < end; position++) {
+    const record = store.record(jobId, list, position);
+    if (record === undefined) break;
+    items.push(...JSON.parse(record));
+  }
+  return items;
+}
+
+function isFromLostHistory({ store }: Deployment, proof: Proof | undefined): boolean {
+  if (proof === undefined) return false;
+  const record = store.record(proof.jobId, 'journal', proof.position);
+  return record === undefined || digestOf(proof.jobId, proof.position, record) !== proof.digest;
+}
+
+/** Returns the first cancellation that the parent's history has sent to a child, after its first messages. */
+function cancellationOf(deployment: Deployment, jobId: string, skipped: number): Input[] {
+  const message = itemsOf<Message>(deployment, jobId, 'inbox')
+    .slice(skipped)
+    .find(({ kind, proof }) => kind === 'cancel' && !isFromLostHistory(deployment, proof));
+  return message === undefined ? [] : [{ kind: 'cancel', atMs: deployment.sinceStart(message.atMs) }];
+}
+
+type Journaled = Pick<ObservedRun, 'timerStarts' | 'repliedAt' | 'recorded' | 'compensated' | 'isCancelledUnbegun'>;
+
+/** Reads the entries since the last redrive. */
+function readJournal(deployment: Deployment, jobId: string, from?: number, end?: number): Journaled {
+  const all = itemsOf<Entry | Note>(deployment, jobId, 'journal', from, end).filter(
+    (item): item is Entry => !isNote(item) && item.kind !== 'running',
+  );
+  const entries = all.slice(all.findLastIndex(({ kind }) => kind === 'redriven') + 1);
+  const timerStarts = new Map<string, number>();
+  const repliedAt = new Map<string, number>();
+  const recorded = new Map<string, Outcome>();
+  const compensated = new Set<string>();
+  for (const entry of entries) {
+    if (!('call' in entry)) continue;
+    const { type, name, occurrence } = entry.call;
+    const call = callId(name, occurrence);
+    const atMs = deployment.sinceStart(entry.atMs);
+    if (type === 'compensation') compensated.add(call);
+    else if (type === 'reply') repliedAt.set(call, atMs);
+    else if (entry.kind === 'waiting') timerStarts.set(call, atMs);
+    else if (entry.kind === 'done') recorded.set(call, { value: entry.value });
+    else if (entry.kind === 'failed') recorded.set(call, { error: showError(entry.error) });
+  }
+  return { timerStarts, repliedAt, recorded, compensated, isCancelledUnbegun: entries[0]?.kind === 'cancelling' };
+}
+
+/** After a failover, one worker can hold both the lost claim of a run and the new one. */
+function lastTraceOf(deployment: Deployment, id: string, finisher: number | undefined): readonly TraceLine[] {
+  const traces = deployment.logOf(id).traces.filter(({ worker }) => worker === finisher);
+  return (
+    traces.map(({ lines }) => lines).sort((a, b) => b.at(-1)!.atMs - a.at(-1)!.atMs || b.length - a.length)[0] ?? []
+  );
+}
+
+/** Returns a generation of the root that has ended with a restart. */
+function observeGeneration(deployment: Deployment, generation: number, inputs: readonly Input[]): ObservedRun {
+  const id = generationId(generation);
+  const start = deployment.restarts.get(generation);
+  const end = deployment.restarts.get(generation + 1)!;
+  const journal = readJournal(deployment, jobIdOf(WORKFLOW, ROOT_ID), start?.journalFrom, end.journalFrom);
+  const taken = [...journal.recorded.values()].map((outcome) => 'value' in outcome && outcome.value);
+  return {
+    ...journal,
+    id,
+    generation,
+    log: deployment.logOf(id),
+    trace: lastTraceOf(deployment, id, end.worker),
+    inputs,
+    state: 'restarted',
+    outcome: undefined,
+    startedMs: start?.atMs ?? 0,
+    finishedMs: end.atMs,
+    unreceived: inputs.flatMap((input) => (input.kind === 'signal' && !taken.includes(input.value) ? input.value : [])),
+  };
+}
+
+async function observeRun(
+  deployment: Deployment,
+  runId: string,
+  generation: number,
+  inputs: readonly Input[],
+): Promise<ObservedRun> {
+  const { state, result, error, errorDetails, startedAt, finishedAt, signals } = (await deployment.client.get(runId))!;
+  const jobId = jobIdOf(WORKFLOW, runId);
+  const id = generation === 0 ? runId : generationId(generation);
+  const restart = generation === 0 ? undefined : deployment.restarts.get(generation);
+  return {
+    ...readJournal(deployment, jobId, restart?.journalFrom),
+    id,
+    generation,
+    log: deployment.logOf(id),
+    trace: lastTraceOf(deployment, id, deployment.finishers.get(jobId)),
+    inputs,
+    state,
+    outcome: result ?? (errorDetails ? showError(errorDetails) : error),
+    startedMs: restart?.atMs ?? Math.max(deployment.sinceStart(startedAt.getTime()), deployment.replacedMs(jobId)),
+    finishedMs: finishedAt ? deployment.sinceStart(finishedAt.getTime()) : Number.POSITIVE_INFINITY,
+    unreceived: signals.map(({ value }) => value),
+  };
+}
