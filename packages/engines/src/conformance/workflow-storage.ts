@@ -226,8 +226,8 @@ const runCases: readonly EngineCase[] = [
     await client.transaction((tx) => orders.signal('alone', 'payment', 'late', { tx }));
     await relays.resume();
     await until('the relays to finish', async () => {
-      const { completed, dead } = await relays.counts();
-      return completed === 2 && dead === 1;
+      const { waiting, running, dead } = await relays.counts();
+      return waiting + running === 0 && dead === 1;
     });
     const listed = (await orders.get('alone'))?.signals.map(({ value }) => value);
     expectEqual(listed, ['late'], 'the signal that was committed after the end');

@@ -236,6 +236,8 @@ export function timelineOf(
     const { name, value, atMs, replyTo } = message;
     return { name, value, sentAt: new Date(atMs), ...(replyTo !== undefined && { isRequest: true as const }) };
   });
+  // A restart may have copied older signals behind a new one.
+  if (data.restart !== undefined) signals.sort((a, b) => a.sentAt.getTime() - b.sentAt.getTime());
   const cancel = inbox.find((message, position) => message.kind === 'cancel' && !isObsolete(data, message, position));
   return { steps: timeline, signals, redrivenAt, cancelledAt: cancel && new Date(cancel.atMs) };
 }

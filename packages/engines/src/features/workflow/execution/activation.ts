@@ -37,7 +37,7 @@ import {
   type Task,
 } from './function-host.ts';
 import { claimLost, Journal, type Reservation } from './journal.ts';
-import { recordKept } from './kept-calls.ts';
+import { recordKept, spawnsLast } from './kept-calls.ts';
 import { Terminated } from './messages.ts';
 import { startFunction } from './opening.ts';
 import type { RunProgress } from './progress.ts';
@@ -303,7 +303,7 @@ export class Activation implements StepRun, ParentRun {
   #act(effects: readonly Effect[]): void {
     if (this.#worker.draining.aborted && effects.some(({ kind }) => kind === 'run')) this.#halt ??= () => RELEASE;
     const spawns = [];
-    for (const effect of effects) {
+    for (const effect of this.journal.continued === undefined ? effects : spawnsLast(effects)) {
       if (this.journal.continued !== undefined && recordKept(this, this.journal.continued, effect)) continue;
       if (effect.kind === 'record') void this.append(effect.entry);
       else if (effect.kind === 'commit') this.#commits.shift()!(this.#reserveNow());

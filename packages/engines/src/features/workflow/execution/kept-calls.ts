@@ -10,6 +10,10 @@ interface Run extends ClaimedRun {
   attempted(entry: CallEntry): void;
 }
 
+/** The result of a kept child is recorded at once. It could make a receive lose whose signal is among the effects. */
+export const spawnsLast = <Effect extends { readonly kind: string }>(effects: readonly Effect[]): Effect[] =>
+  effects.toSorted((a, b) => Number(a.kind === 'spawn') - Number(b.kind === 'spawn'));
+
 /** Returns false if the effect does not begin such a call. */
 export function recordKept(
   run: Run,

@@ -1,6 +1,5 @@
 /** Compares what a run has done outside its function with a model whose trace agrees. */
 import { isFinal, type ModelCall } from './model-calls.fixture.ts';
-import { hasNewIdentity } from './model-redrive.fixture.ts';
 import type { ModelRun } from './model-run.fixture.ts';
 import { childId, childOf, Disagreement, type ObservedRun, recordedToken } from './observation.fixture.ts';
 import type { Step } from './program.fixture.ts';
@@ -170,4 +169,9 @@ function checkCompensations(model: ModelRun, runs: Runs): void {
   const order = allowances.repeats ? ids.filter((id, index) => id !== ids[index - 1]) : ids;
   const wanted = expected.map(({ id }) => id);
   ensure(order.join() === wanted.join(), `expected the compensations [${wanted}], but saw [${ids}]`);
+}
+
+/** "Only calls that were compensated or rewound get new keys." Undefined if either is right. */
+function hasNewIdentity({ id, node }: ModelCall, earlier: ObservedRun): boolean | undefined {
+  return earlier.compensated.has(id) || (node.cleanup ? undefined : false);
 }

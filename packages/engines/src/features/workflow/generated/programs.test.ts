@@ -26,6 +26,13 @@ function situationsOf({ models, runs }: Trial): string[] {
   return [...models.map(({ state }) => state), ...Object.entries(reached).flatMap(([name, is]) => (is ? [name] : []))];
 }
 
+test.each<[string, number, WayName]>([
+  ['a redriven run gives no signal to a receive that has lost against a kept child', 4271, 'uninterrupted'],
+  ['a run lists its signals in order if one has arrived during a restart', 5375, 'interrupted'],
+])('%s', async (_, seed, way) => {
+  expect(await findDisagreement([seed], [way])).toBeUndefined();
+});
+
 // Each way has programs of its own here. The long test runs every program in every way.
 test.each(WAY_NAMES)('generated programs agree with the model: %s', async (way) => {
   const first = 1 + WAY_NAMES.indexOf(way) * 100;
