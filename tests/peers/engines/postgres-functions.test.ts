@@ -24,10 +24,10 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
   });
   afterAll(() => server?.stop());
 
-  async function open(schema: string) {
+  async function open(schema: string, hasCodec = true) {
     const options = `-c search_path=${schema}`;
     const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres', options });
-    const shared = postgres(pool, { schema, codec, onWarning() {} });
+    const shared = postgres(pool, { schema, ...(hasCodec && { codec }), onWarning() {} });
     onTestFinished(() => shared.close().then(() => pool.end()));
     await shared.prepare();
     return { shared, pool };
@@ -99,6 +99,26 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     await expect.poll(async () => (await echo.get('1'))?.result, SOON).toBe(1);
   });
 
+  test('quorate_append() continues the versions of a key, and refuses a stream with a codec', async () => {
+    const { shared, pool } = await open('events', false);
+    const accounts = shared.stream('accounts', { versioned: true });
+    const append = (key: string, more = '') => pool.query(`select quorate_append('accounts', $1, '2' ${more})`, [key]);
+    for (const key of ['a', 'ab', 'ann', 'four', 'zoë №7 and more']) {
+      await accounts.append([{ key, body: 1 }]);
+      await append(key, ', expected_version => 1, id => md5($1)');
+      await append(key, ', id => md5($1)');
+      await expect(append(key, ', expected_version => 1')).rejects.toThrow('version-conflict');
+      await append(key);
+      const events = [];
+      for await (const { version, body } of accounts.read({ key })) events.push(`${version}: ${body}`);
+      expect(events).toEqual(['1: 1', '2: 2', '3: 2']);
+    }
+    const hashes = 'select from quorate_stream_event group by key, hash';
+    expect((await pool.query(hashes)).rowCount).toBe(5);
+    await (await open('events')).shared.stream('secret').append([{ key: 'k', body: 1 }]);
+    await expect(pool.query(`select quorate_append('secret', 'k', '1')`)).rejects.toThrow('codec');
+  });
+
   test('bad input is refused in SQL', async () => {
     const { pool } = await open('bad');
     for (const call of [
@@ -112,6 +132,8 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
       `quorate_start_run('a/b', '1')`,
       `quorate_start_run('w', repeat('é', 257))`,
       `quorate_signal('w', '1', null)`,
+      `quorate_append('s', null, '1')`,
+      `quorate_append('s', 'k', '{"$quorate": 1.0}')`,
     ])
       await expect(pool.query(`select ${call}`), call).rejects.toMatchObject({ code: '22023' });
   });

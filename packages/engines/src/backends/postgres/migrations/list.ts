@@ -6,6 +6,7 @@ import { kvSchema } from '../kv/tables.ts';
 import { intakeFunctions } from '../queues/functions.ts';
 import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
+import { sqlAppendFunction } from '../streams/sql-append.ts';
 import { streamPlaceSchema, streamSchema } from '../streams/tables.ts';
 import { index, sequence, table } from './steps.ts';
 
@@ -114,5 +115,13 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 7, steps: [queuePriorityIndex(tables)] },
   { version: 8, steps: [queueListTable(tables)] },
   { version: 9, steps: streamSchema(tables) },
-  { version: 10, steps: [...queueVersionSchema(tables), ...streamPlaceSchema(tables), ...intakeFunctions(tables)] },
+  {
+    version: 10,
+    steps: [
+      ...queueVersionSchema(tables),
+      ...streamPlaceSchema(tables),
+      ...intakeFunctions(tables),
+      sqlAppendFunction(tables),
+    ],
+  },
 ];
