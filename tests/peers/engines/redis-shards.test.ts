@@ -239,11 +239,15 @@ describe.skipIf(program === undefined)('with shards', () => {
       return { doubles, sums };
     };
     const { sums } = declare(open());
-    await Promise.all(numbers(30).map((n) => sums.start(`${n}`, n, { key: `${n % 10}` })));
+    await Promise.all(numbers(30).map((n) => sums.start(`${n}`, n, { key: `${n % 10}`, tags: [`odd:${n % 2}`] })));
     for (const workflow of Object.values(declare(open()))) workflow.work();
     const tool = open().admin.workflow('sums');
     await Promise.all(numbers(30).map((n) => tool.signal(`${n}`, 'second', 1)));
     expect(await Promise.all(numbers(30).map((n) => sums.result(`${n}`)))).toEqual(numbers(30).map((n) => 2 * n + 2));
-    expect((await tool.list('completed')).runs).toHaveLength(30);
+    const first = await tool.find({ tag: 'odd:1', state: 'completed', limit: 10 });
+    const second = await tool.find({ tag: 'odd:1', state: 'completed', cursor: first.next });
+    expect(sorted([...first.runs, ...second.runs].map(({ id }) => Number(id)))).toEqual(
+      numbers(15).map((n) => 2 * n + 1),
+    );
   });
 });

@@ -175,7 +175,7 @@ describe('over TLS', () => {
     await expect(postgres(untrusting).backend.records.get('x')).rejects.toMatchObject(refusal);
     for (const each of [pool, untrusting]) await each.end();
     const url = `postgres://postgres@${place.host}:${place.port}/postgres`;
-    for (const query of ['sslmode=require', `sslmode=verify-ca&sslrootcert=${authority.caFile}`])
+    for (const query of ['sslmode=no-verify', `sslmode=verify-ca&sslrootcert=${authority.caFile}`])
       await (await openBackend(`${url}?${query}`)).close();
     await expect(openBackend(`${url}?sslrootcert=system`)).rejects.toMatchObject({
       code: 'refused',

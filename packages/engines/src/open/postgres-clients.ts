@@ -66,7 +66,7 @@ export function addressForPg({ href, searchParams }: URL): string {
 }
 
 export function withPg(pg: Module, access: Access, timeout: QueryTimeout): Opened {
-  const { url, options: tls } = postgresTls(access.url, false);
+  const { url, options: tls } = postgresTls(access.url, 'pg');
   const pool = new pg.Pool({
     connectionString: addressForPg(url),
     ...tls,
@@ -121,7 +121,7 @@ function limitQueries(sql: Module, timeout: QueryTimeout): void {
 }
 
 export function withPostgresJs(postgres: Module, access: Access, timeout: QueryTimeout): Opened {
-  const { url, options: tls } = postgresTls(access.url, true);
+  const { url, options: tls } = postgresTls(access.url, 'postgres');
   const sql = (postgres.default ?? postgres)(url.href, {
     ...postgresJsSettings(url),
     ...tls,

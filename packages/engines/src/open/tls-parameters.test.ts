@@ -17,12 +17,22 @@ test.each([
   [`sslmode=verify-full&sslrootcert=${FILE}`, { ca }],
   ['sslmode=require&sslrootcert=system', {}],
 ])('a PostgreSQL URL with %s means what it does in libpq', (query, ssl) => {
-  const { url, options } = postgresTls(new URL(`postgres://db/shop?${query}&application_name=a`), false);
+  const { url, options } = postgresTls(new URL(`postgres://db/shop?${query}&application_name=a`), 'postgres');
   expect([url.href, options]).toEqual(['postgres://db/shop?application_name=a', { ssl }]);
 });
 
+test.each([
+  ['sslmode=require', {}],
+  ['sslmode=prefer', {}],
+  [`sslmode=require&sslrootcert=${FILE}`, { ca }],
+  ['sslmode=no-verify', { rejectUnauthorized: false }],
+  ['sslmode=require&uselibpqcompat=true', { rejectUnauthorized: false }],
+])('with pg, %s verifies no less than the driver itself does', (query, ssl) => {
+  expect(postgresTls(new URL(`postgres://db/shop?${query}`), 'pg').options).toEqual({ ssl });
+});
+
 test.each(['sslmode=requires', 'sslrootcert=/missing.crt'])('a PostgreSQL URL with %s is invalid', (query) => {
-  expect(() => postgresTls(new URL(`postgres://db/shop?${query}`), false)).toThrow(/^the backend URL: /);
+  expect(() => postgresTls(new URL(`postgres://db/shop?${query}`), 'pg')).toThrow(/^the backend URL: /);
 });
 
 test.each([

@@ -39,11 +39,10 @@ export interface PostgresTls {
 }
 
 /**
- * Gives `sslmode` the meaning that it has in libpq. A URL without it is left to the driver.
- *
- * @param canFallBack Whether the driver implements `allow` and `prefer`. Otherwise they require TLS.
+ * Gives `sslmode` the meaning that it has in libpq, unless the driver is stricter. `pg` verifies the server even with
+ * `require`, unless `uselibpqcompat` is true. A URL without `sslmode` is left to the driver.
  */
-export function postgresTls(given: URL, canFallBack: boolean): PostgresTls {
+export function postgresTls(given: URL, driver: 'pg' | 'postgres'): PostgresTls {
   const { url, own } = splitParameters(given, LIBPQ);
   const { sslmode, sslrootcert, sslcert, sslkey, sslpassword, sslnegotiation } = own;
   if (sslmode === 'disable') return { url, options: { ssl: false } };
@@ -52,8 +51,13 @@ export function postgresTls(given: URL, canFallBack: boolean): PostgresTls {
   const mode = isSystem ? 'verify-full' : sslmode;
   if (mode === undefined) return { url: given, options: {} };
   if (!MODES.includes(mode)) throw new OpenError(`the backend URL: sslmode must be one of ${MODES.join(', ')}`);
-  if (canFallBack && (mode === 'allow' || mode === 'prefer')) return { url: given, options: {} };
-  const ssl = { ...files, ...verification(mode, 'ca' in files), ...(sslpassword && { passphrase: sslpassword }) };
+  if (driver === 'postgres' && (mode === 'allow' || mode === 'prefer')) return { url: given, options: {} };
+  const isStrict = driver === 'pg' && own['uselibpqcompat'] !== 'true' && !['no-verify', 'verify-ca'].includes(mode);
+  const ssl = {
+    ...files,
+    ...(!isStrict && verification(mode, 'ca' in files)),
+    ...(sslpassword && { passphrase: sslpassword }),
+  };
   return { url, options: { ssl, ...(sslnegotiation && { sslnegotiation }) } };
 }
 
