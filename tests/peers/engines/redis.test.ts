@@ -384,6 +384,20 @@ function testServer(program: string): void {
       close();
     });
 
+    test.each(Object.entries(clusterDrivers))('%s keeps the keys of a stream on its node', async (driver, open) => {
+      const { client, close } = await open(cluster.port);
+      const shared = redis(client, { prefix: `streams ${driver}` });
+      for (const name of ['a', '}x', '{a}b']) {
+        const stream = shared.stream(name, { versioned: true });
+        await stream.append([{ id: '{id}', key: '{key}', body: 1 }], { expectedVersion: 0 });
+        await stream.consume('group', () => {}).stopWhenCaughtUp();
+        expect((await stream.browse({ key: '{key}' })).events).toMatchObject([{ id: '{id}', version: 1 }]);
+        expect(await stream.delete()).toBe(true);
+      }
+      await shared.close();
+      close();
+    });
+
     test.each(Object.entries(clusterDrivers))('%s reports what is due on every node', async (driver, open) => {
       const { client, close } = await open(cluster.port);
       const shared = redis(client, { prefix: `due ${driver}` });

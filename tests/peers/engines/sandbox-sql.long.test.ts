@@ -58,7 +58,7 @@ test("jobs, runs, signals, events and messages follow the application's commits,
   const shared = box.instance();
   const seen: string[] = [];
   const queue = shared.queue<string>('jobs');
-  const stream = shared.stream<string>('events');
+  const stream = shared.stream<string>('events', { versioned: true });
   const outbox = shared.outbox<string>();
   const runs = shared.workflow('runs', async (wf) => wf.receive<string>('go'));
   const write = async (tx: Transaction, name: string): Promise<void> => {
@@ -74,6 +74,8 @@ test("jobs, runs, signals, events and messages follow the application's commits,
     await tx.exec('savepoint inner_part');
     await write(tx, 'undone');
     await tx.exec('rollback to inner_part');
+    const stale = stream.append([{ key: 'k', body: 'stale' }], { expectedVersion: 0, tx });
+    await expect(stale).rejects.toMatchObject({ reason: 'version-conflict' });
     expect(await runs.get('kept')).toBeUndefined();
   });
   expect((await Promise.all(['lost', 'kept', 'undone'].map((id) => runs.get(id)))).map(Boolean)).toEqual([

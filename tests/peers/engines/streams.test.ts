@@ -79,6 +79,18 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
     await expect.poll(() => seen, WAIT).toEqual(['early', 'second', 'first']);
   });
 
+  test('a deleted stream leaves no rows', async () => {
+    await using shared = postgres(pool);
+    const stream = shared.stream('deleted', { versioned: true });
+    await stream.append(Array.from({ length: 2100 }, (_, body) => ({ id: `${body}`, key: `k${body % 50}`, body })));
+    await stream.delete();
+    for (const table of ['event', 'pending', 'place', 'key', 'version', 'id', 'record'])
+      expect([
+        table,
+        (await pool.query(`select from quorate_stream_${table} where stream = 'deleted'`)).rowCount,
+      ]).toEqual([table, 0]);
+  });
+
   test('a gap in the sequence, as after maintenance, does not stop a consumer', async () => {
     const [stream, positions] = [open('gap'), [] as number[]];
     stream.consume('mail', ({ position }) => positions.push(position), QUICK);

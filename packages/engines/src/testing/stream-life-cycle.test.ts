@@ -114,6 +114,20 @@ describe('live readers', () => {
     }
   });
 
+  it('do not get the events of a deleted stream from an earlier reader', async () => {
+    const box = openSandbox();
+    const chat = box.instance().stream<string>('chat');
+    const idle = chat.read({ follow: true }).next();
+    await box.advance(0);
+    await chat.append(['old', 'older'].map((body) => ({ key: 'k', body })));
+    await idle;
+    await chat.delete();
+    const first = chat.read({ key: 'k', follow: true }).next();
+    await box.advance(0);
+    await chat.append([{ key: 'k', body: 'new' }]);
+    expect((await first).value).toMatchObject({ body: 'new', position: 1 });
+  });
+
   it('end their wait when the iterator is ended', async () => {
     const box = openSandbox();
     const reader = box.instance().stream('chat').read({ follow: true });

@@ -41,8 +41,10 @@ export interface Tables {
   readonly streamVersion: string;
   readonly streamId: string;
   readonly streamReminder: string;
-  /** The function that appends to a stream. */
+  /** The functions of event streams. See `streams/functions.ts`. */
   readonly streamAppend: string;
+  readonly streamSequence: string;
+  readonly streamRead: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
   /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
@@ -94,6 +96,8 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     streamId: named('stream_id'),
     streamReminder: named('stream_reminder'),
     streamAppend: named('stream_append'),
+    streamSequence: named('stream_sequence'),
+    streamRead: named('stream_read'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
     lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,

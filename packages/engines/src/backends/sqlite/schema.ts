@@ -107,9 +107,13 @@ const RECORD_VERSION = `insert or ignore into quorate_migration (version) values
 const INDEX_IDLE_JOBS = `update quorate_job set turn = 'idle/' || lower(hex(json_extract(record, '$[15]'))) || '/' || json_extract(record, '$[1]')
   where turn is null and stage glob 'delayed/*' and json_extract(record, '$[15]') is not null`;
 
+/** Lets the streams of an earlier release expire even if nobody uses them. */
+const REMIND_OF_STREAMS =
+  'insert or ignore into quorate_stream_reminder (at, stream) select 0, name from quorate_stream';
+
 const STEPS = creatingSteps([VERSIONS, ...MIGRATIONS]);
 
-export const MIGRATION_SCRIPT: string = [...STEPS.map(({ sql }) => sql), INDEX_IDLE_JOBS, RECORD_VERSION]
+export const MIGRATION_SCRIPT: string = [...STEPS.map(({ sql }) => sql), INDEX_IDLE_JOBS, REMIND_OF_STREAMS, RECORD_VERSION]
   .map((sql) => `${sql};\n`)
   .join('');
 
@@ -126,6 +130,7 @@ export function migrate(sql: Sql): void {
   const version = existing.has('quorate_migration') ? checkedVersion(sql) : 0;
   for (const step of STEPS) if (!existing.has(step.creates)) sql.run(step.sql);
   if (version < 2) sql.run(INDEX_IDLE_JOBS);
+  if (!existing.has('quorate_stream_reminder')) sql.run(REMIND_OF_STREAMS);
   if (version < MIGRATIONS.length) sql.run(RECORD_VERSION);
 }
 

@@ -7,6 +7,7 @@ import { intakeFunctions } from '../queues/functions.ts';
 import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { sqlAppendFunction } from '../streams/sql-append.ts';
+import { streamFunctions } from '../streams/functions.ts';
 import { streamPlaceSchema, streamSchema } from '../streams/tables.ts';
 import { index, sequence, table } from './steps.ts';
 
@@ -120,6 +121,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     steps: [
       ...queueVersionSchema(tables),
       ...streamPlaceSchema(tables),
+      ...streamFunctions(tables),
       ...intakeFunctions(tables),
       sqlAppendFunction(tables),
     ],

@@ -1,7 +1,7 @@
 /** The statements of event streams. `tables.ts` has the stored format. */
 import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_REMINDERS_MAX } from '../../../ports/stream-store.ts';
 import type { Tables } from '../schema.ts';
-import { insertPlaces, RUN_MAX } from './tables.ts';
+import { RUN_MAX } from './tables.ts';
 
 const NOW_MS = 'floor(extract(epoch from clock_timestamp()) * 1000)::bigint';
 
@@ -13,7 +13,7 @@ export const unsequenced = ({ streamPending }: Tables, name: string, columns: st
  * The events of the range `r`, which has a `lane`, and goes from `after` through `through`. Each step is a lateral
  * subquery with a limit, so that the plan and its cost do not depend on statistics.
  */
-const eventsIn = ({ stream, streamPlace, streamEvent }: Tables, limit: string): string => `lateral (
+export const eventsIn = ({ stream, streamPlace, streamEvent }: Tables, limit: string): string => `lateral (
   select seqs[n] as seq, times[n] as time_ms,
     case lane when -1 then last - size + n else others[n] end as pos, case lane when -1 then others[n] else last - size + n end as part_pos
   from (
@@ -49,35 +49,12 @@ export class StreamStatements {
   readonly reminders: string;
 
   constructor(tables: Tables) {
-    const { stream, streamEvent, streamRecord, streamPending, streamPlace, streamKey, streamVersion } = tables;
+    const { stream, streamEvent, streamRecord, streamPlace, streamKey, streamVersion } = tables;
     const { streamId, streamReminder } = tables;
     this.create = `insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[$2::int])
 where not exists (select from ${stream} where name = $1) on conflict do nothing`;
     this.append = `select ${tables.streamAppend}($1::text, $2::text::json, $3::text::json, $4::text, $5::int, $6::text::boolean, $7::text::bigint)::text as refusal`;
-    // It takes effect only if the counter still has the value in its snapshot, so it needs no lease.
-    this.sequence = `with tail as materialized (select head, time_ms, offsets from ${stream} where name = $1),
-seen as materialized (
-  select *, sum(cardinality(seqs)) over (order by seq) <= ${STREAM_PAGE_MAX} as fits from (${unsequenced(tables, '$1', '*', STREAM_PAGE_MAX)}) p
-), created as (
-  insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[partitions]) from seen
-  where not exists (select from tail) order by seq limit 1 on conflict do nothing
-), fresh as materialized (
-  select stream, e.seq, hash, part, head + row_number() over w as pos,
-    offsets[part + 1] + row_number() over (partition by part order by e.seq) as part_pos, greatest(tail.time_ms, max(seen.time_ms) over w) as time_ms
-  from tail, seen, unnest(seqs, hashes) e (seq, hash), lateral (select hash % cardinality(offsets) as part) p
-  where fits window w as (order by e.seq)
-), advanced as (
-  update ${stream} set head = (select max(pos) from fresh), time_ms = (select max(time_ms) from fresh), offsets = array(
-    select max(o) from (select o, i from unnest(offsets) with ordinality u (o, i) union all select part_pos, part + 1 from fresh) a group by i order by i)
-  where name = $1 and head = (select head from tail) and exists (select from fresh) returning 1
-), placed as (
-  ${insertPlaces(tables, '(select * from fresh where exists (select from advanced)) f')}
-), keyed as (
-  insert into ${streamKey} (hash, stream, pos) select hash, stream, pos from fresh where exists (select from advanced)
-), taken as (
-  delete from ${streamPending} where stream = $1 and seq = any (array(select seq from seen where fits)) and exists (select from advanced)
-)
-select count(*) > 0 and (count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits) or not exists (select from advanced)) as more from seen`;
+    this.sequence = `select ${tables.streamSequence}($1::text) as more`;
     this.load = `select json_build_object('nowMs', ${NOW_MS}, 'head', coalesce(head, 0), 'offsets', coalesce(offsets, '{}'),
   'isVersioned', (select 1 from ${streamVersion} where stream = $1 order by key limit 1) is not null,
   'hasUnsequenced', (${unsequenced(tables, '$1', '1', 1)}) is not null,
@@ -88,13 +65,7 @@ select count(*) > 0 and (count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits) or 
       union all select * from ${streamRecord} r where stream = $1 and r.name = set and slot = any (slots) limit 257
     ) found)
 )::text as state from (select) one left join ${stream} on name = $1`;
-    // One row with a list in each column costs the server and the driver much less than a row for each event. JSON text
-    // cannot contain the separator.
-    this.read = `select array_agg(pos)::text as positions, array_agg(part)::text as partitions, array_agg(part_pos)::text as offsets,
-  array_agg(time_ms)::text as times, array_agg(coalesce(version, 0))::text as versions, array_agg(octet_length(body))::text as sizes,
-  string_agg(id, ' ') as ids, to_json(array_agg(key))::text as keys, string_agg(headers, chr(1)) as headers,
-  string_agg(case when octet_length(body) <= $5::int then body else '' end, chr(1)) as bodies
-from (select * from json_to_recordset($4::text::json) as given (lane int, after bigint, through bigint) limit $2::int) r, ${eventsIn(tables, '$3::int')}`;
+    this.read = `select * from ${tables.streamRead}($1::text, $2::int, $3::int, $4::text, $5::int)`;
     const find = (direction: string): string => `select to_json(array(
   select pos from ${streamKey} where hash = $2::int and stream = $1 and pos ${direction} limit $4::int))::text as positions`;
     this.findAfter = find('> $3::bigint order by pos');

@@ -52,10 +52,15 @@ export class Feed<Tx> {
     return this.#ended.signal.aborted;
   }
 
+  /** The position of the last event that it has read. */
+  get position(): number {
+    return this.#start.position + this.#events.length;
+  }
+
   /** Counts a reader until the result is disposed. */
   join(): Disposable {
     this.#readers += 1;
-    return { [Symbol.dispose]: () => void (--this.#readers === 0 && this.#end()) };
+    return { [Symbol.dispose]: () => void (--this.#readers === 0 && this.end()) };
   }
 
   /**
@@ -63,7 +68,7 @@ export class Feed<Tx> {
    * seen another event at its position, or the feed has failed. It then gets its own error, if there is one.
    */
   async after({ position, id }: Mark, signal: AbortSignal): Promise<readonly StoredStreamEvent[] | undefined> {
-    while (position >= this.#start.position + this.#events.length) {
+    while (position >= this.position) {
       if (this.hasEnded || signal.aborted) return undefined;
       await this.#advanced(signal);
     }
@@ -102,7 +107,7 @@ export class Feed<Tx> {
       }
       this.#keep(await retry(env, () => reader.next(), retrying));
     } catch {
-      this.#end();
+      this.end();
     }
     this.#isAdvancing = false;
     for (const resolve of [...this.#waiting]) resolve();
@@ -141,7 +146,8 @@ export class Feed<Tx> {
     this.#pause.wake();
   };
 
-  #end(): void {
+  /** Makes its readers look by themselves. */
+  end(): void {
     this.#ended.abort();
     this.#events = [];
     this.#wake();

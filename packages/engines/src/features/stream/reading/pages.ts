@@ -60,7 +60,11 @@ async function* readPages<Tx>(
   let membership: Disposable | undefined;
   try {
     while (!signal.aborted) {
+      const earlier = handle.feed;
+      const fedThrough = earlier?.position ?? 0;
       await request(refresh);
+      // It keeps events that a failover has lost, or that have been deleted.
+      if (fedThrough > reader.head) earlier!.end();
       while (reader.hasMore && !signal.aborted) yield await request(() => reader.next());
       if (!follow || signal.aborted) return;
       if (handle.feed?.hasEnded !== false) handle.feed = new Feed(log, reader.mark);

@@ -49,6 +49,12 @@ export function warnOfMaintenance<Tx>({ context, name }: Log<Tx>, error: unknown
   context.warnings.once('QUORATE_STREAM', `the maintenance of stream ${name} has failed: ${reasonOf(error)}`);
 }
 
+/** A request from a timer could become part of a transaction that the application has begun on that connection. */
+const hasOneConnection = <Tx>({ backend }: Context<Tx>): boolean =>
+  backend.transactions !== undefined &&
+  backend.meters?.pool !== undefined &&
+  (backend.meters.pool.connectionsMax ?? 1) === 1;
+
 /** Handles the reminders of all streams, in every coordinator that appends to or consumes any stream. */
 export class Sweeper<Tx> {
   readonly #context: Context<Tx>;
@@ -62,10 +68,11 @@ export class Sweeper<Tx> {
     context.shutdown.join({ drain: () => this.#timer?.[Symbol.dispose]() });
   }
 
-  /** The first call sweeps immediately, because the process may not run for long. */
+  /** The first call sweeps immediately, because the process may not run for long. Later ones do if a sweep is overdue. */
   start(): void {
-    if (this.#isStarted) return this.expect(IDLE_MS);
+    if (this.#isStarted && this.#context.env.clock.monotonic() < this.#timerAt + JITTER_MS) return this.expect(IDLE_MS);
     this.#isStarted = true;
+    this.#timerAt = Number.POSITIVE_INFINITY;
     this.#sweep();
   }
 
@@ -76,6 +83,7 @@ export class Sweeper<Tx> {
     if (at >= this.#timerAt || shutdown.phase !== 'open') return;
     this.#timer?.[Symbol.dispose]();
     this.#timerAt = at;
+    if (hasOneConnection(this.#context)) return;
     const when = Instant.of(at + JITTER_MS * env.random.stream('engine sweeps').float());
     const onDue = (): void => {
       this.#timerAt = Number.POSITIVE_INFINITY;
