@@ -11,10 +11,10 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
 const PROCESSES = 20;
-const DEPOSIT = 301;
+const DEPOSIT = 121;
 const AMOUNT = 3;
 /** A process is killed whenever this many more withdrawals have been acknowledged. */
-const KILL_EVERY = 12;
+const KILL_EVERY = 6;
 
 /** Prints a line when it is ready, for each conflict, for each withdrawal, and before a commit. */
 const withdrawer = (url: string, number: number, hasTransactions: boolean): string => `

@@ -113,7 +113,12 @@ const REMIND_OF_STREAMS =
 
 const STEPS = creatingSteps([VERSIONS, ...MIGRATIONS]);
 
-export const MIGRATION_SCRIPT: string = [...STEPS.map(({ sql }) => sql), INDEX_IDLE_JOBS, REMIND_OF_STREAMS, RECORD_VERSION]
+export const MIGRATION_SCRIPT: string = [
+  ...STEPS.map(({ sql }) => sql),
+  INDEX_IDLE_JOBS,
+  REMIND_OF_STREAMS,
+  RECORD_VERSION,
+]
   .map((sql) => `${sql};\n`)
   .join('');
 

@@ -6,8 +6,8 @@ import { kvSchema } from '../kv/tables.ts';
 import { intakeFunctions } from '../queues/functions.ts';
 import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
-import { sqlAppendFunction } from '../streams/sql-append.ts';
 import { streamFunctions } from '../streams/functions.ts';
+import { sqlAppendFunction } from '../streams/sql-append.ts';
 import { streamPlaceSchema, streamSchema } from '../streams/tables.ts';
 import { index, sequence, table } from './steps.ts';
 

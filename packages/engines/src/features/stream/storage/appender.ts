@@ -18,8 +18,6 @@ const ATTEMPTS_MAX = 3;
 /** Calls are merged up to this size, which every backend accepts in one request. */
 const MERGED_MAX_LENGTH = 256 * 1024;
 const EVENT_OVERHEAD = 256;
-/** This many calls become two requests, so that the server works on one while the client works on the other. */
-const SPLIT_MIN = 8;
 
 /** One call of `append()`. */
 export type Call = Pick<StreamAppend, 'events' | 'expectedVersion'>;
@@ -132,20 +130,12 @@ export class Appender<Tx> {
   /** Resolves when another request may be sent. */
   async #send(calls: readonly QueuedCall[]): Promise<Promise<undefined>[]> {
     if (this.#barrier !== undefined) await this.#barrier;
-    const { pipelines = false } = this.#log.store;
-    const half = Math.ceil(calls.length / 2);
-    const splits = pipelines && this.#inFlight === undefined && calls.length >= SPLIT_MIN;
-    const results: Promise<ReadonlyMap<Call, unknown>>[] = [];
-    let previous: Request | undefined;
-    for (const part of splits ? [calls.slice(0, half), calls.slice(half)] : [calls]) {
-      previous = this.#inFlight;
-      const { errors } = this.#start(part, previous);
-      for (const _ of part) results.push(errors);
-    }
-    await (pipelines ? previous : this.#inFlight)?.errors;
-    return calls.map(async (call, index) => {
-      const errors = await results[index]!;
-      if (errors.has(call)) throw errors.get(call);
+    const previous = this.#inFlight;
+    const { errors } = this.#start(calls, previous);
+    await (this.#log.store.pipelines ? previous?.errors : errors);
+    return calls.map(async (call) => {
+      const failed = await errors;
+      if (failed.has(call)) throw failed.get(call);
       return undefined;
     });
   }
