@@ -114,24 +114,6 @@ test('a backend without queues has no such section', async () => {
   expect((await send({ api: 'view', section: 'queues' })).status).toBe(404);
 });
 
-test('a stream shows the lag and error of each group, and a stopped group can be continued', async () => {
-  const orders = shared.stream<number>('orders');
-  await orders.append([1, 2].map((body) => ({ key: 'ann', body })));
-  const consumer = orders.consume('mail', () => Promise.reject(new Error('no mail')), { attemptsMax: 1 });
-  await expect.poll(() => orders.groups()).toMatchObject([{ stopped: 1 }]);
-  await consumer.stop();
-  const mail = { stream: 'orders', group: 'mail' };
-  const act = async (action: string, more: Params = {}): Promise<number> =>
-    (await send({ api: 'action', section: 'streams', action, ...mail, ...more })).status;
-  expect((await tableOf('streams')).rows[0]!.cells.slice(3)).toMatchObject([{ count: 2 }, { count: 1 }]);
-  expect((await tableOf('streams', { stream: 'orders' })).rows[0]!.cells.at(-1)).toMatchObject({ text: 'no mail' });
-  expect((await tableOf('streams', mail)).rows[0]!.cells[1]).toMatchObject({ text: 'Stopped' });
-  expect([await act('skip'), await act('skip'), await act('seek', { to: 'soon' })]).toEqual([200, 409, 400]);
-  expect([await act('seek', { to: 'latest', group: 'gone' }), await act('seek', { to: 'latest' })]).toEqual([404, 200]);
-  expect(await orders.groups()).toMatchObject([{ name: 'mail', lag: 0 }]);
-  expect(JSON.stringify(await viewOf('streams', { stream: 'orders/dead/mail' }))).toContain('no mail');
-});
-
 describe('large queues', () => {
   test('pages cover every job once, and a search finds a job by its payload or id', async () => {
     const ids = await shared.queue('emails').addMany(Array.from({ length: 60 }, (_, i) => ({ data: `User ${i}.` })));

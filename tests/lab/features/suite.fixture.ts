@@ -1,4 +1,5 @@
 /** The server side of every page and action, as a suite for any backend. */
+
 import type { Coordinator } from 'quorate/engines';
 import { afterAll, beforeAll, test } from 'vitest';
 import { ACTORS } from './actors.fixture.ts';
@@ -6,6 +7,7 @@ import { BACKGROUND } from './background.fixture.ts';
 import { Operator } from './operator.fixture.ts';
 import { OUTBOXES } from './outboxes.fixture.ts';
 import { QUEUES } from './queues.fixture.ts';
+import { STREAMS } from './streams.fixture.ts';
 
 export const QUIET = { onWarning: () => {}, handleSignals: false };
 
@@ -15,7 +17,7 @@ export function describeDashboard(open: () => Promise<Coordinator<unknown>>, { h
     shared = (await open()) as Coordinator;
   });
   afterAll(() => shared?.close({ timeoutMs: 0 }));
-  const scenarios = Object.entries({ ...QUEUES, ...BACKGROUND, ...ACTORS, ...(hasOutboxes && OUTBOXES) });
+  const scenarios = Object.entries({ ...QUEUES, ...STREAMS, ...BACKGROUND, ...ACTORS, ...(hasOutboxes && OUTBOXES) });
   for (const [index, [title, run]] of scenarios.entries())
     test.concurrent(title, ({ expect }) => run({ shared, operator: new Operator(shared), name: `s${index}x`, expect }));
 }

@@ -9,7 +9,7 @@ import { queuesSection } from './queues/section.ts';
 import { sagasSection } from './sagas.ts';
 import { schedulesSection } from './schedules.ts';
 import { servicesSection } from './services.ts';
-import { streamsSection } from './streams.ts';
+import { streamsSection } from './streams/section.ts';
 import { workflowsSection } from './workflows/section.ts';
 
 /** Returns the sections of one dashboard, in the order of its navigation. */

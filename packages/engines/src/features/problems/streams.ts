@@ -7,11 +7,11 @@ export const streamsCheck: Check = {
   async run({ context, timeoutMs }) {
     const streams = new Map((await listStreams(context, timeoutMs)).map((stream) => [stream.name, stream]));
     return [...streams.values()].flatMap(({ name, groups }) =>
-      groups.map(({ name: part, position, lag, lagMs, stopped, error }): Finding => {
+      groups.map(({ name: part, position, lag, lagMs, stopped, paused, error }): Finding => {
         const dead = streams.get(`${name}/dead/${part}`);
         // The application may handle dead letters with a group of their own.
         const unhandled = Math.min(dead?.events ?? 0, ...(dead?.groups ?? []).map((group) => group.lag));
-        const late = stopped === 0 && lagMs > LATE_MS ? lag : 0;
+        const late = stopped === 0 && !paused && lagMs > LATE_MS ? lag : 0;
         return {
           name,
           part,
@@ -19,6 +19,7 @@ export const streamsCheck: Check = {
           symptoms: [
             ...symptom('error', 'stuck', stopped, ['stopped partition'], error),
             ...symptom('error', 'dead-letters', unhandled, ['dead letter']),
+            ...symptom('warning', 'paused', paused ? lag : 0, ['event', 'waiting while paused']),
             ...symptom('warning', 'late', late, ['event', `waiting, the oldest ${LATE}`]),
           ],
         };

@@ -6,6 +6,7 @@ import { randomId } from '../../runtime/random-id.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFunction, checkKnown } from '../../runtime/validation/arguments.ts';
+import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
@@ -217,6 +218,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     );
     // Otherwise an append that follows this call would usually be stored before the group, which would never get it.
     if (settings.from === 'latest') appender.waitFor(consumer.started);
+    const task = { kind: 'consumer', name: this.name, part: group } as const;
+    context.state(ProcessDirectory).addTask(consumer.stopping, () => task);
     return stopOnAbort(context, options.signal, consumer);
   }
 

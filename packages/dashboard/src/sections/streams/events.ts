@@ -1,0 +1,78 @@
+/** The events of a stream, or the dead letters of a group. */
+import type { Stream, StreamEvent } from '@quorate/engines';
+import { notFound } from '../../section.ts';
+import type { Block, Field, Params, Row, Table } from '../../views.ts';
+import { integerIn, timeIn } from '../inputs.ts';
+import { PAGE_ROWS } from '../paging.ts';
+import { count, errorBlock, errorExcerpt, exactTime, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
+
+const FILTERS: readonly Field[] = [
+  { name: 'key', label: 'Key' },
+  { name: 'from', label: 'Up to position or time', isTime: true },
+];
+
+function startIn(params: Params): number | Date | undefined {
+  if (params['page'] !== undefined) return integerIn(params, 'page');
+  if (params['from'] === undefined) return undefined;
+  return /^\d{4}-/.test(params['from']) ? timeIn(params['from']) : integerIn(params, 'from');
+}
+
+/**
+ * Lists events, latest first. The cursor of a page is the position at which it starts.
+ *
+ * @param here The parameters of the view, to which the link to an event adds its position.
+ */
+export async function eventsTable(stream: Stream, title: string, here: Params, params: Params): Promise<Table> {
+  const { key } = params;
+  const from = startIn(params);
+  const { events, next } = await stream.browse({ key, from, reverse: true, limit: PAGE_ROWS });
+  const newer =
+    from === undefined
+      ? []
+      : (await stream.browse({ key, from: (events[0]?.position ?? 0) + 1, limit: PAGE_ROWS })).events;
+  const hasFailures = events.some(({ failure }) => failure !== undefined);
+  const rowOf = ({ position, time: at, key, body, failure }: StreamEvent): Row => ({
+    id: String(position),
+    cells: [
+      link(String(position), { ...here, event: String(position) }),
+      exactTime(at),
+      link(key, { ...here, key }),
+      jsonExcerpt(body),
+      ...(hasFailures ? [count(failure?.position), errorExcerpt(failure?.error)] : []),
+    ],
+  });
+  return {
+    kind: 'table',
+    title,
+    filters: FILTERS,
+    columns: ['Position', 'Time', 'Key', 'Body', ...(hasFailures ? ['Original position', 'Error'] : [])],
+    rows: events.map(rowOf),
+    empty: { title: (key ?? from) === undefined ? `No ${title.toLowerCase()}` : 'Nothing matches' },
+    pageParam: 'page',
+    next: next?.toString(),
+    previous: newer.at(-1)?.position.toString(),
+  };
+}
+
+/** @param original The stream from which a dead letter has come. */
+export async function eventBlocks(stream: Stream, params: Params, original: string): Promise<Block[]> {
+  const position = integerIn(params, 'event', 1);
+  const [event] = (await stream.browse({ from: position, limit: 1 })).events;
+  if (event?.position !== position)
+    throw notFound(`There is no event at position ${position}. Retention may have deleted it.`);
+  const { failure, version } = event;
+  const source = failure && link(String(failure.position), { stream: original, event: String(failure.position) });
+  const facts = [
+    ['Key', event.key],
+    ['Id', event.id],
+    ['Time', time(event.time)],
+    ['Partition', String(event.partition)],
+    ...(version === undefined ? [] : [['Version', count(version)] as const]),
+    ...(source === undefined ? [] : [['Original position', source] as const]),
+  ] as const;
+  return [
+    { kind: 'facts', facts },
+    ...errorBlock('Error', failure?.error, failure?.errorDetails),
+    ...jsonBlock('Body', event.body),
+  ];
+}

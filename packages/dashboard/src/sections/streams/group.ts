@@ -1,0 +1,160 @@
+/** The views of a consumer group and of its dead letters. */
+import type { StreamBlockedPartition, StreamGroupStatus, StreamPartitionStatus } from '@quorate/engines';
+import type { Action, Badge, Params, Table, View } from '../../views.ts';
+import { pageBy } from '../paging.ts';
+import { badge, count, duration, errorBlock, errorExcerpt, jsonExcerpt, link, time } from '../values.ts';
+import { eventBlocks, eventsTable } from './events.ts';
+import { type SelectedGroup, TITLE } from './selection.ts';
+
+const STATES: Readonly<Record<StreamPartitionStatus['state'], Badge>> = {
+  idle: badge('Idle', 'neutral'),
+  running: badge('Running', 'good'),
+  retrying: badge('Retrying', 'warning'),
+  stopped: badge('Stopped', 'bad'),
+  behind: badge('Missed events', 'bad'),
+};
+
+/** The last error of a group stays stored after its event has been handled or skipped. */
+export const isFailing = ({ stopped, partitions }: StreamGroupStatus): boolean =>
+  stopped > 0 || partitions.some(({ failures }) => failures > 0);
+
+export const groupBadges = ({ paused }: StreamGroupStatus): Badge[] => (paused ? [badge('Paused', 'warning')] : []);
+
+export async function groupView({ stream, group }: SelectedGroup, params: Params): Promise<View> {
+  const here = { stream: stream.name, group: group.name };
+  const blocked = isFailing(group) ? await stream.blocked(group.name) : [];
+  const dead = (await stream.deadLetters(group.name).status())?.events ?? 0;
+  const stats = [
+    { label: 'Position', value: count(group.position) },
+    { label: 'Lag', value: count(group.lag) },
+    { label: 'Stopped partitions', value: count(group.stopped, 'bad') },
+    { label: 'Dead letters', value: count(dead, 'bad'), to: { ...here, show: 'dead' } },
+    ...(group.errorAt === undefined ? [] : [{ label: 'Last error', value: time(group.errorAt) }]),
+  ];
+  return {
+    title: group.name,
+    trail: [link(TITLE, {}), link(stream.name, { stream: stream.name })],
+    badges: groupBadges(group),
+    actions: [
+      { label: group.paused ? 'Resume' : 'Pause', name: group.paused ? 'resume' : 'pause', params: here },
+      {
+        label: 'Seek',
+        name: 'seek',
+        params: here,
+        confirm: `Move ${group.name} to another place in ${stream.name}?`,
+        fields: [{ name: 'to', label: 'earliest, latest, a position or a time', isRequired: true, isTime: true }],
+        hasPreview: true,
+      },
+    ],
+    blocks: [
+      { kind: 'stats', stats },
+      ...(blocked.length === 0 ? [] : [blockedTable(blocked, here, params)]),
+      ...errorBlock('Last error', group.error, group.errorDetails, !isFailing(group)),
+      partitionsTable(group, params),
+    ],
+  };
+}
+
+function blockedTable(blocked: readonly StreamBlockedPartition[], here: Params, params: Params): Table {
+  const { items, footer } = pageBy('blocked', blocked, params);
+  return {
+    kind: 'table',
+    title: 'Events that block a partition',
+    columns: ['Position', 'State', 'Key', 'Body', 'Failures', 'Error'],
+    rows: items.map((each) => {
+      const event = each.state === 'behind' ? undefined : each.event;
+      const position = event && String(event.position);
+      return {
+        id: `${each.partition} ${position}`,
+        cells: [
+          position === undefined
+            ? `Partition ${each.partition}`
+            : link(position, { stream: here['stream']!, event: position }),
+          STATES[each.state],
+          event?.key ?? null,
+          jsonExcerpt(event?.body),
+          count(each.failures, 'bad'),
+          errorExcerpt(each.error),
+        ],
+        actions: blockedActions(each, here),
+      };
+    }),
+    empty: { title: 'Nothing is blocked' },
+    actions: blocked.length > 1 ? [{ label: 'Retry all', name: 'redrive', params: here }] : [],
+    ...footer,
+  };
+}
+
+function blockedActions({ state, partition, event, error }: StreamBlockedPartition, here: Params): Action[] {
+  if (state === 'behind') {
+    const confirm = `Continue without the events that retention has deleted? ${error}`;
+    return [{ label: 'Skip', name: 'skip-missed', params: { ...here, partition: String(partition) }, confirm }];
+  }
+  if (event === undefined || state === 'running') return [];
+  const params = { ...here, position: String(event.position) };
+  const retry = { label: 'Retry now', name: 'redrive', params };
+  const facts = [
+    ['Position', count(event.position)],
+    ['Key', event.key],
+    ['Body', jsonExcerpt(event.body)],
+    ['Error', errorExcerpt(error)],
+  ] as const;
+  const confirm = 'Continue without this event? It becomes a dead letter.';
+  return state === 'stopped' ? [retry, { label: 'Skip', name: 'skip', params, confirm, facts }] : [retry];
+}
+
+function partitionsTable({ partitions }: StreamGroupStatus, params: Params): Table {
+  const { items, footer } = pageBy(
+    'page',
+    partitions.toSorted((a, b) => b.lag - a.lag),
+    params,
+  );
+  return {
+    kind: 'table',
+    title: 'Partitions, by lag',
+    columns: ['Partition', 'State', 'Lag', 'Behind by', 'Failures', 'Last failure'],
+    rows: items.map(({ partition, state, lag, lagMs, failures, errorAt }) => ({
+      id: String(partition),
+      cells: [
+        String(partition),
+        STATES[state],
+        count(lag),
+        duration(lagMs || undefined),
+        count(failures, 'bad'),
+        time(errorAt),
+      ],
+    })),
+    empty: { title: 'No partitions' },
+    ...footer,
+  };
+}
+
+export async function deadLettersView({ stream, group }: SelectedGroup, params: Params): Promise<View> {
+  const ofGroup = { stream: stream.name, group: group.name };
+  const here = { ...ofGroup, show: 'dead' };
+  const trail = [link(TITLE, {}), link(stream.name, { stream: stream.name }), link(group.name, ofGroup)];
+  const letters = stream.deadLetters(group.name);
+  if (params['event'] !== undefined) {
+    const blocks = await eventBlocks(letters, params, stream.name);
+    return { title: params['event'], trail: [...trail, link('Dead letters', here)], blocks };
+  }
+  const status = await letters.status();
+  if (status === undefined || status.events === 0) {
+    const empty = { title: 'No dead letters', hint: 'An event appears here when the group has skipped it.' };
+    return {
+      title: 'Dead letters',
+      trail,
+      blocks: [{ kind: 'table', title: 'Dead letters', columns: [], rows: [], empty }],
+    };
+  }
+  const remove: Action = {
+    label: 'Delete all',
+    name: 'delete-dead',
+    params: { ...ofGroup, seen: String(status.position) },
+    confirm: `Delete all dead letters of ${group.name} permanently?`,
+    facts: [['Dead letters', count(status.events)]],
+  };
+  // A group that handles the dead letters would be deleted with them.
+  const actions = status.groups.length === 0 ? [remove] : [];
+  return { title: 'Dead letters', trail, actions, blocks: [await eventsTable(letters, 'Dead letters', here, params)] };
+}

@@ -1,0 +1,118 @@
+import type { Matches, Section, Shared } from '../../section.ts';
+import type { Params, Row, Table, View } from '../../views.ts';
+import { pageBy, pageOf } from '../paging.ts';
+import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
+import { count, duration, errorExcerpt, group, jsonExcerpt, link } from '../values.ts';
+import { ACTIONS, PREVIEWS } from './actions.ts';
+import { eventBlocks, eventsTable } from './events.ts';
+import { deadLettersView, groupBadges, groupView, isFailing } from './group.ts';
+import { groupIn, type SelectedStream, streamIn, TITLE } from './selection.ts';
+
+export const streamsSection: Section = {
+  id: 'streams',
+  title: TITLE,
+  isSupported: ({ backend }) => backend.streams !== undefined,
+  async view(shared, params) {
+    if (params['stream'] === undefined) return { title: TITLE, blocks: [await streamsTable(shared, params)] };
+    if (params['group'] === undefined) return streamView(await streamIn(shared, params), params);
+    return (params['show'] === 'dead' ? deadLettersView : groupView)(await groupIn(shared, params), params);
+  },
+  previews: PREVIEWS,
+  actions: ACTIONS,
+  async find(shared, term) {
+    const names = await streamNames(shared);
+    const events = await findInEach(names, 'streams', (name) => findEvents(shared, name, term));
+    return merged(
+      events,
+      findNames(names, term, 'Stream', (stream) => ({ stream })),
+    );
+  },
+};
+
+/** The dead letters of a group are a stream too, which is shown with that group. */
+const streamNames = async ({ admin }: Shared): Promise<string[]> =>
+  (await admin.streamNames()).filter((name) => !name.includes('/dead/'));
+
+async function findEvents(shared: Shared, stream: string, key: string): Promise<Matches> {
+  const { events, next } = await shared.stream(stream).browse({ key, reverse: true, limit: MATCHES_MAX });
+  return {
+    matches: events.map(({ position, time, body }) => ({
+      type: 'Event',
+      name: `Position ${position}`,
+      to: { stream, event: String(position) },
+      within: stream,
+      at: time,
+      detail: jsonExcerpt(body),
+    })),
+    more: next === undefined ? [] : [{ text: `All events of ${stream} with this key`, to: { stream, key } }],
+  };
+}
+
+async function streamsTable(shared: Shared, params: Params): Promise<Table> {
+  const { items, footer } = pageOf(await streamNames(shared), params, (name) => [name]);
+  const rows: Row[] = [];
+  // One at a time, because the pool is the application's.
+  for (const name of items) {
+    const { events = 0, groups = [] } = (await shared.stream(name).status()) ?? {};
+    const lag = Math.max(0, ...groups.map(({ lag }) => lag));
+    const stopped = groups.reduce((sum, { stopped }) => sum + stopped, 0);
+    rows.push({
+      id: name,
+      cells: [link(name, { stream: name }), count(events), count(groups.length), count(lag), count(stopped, 'bad')],
+    });
+  }
+  return {
+    kind: 'table',
+    title: 'Event streams',
+    search: 'Search by name',
+    columns: ['Stream', 'Events', 'Groups', 'Largest lag', 'Stopped partitions'],
+    rows,
+    empty: { title: 'No streams', hint: 'A stream appears here when it is first used.' },
+    ...footer,
+  };
+}
+
+async function streamView({ stream, status }: SelectedStream, params: Params): Promise<View> {
+  const { name, events, position, partitions, groups } = status;
+  const here = { stream: name };
+  if (params['event'] !== undefined) {
+    const trail = [link(TITLE, {}), link(name, here)];
+    return { title: params['event'], trail, blocks: await eventBlocks(stream, params, name) };
+  }
+  const { items, footer } = pageBy('groups', groups, params);
+  const rows: Row[] = [];
+  for (const each of items) {
+    const to = { ...here, group: each.name };
+    const dead = (await stream.deadLetters(each.name).status())?.events ?? 0;
+    rows.push({
+      id: each.name,
+      cells: [
+        group(link(each.name, to), ...groupBadges(each)),
+        count(each.position),
+        count(each.lag),
+        duration(each.lagMs || undefined),
+        count(each.stopped, 'bad'),
+        dead === 0 ? count(0) : link(dead.toLocaleString('en'), { ...to, show: 'dead' }),
+        isFailing(each) ? errorExcerpt(each.error) : null,
+      ],
+    });
+  }
+  const groupsTable: Table = {
+    kind: 'table',
+    title: 'Groups',
+    columns: ['Group', 'Position', 'Lag', 'Behind by', 'Stopped partitions', 'Dead letters', 'Error'],
+    rows,
+    empty: { title: 'No groups', hint: 'A group appears here when its first consumer starts.' },
+    ...footer,
+  };
+  const stats = Object.entries({ Events: events, 'Last position': position, Partitions: partitions });
+  return {
+    title: name,
+    trail: [link(TITLE, {})],
+    blocks: [
+      { kind: 'stats', stats: stats.map(([label, value]) => ({ label, value: count(value) })) },
+      groupsTable,
+      await eventsTable(stream, 'Events', here, params),
+    ],
+  };
+}
