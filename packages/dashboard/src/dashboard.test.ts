@@ -198,51 +198,6 @@ test('an actor is found through its type, shows its failing message, and can be 
   expect((await send({ api: 'view', section: 'actors', ...actor })).status).toBe(404);
 }, 60_000);
 
-test('a run shows its timeline and its child, and can be signalled, redriven and cancelled', async () => {
-  const shipping = shared.workflow('shipping', (wf) => wf.receive('never'));
-  const orders = shared.workflow('orders', async (wf, ms: number) => {
-    const reserve = ({ attempt }: { attempt: number }): unknown => attempt > 1 || Promise.reject(new Error('busy'));
-    await wf.step('reserve', reserve, { retryDelayMs: () => 0 });
-    await wf.sleep('pause', ms);
-    return wf.child((await wf.receive<{ item: string }>('payment')).item, shipping, undefined);
-  });
-  for (const each of [orders, shipping]) each.work();
-  await Promise.all([orders.start('7', 0), orders.start('8', null as never)]);
-  const run = { workflow: 'orders', run: '7' };
-  const act = async (action: string, params: Params): Promise<number> =>
-    (await send({ api: 'action', section: 'workflows', action, ...params })).status;
-  const timeline = async (): Promise<unknown[]> =>
-    (await tableOf('workflows', run)).rows.map(({ cells }) => cells.slice(1, 4));
-  await expect.poll(timeline, { timeout: 20_000 }).toMatchObject([
-    ['step', 'reserve', { text: 'Done' }],
-    ['attempt 1', 'reserve', { text: 'Failed' }],
-    ['sleep', 'pause', { text: 'Done' }],
-    ['receive', 'payment', { text: 'Waiting' }],
-  ]);
-  const signal = { ...run, signal: 'payment' };
-  expect([
-    await act('signal', { ...signal, value: '{' }),
-    await act('signal', { ...signal, value: '{"item":"lamp"}' }),
-  ]).toEqual([400, 200]);
-  await expect
-    .poll(timeline, { timeout: 20_000 })
-    .toContainEqual([
-      'child',
-      { kind: 'link', text: 'lamp', to: { workflow: 'shipping', run: 'orders/7/lamp' } },
-      expect.anything(),
-    ]);
-  expect((await tableOf('workflows')).rows.map(({ id }) => id)).toEqual(['orders', 'shipping']);
-  expect((await tableOf('workflows', { workflow: 'orders' })).rows).toMatchObject([
-    { id: '8', actions: [{ name: 'redrive' }] },
-  ]);
-  expect((await tableOf('workflows', { workflow: 'orders', search: '7' })).rows).toMatchObject([{ id: '7' }]);
-  expect([await act('redrive', run), await act('redrive', { ...run, run: '8' }), await act('cancel', run)]).toEqual([
-    409, 200, 200,
-  ]);
-  await expect(orders.result('7')).rejects.toMatchObject({ reason: 'run-cancelled' });
-  expect([await act('terminate', run), (await viewOf('workflows', run)).actions]).toEqual([409, []]);
-}, 60_000);
-
 test('a signal is not stored in plain text in a run that has a codec', async () => {
   const codec = { encode: btoa, decode: atob };
   const encoding = new Coordinator(shared.backend, shared.context.env, undefined, { codec });
@@ -258,7 +213,7 @@ test('a signal is not stored in plain text in a run that has a codec', async () 
     signal: 'card',
   };
   expect((await send({ ...signal, value: '"4242"' })).status).toBe(409);
-  expect((await send(signal)).status).toBe(200);
+  expect((await send({ ...signal, value: 'true' })).status).toBe(200);
   expect((await orders.get('7'))?.signals).toMatchObject([{ value: true }]);
 });
 

@@ -37,5 +37,10 @@ export function fullText(view: View, digest: string): string {
     return excerpt;
   });
   if (found === undefined) throw notFound('This view no longer has the value. Only its beginning is shown.');
-  return found.kind === 'code' && /^[[{]/.test(found.text) ? indented(found.text) : found.text;
+  try {
+    return found.kind === 'code' && /^[[{]/.test(found.text) ? indented(found.text) : found.text;
+  } catch {
+    // It only begins like JSON.
+    return found.text;
+  }
 }

@@ -51,7 +51,8 @@ export const QUEUES: Scenarios = {
 
   async 'Run now says which job of its key is ahead'({ shared, operator, name, expect }) {
     const queue = shared.queue(name);
-    for (const id of ['first', 'second']) await queue.add(id, { id, key: 'ann', delayMs: HOUR_MS });
+    for (const id of ['first', 'second']) await queue.add(id, { id, key: `${name}-ann`, delayMs: HOUR_MS });
+    expect((await operator.open('search', { search: `${name}-ann` })).lines()).toHaveLength(2);
     const delayed = await operator.open('queues', { queue: name, state: 'delayed' });
     expect((await delayed.button('Run now', 'second').click()).message).toContain('Job first has the same key');
     expect((await operator.open('queues', { queue: name, job: 'second' })).text).toContain(

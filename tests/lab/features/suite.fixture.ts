@@ -8,6 +8,7 @@ import { Operator } from './operator.fixture.ts';
 import { OUTBOXES } from './outboxes.fixture.ts';
 import { QUEUES } from './queues.fixture.ts';
 import { STREAMS } from './streams.fixture.ts';
+import { WORKFLOWS } from './workflows.fixture.ts';
 
 export const QUIET = { onWarning: () => {}, handleSignals: false };
 
@@ -17,7 +18,14 @@ export function describeDashboard(open: () => Promise<Coordinator<unknown>>, { h
     shared = (await open()) as Coordinator;
   });
   afterAll(() => shared?.close({ timeoutMs: 0 }));
-  const scenarios = Object.entries({ ...QUEUES, ...STREAMS, ...BACKGROUND, ...ACTORS, ...(hasOutboxes && OUTBOXES) });
+  const scenarios = Object.entries({
+    ...QUEUES,
+    ...WORKFLOWS,
+    ...STREAMS,
+    ...BACKGROUND,
+    ...ACTORS,
+    ...(hasOutboxes && OUTBOXES),
+  });
   for (const [index, [title, run]] of scenarios.entries())
     test.concurrent(title, ({ expect }) => run({ shared, operator: new Operator(shared), name: `s${index}x`, expect }));
 }

@@ -126,9 +126,9 @@ function changeAll(
   });
 }
 
-async function setPaused(queue: Queue, isPaused: boolean): Promise<void> {
+export async function setPaused(queue: Queue, isPaused: boolean, title: string = queue.name): Promise<void> {
   if ((await queue.counts({ limit: 1 })).isPaused === isPaused)
-    throw conflict(`${queue.name} has been ${isPaused ? 'paused' : 'resumed'} already.`);
+    throw conflict(`${title} has been ${isPaused ? 'paused' : 'resumed'} already.`);
   await (isPaused ? queue.pause() : queue.resume());
 }
 

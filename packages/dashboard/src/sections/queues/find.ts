@@ -1,12 +1,29 @@
-import type { Queue } from '@quorate/engines';
+import type { Queue, QueueJobInfo } from '@quorate/engines';
 import type { Matches } from '../../section.ts';
+import { MATCHES_MAX } from '../search.ts';
 import { errorExcerpt, jsonExcerpt } from '../values.ts';
 import { stateBadge } from './jobs.ts';
 
-/** Finds the job of a queue that has this id. */
+const VALUE_MAX_BYTES = 4096;
+/** No index has the keys of finished jobs, so only the latest of these are searched. */
+const FINISHED_JOBS_MAX = 500;
+
+/** Finds the job of a queue that has this id, and the jobs that have this key. */
 export async function findJobs(queue: Queue, term: string): Promise<Matches> {
-  const job = await queue.get(term);
-  const jobs = job === undefined ? [] : [job];
+  const exact = await queue.get(term);
+  const jobs: QueueJobInfo[] = exact === undefined ? [] : [exact];
+  const more: NonNullable<Matches['more']>[number][] = [];
+  for (const state of ['running', 'waiting', 'delayed', 'dead', 'completed'] as const) {
+    const isIndexed = state !== 'dead' && state !== 'completed';
+    const options = isIndexed
+      ? { key: term, limit: MATCHES_MAX, valueMaxBytes: VALUE_MAX_BYTES }
+      : { limit: FINISHED_JOBS_MAX, valueMaxBytes: 0 };
+    const page = await queue.list(state, options);
+    const found = page.jobs.filter(({ key }) => key === term);
+    jobs.push(...found.slice(0, MATCHES_MAX));
+    if (page.next !== undefined || found.length > MATCHES_MAX)
+      more.push({ text: `The other ${state} jobs of ${queue.name}`, to: { queue: queue.name, state, search: term } });
+  }
   return {
     matches: jobs.map((job) => ({
       type: 'Job',
@@ -15,7 +32,8 @@ export async function findJobs(queue: Queue, term: string): Promise<Matches> {
       within: queue.name,
       state: stateBadge(job),
       at: job.finishedAt ?? job.addedAt,
-      detail: errorExcerpt(job.error) ?? jsonExcerpt(job.data),
+      detail: errorExcerpt(job.error) ?? (job.isAbridged ? null : jsonExcerpt(job.data)),
     })),
+    more,
   };
 }

@@ -5,7 +5,7 @@ import { toJsonText } from '@quorate/engines/internal';
 const FIRST_REQUEST_JOBS = 5;
 const REQUEST_JOBS_MAX = 500;
 const SCAN_CHARACTERS_MAX = 8 * 1024 ** 2;
-const SCAN_MS_MAX = 2000;
+const SCAN_MS_MAX = 700;
 
 export interface ScannedJob extends QueueJobInfo {
   /** The payload as JSON text. */

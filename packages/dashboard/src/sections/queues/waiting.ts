@@ -1,7 +1,7 @@
 import type { Queue, QueueJobInfo } from '@quorate/engines';
 
-/** How many jobs of each state are searched for one with the same key. */
-const SEARCHED_JOBS = 500;
+/** How many jobs of the key are read in each state. */
+const SEARCHED_JOBS = 100;
 
 /** Explains what keeps a job that is due from starting. Returns undefined if nothing is known to. */
 export async function whyWaiting(queue: Queue, { id, key, addedAt }: QueueJobInfo): Promise<string | undefined> {
@@ -9,8 +9,8 @@ export async function whyWaiting(queue: Queue, { id, key, addedAt }: QueueJobInf
     return 'The queue is paused, so the job starts only after you resume it.';
   if (key !== undefined)
     for (const state of ['running', 'delayed'] as const) {
-      const { jobs } = await queue.list(state, { limit: SEARCHED_JOBS, valueMaxBytes: 0 });
-      const ahead = jobs.find((other) => other.key === key && other.id !== id && other.addedAt <= addedAt);
+      const { jobs } = await queue.list(state, { key, limit: SEARCHED_JOBS, valueMaxBytes: 0 });
+      const ahead = jobs.find((other) => other.id !== id && other.addedAt <= addedAt);
       if (ahead !== undefined)
         return `Job ${ahead.id} has the same key and is ${state}. Unless the key allows several jobs at once, this one starts after it.`;
     }

@@ -1,154 +1,146 @@
-/** The view of one run, with its timeline. */
-import type {
-  WorkflowRunInfo,
-  WorkflowRunState,
-  WorkflowRunSummary,
-  WorkflowRuns,
-  WorkflowStepInfo,
-} from '@quorate/engines';
-import type { Action, Badge, Block, Params, Row, Table, View } from '../../views.ts';
-import { pageOf } from '../paging.ts';
-import { badge, elapsed, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
+/** The view of one run. */
+import type { WorkflowRunInfo, WorkflowRunSummary } from '@quorate/engines';
+import { required, type Shared } from '../../section.ts';
+import type { Action, Block, Fact, Params, View } from '../../views.ts';
+import { pageBy } from '../paging.ts';
+import { serverTime } from '../server-time.ts';
+import { badge, count, errorBlock, group, jsonBlock, jsonExcerpt, link, notice, time } from '../values.ts';
+import { labelOf, rewindable, workflowOf } from './actions.ts';
+import { childrenBlocks } from './children.ts';
+import { outputBlocks } from './output.ts';
+import { isActive, isFinished, STATES, seenOf, TITLE } from './states.ts';
+import { isOpen, timeline } from './timeline.ts';
 
-export const TITLE = 'Workflows';
-/** The waits, the signals, and the failed attempts of each step that are shown. */
-const SHOWN_MAX = 20;
+/** The latest calls that the dialog offers as the place to rewind to. */
+const REWIND_OPTIONS_MAX = 500;
 
-export const STATES: Readonly<Record<WorkflowRunState, Badge>> = {
-  queued: badge('Queued', 'neutral'),
-  running: badge('Running', 'neutral'),
-  waiting: badge('Waiting', 'neutral'),
-  stuck: badge('Stuck', 'bad'),
-  completed: badge('Completed', 'good'),
-  failed: badge('Failed', 'bad'),
-  cancelled: badge('Cancelled', 'warning'),
-  terminated: badge('Terminated', 'warning'),
-};
-
-const STEP_STATES: Readonly<Record<WorkflowStepInfo['state'], Badge>> = {
-  running: badge('Running', 'neutral'),
-  waiting: badge('Waiting', 'neutral'),
-  retrying: badge('Retrying', 'warning'),
-  done: badge('Done', 'good'),
-  'timed-out': badge('Timed out', 'warning'),
-  failed: badge('Failed', 'bad'),
-  abandoned: badge('Abandoned', 'neutral'),
-};
-
-const isOpen = ({ state }: WorkflowStepInfo): boolean =>
-  state === 'running' || state === 'waiting' || state === 'retrying';
-
-export async function runView(workflow: WorkflowRuns, id: string, params: Params): Promise<View> {
+export async function runView(shared: Shared, params: Params): Promise<View> {
+  const workflow = workflowOf(shared, params);
   const { name } = workflow;
-  const heading = { title: `${name}: ${id}`, trail: [link(TITLE, {}), link(name, { workflow: name })] };
+  const id = required(params, 'run');
+  const heading = { title: id, trail: [link(TITLE, {}), link(name, { workflow: name })] };
   const run = await workflow.get(id);
-  if (run === undefined) {
-    const text = 'This run does not exist. Finished runs are deleted after their retention period.';
-    return { ...heading, blocks: [{ kind: 'notice', tone: 'neutral', text }] };
-  }
-  const { parent, steps } = run;
-  const open = steps.filter(isOpen);
-  const facts = [
-    [
-      'At',
-      open.length === 0
-        ? null
-        : `${open[0]!.type} ${open[0]!.name}${open.length > 1 ? ` and ${open.length - 1} more` : ''}`,
-    ],
-    ['Started', time(run.startedAt)],
-    ['Finished', time(run.finishedAt)],
-    ['Version', String(run.version)],
-    ['Key', run.key ?? null],
-    [
-      'Parent',
-      parent === undefined
-        ? null
-        : link(`${parent.workflow}: ${parent.id}`, { workflow: parent.workflow, run: parent.id }),
-    ],
-  ] as const;
-  const isCancelling = run.cancelledAt !== undefined && runActions(name, run).length > 0;
-  const lastFailure =
-    run.errorDetails === undefined ? open.findLast(({ failures }) => failures.length > 0)?.failures.at(-1) : undefined;
+  if (run === undefined)
+    return {
+      ...heading,
+      blocks: [notice('This run does not exist. Finished runs are deleted after their retention period.', 'neutral')],
+    };
+  const isCancelling = run.cancelledAt !== undefined && !isFinished(run.state);
+  const failing = run.steps.findLast((step) => isOpen(step) && step.failures.length > 0);
+  const lastFailure = run.errorDetails === undefined ? failing?.failures.at(-1) : undefined;
   return {
     ...heading,
     badges: [STATES[run.state], ...(isCancelling ? [badge('Cancellation requested', 'warning')] : [])],
-    actions: runActions(name, run, open.find(({ type }) => type === 'receive')?.name),
+    actions: [...redriveActions(name, run), ...rewindActions(name, run), ...otherActions(name, run)],
+    isLive: run.state === 'running',
     blocks: [
-      { kind: 'facts', facts },
+      { kind: 'facts', facts: factsOf(name, run) },
       ...errorBlock('Error', run.error, run.errorDetails),
       ...errorBlock('Last failed attempt', lastFailure?.error.message, lastFailure?.error),
-      timeline(run, params),
-      ...signals(run),
+      timeline(run, await serverTime(shared), params),
+      ...jsonBlock('Progress', run.progress),
+      ...(await outputBlocks(workflow, id, params)),
+      ...(await childrenBlocks(shared, run, params)),
+      ...signals(run, params),
       ...jsonBlock('Input', run.input),
       ...jsonBlock('Result', run.result),
     ],
   };
 }
 
-function timeline({ steps, isTruncated }: WorkflowRunInfo, params: Params): Table {
-  const { items, footer } = pageOf([...steps.entries()], params, ([, { name, state, type }]) => [name, state, type]);
-  return {
-    kind: 'table',
-    title: isTruncated ? 'The beginning of the timeline' : 'Timeline',
-    search: 'Search by name, type or state',
-    columns: ['Time', 'Type', 'Name', 'State', 'Duration', 'Due', 'Result or error'],
-    rows: items.flatMap(([position, step]) => rowsOf(step, position)),
-    empty: { title: 'Nothing has been recorded yet' },
-    ...footer,
-  };
-}
-
-/** One row for the call, followed by one for each of its failed attempts. */
-function rowsOf(step: WorkflowStepInfo, position: number): Row[] {
-  const { type, name, child, state, failures, startedAt } = step;
-  const title = child === undefined ? name : link(name, { workflow: child.workflow, run: child.id });
-  const outcome = state === 'failed' ? errorExcerpt(failures.at(-1)?.error.message) : jsonExcerpt(step.result);
-  const cells = [
-    time(startedAt),
-    type,
-    title,
-    STEP_STATES[state],
-    elapsed(startedAt, step.finishedAt),
-    time(step.dueAt),
-    outcome,
+/** Leaves out what does not apply to the run. */
+function factsOf(workflow: string, run: WorkflowRunInfo): Fact[] {
+  const { parent, key, tags, restarts, state } = run;
+  const [first, ...others] = run.steps.filter(isOpen);
+  const facts: Fact[] = [
+    [
+      'At',
+      first === undefined
+        ? null
+        : `${first.type} ${first.name}${others.length > 0 ? ` and ${others.length} more` : ''}`,
+    ],
+    ['Started', time(run.startedAt)],
+    [state === 'stuck' ? 'Stuck since' : 'Finished', time(run.finishedAt)],
+    ['Deadline', isFinished(state) ? null : time(run.deadlineAt)],
+    ['Last redrive', time(run.redrivenAt.at(-1))],
+    ['Restarts', restarts === 0 ? null : count(restarts)],
+    ['Version', String(run.version)],
+    ['Key', key === undefined ? null : link(key, { workflow, key })],
+    ['Tags', tags.length === 0 ? null : group(...tags.map((tag) => link(tag, { workflow, tag })))],
+    [
+      'Parent',
+      parent === undefined
+        ? null
+        : link(`${parent.workflow}: ${parent.id}`, { workflow: parent.workflow, run: parent.id }),
+    ],
   ];
-  const attempts = failures.map(
-    ({ at, error }, index): Row => ({
-      id: `${position}/${index}`,
-      cells: [time(at), `attempt ${index + 1}`, name, STEP_STATES.failed, null, null, errorExcerpt(error.message)],
-    }),
-  );
-  return [{ id: String(position), cells }, ...attempts.slice(0, state === 'failed' ? -1 : undefined).slice(-SHOWN_MAX)];
+  return facts.filter(([, value]) => value !== null);
 }
 
-function signals({ signals }: WorkflowRunInfo): Block[] {
+function signals({ signals }: WorkflowRunInfo, params: Params): Block[] {
   if (signals.length === 0) return [];
-  const rows = signals.slice(0, SHOWN_MAX).map(({ sentAt, name, value }, position) => ({
+  const { items, footer } = pageBy('signals', signals, params);
+  const rows = items.map(({ sentAt, name, value, isRequest }, position) => ({
     id: String(position),
-    cells: [time(sentAt), name, jsonExcerpt(value)],
+    cells: [time(sentAt), isRequest ? group(name, badge('Request', 'neutral')) : name, jsonExcerpt(value)],
   }));
-  const note = signals.length > SHOWN_MAX ? `The first ${SHOWN_MAX} of ${signals.length}` : undefined;
   const title = 'Signals that have not been received';
-  return [{ kind: 'table', title, columns: ['Sent', 'Name', 'Value'], rows, note, empty: { title } }];
+  return [{ kind: 'table', title, columns: ['Sent', 'Name', 'Value'], rows, empty: { title }, ...footer }];
 }
 
-/** @param awaited The name of a signal that the run is waiting for. */
-export function runActions(workflow: string, { id: run, state }: WorkflowRunSummary, awaited: string = ''): Action[] {
-  if (state !== 'stuck' && state !== 'queued' && state !== 'running' && state !== 'waiting') return [];
-  const params = { workflow, run };
+const paramsOf = (workflow: string, run: WorkflowRunSummary): Params => ({ workflow, run: run.id, seen: seenOf(run) });
+
+export function redriveActions(workflow: string, run: WorkflowRunSummary): Action[] {
+  const redrive = { label: 'Redrive', name: 'redrive', params: paramsOf(workflow, run) };
+  if (run.state === 'stuck') return [redrive];
+  const confirm = `Continue ${run.id} at its failed call? Steps that were compensated run again.`;
+  return run.state === 'failed' ? [{ ...redrive, confirm }] : [];
+}
+
+function rewindActions(workflow: string, run: WorkflowRunInfo): Action[] {
+  const options = rewindable(run)
+    .slice(-REWIND_OPTIONS_MAX)
+    .map((call) => ({ value: labelOf(call), label: call.occurrence === 1 ? call.name : labelOf(call) }));
+  if (isActive(run.state) || options.length === 0) return [];
+  return [
+    {
+      label: 'Redrive from step',
+      name: 'rewind',
+      params: paramsOf(workflow, run),
+      confirm: `Run ${run.id} again from a step?`,
+      fields: [{ name: 'step', label: 'Step', options, value: options.at(-1)!.value }],
+      hasPreview: true,
+    },
+  ];
+}
+
+function otherActions(workflow: string, run: WorkflowRunInfo): Action[] {
+  const { id, state } = run;
+  const params = paramsOf(workflow, run);
+  if (isFinished(state))
+    return [
+      {
+        label: 'Delete',
+        name: 'delete',
+        params,
+        confirm: `Delete ${id} and its children permanently?`,
+        goTo: { workflow },
+      },
+    ];
+  const awaited = run.steps.find((step) => isOpen(step) && step.type === 'receive')?.name;
   const fields = [
     { name: 'signal', label: 'Name', value: awaited, isRequired: true },
-    { name: 'value', label: 'Value as JSON', value: '' },
+    { name: 'value', label: 'Value as JSON', value: 'true', isRequired: true },
   ];
+  const stuck = state === 'stuck' ? ' It is redriven for that, and stays stuck if the cause is still there.' : '';
   return [
-    ...(state === 'stuck' ? [{ label: 'Redrive', name: 'redrive', params }] : []),
-    { label: 'Send signal', name: 'signal', params, fields, confirm: `Send a signal to ${run}.` },
+    { label: 'Send signal', name: 'signal', params, fields, confirm: `Send a signal to ${id}.` },
     {
       label: 'Cancel run',
       name: 'cancel',
       params,
-      confirm: `Cancel ${run} and its children, and run their compensations?`,
+      confirm: `Cancel ${id} and its children, and run their compensations?${stuck}`,
     },
-    { label: 'Terminate', name: 'terminate', params, confirm: `Stop ${run} and its children without compensation?` },
+    { label: 'Terminate', name: 'terminate', params, confirm: `Stop ${id} and its children without compensation?` },
   ];
 }

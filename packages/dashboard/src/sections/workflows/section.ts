@@ -1,17 +1,21 @@
-import type { WorkflowRunState, WorkflowRuns, WorkflowStatus } from '@quorate/engines';
-import { wouldExposeSignal } from '@quorate/engines/internal';
-import { conflict, HttpError, required, type Section, type Shared } from '../../section.ts';
+import type { WorkflowRunState, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
+import { queueOfWorkflow } from '@quorate/engines/internal';
+import type { Match, Matches, Section, Shared } from '../../section.ts';
 import type { Params, Stat, Table, Value, View } from '../../views.ts';
-import { cursorFooter, PAGE_ROWS, pageOf } from '../paging.ts';
-import { counted, errorExcerpt, jsonExcerpt, link, time } from '../values.ts';
-import { runActions, runView, STATES, TITLE } from './run.ts';
+import { oneOf } from '../inputs.ts';
+import { pageOf } from '../paging.ts';
+import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
+import { serverTime } from '../server-time.ts';
+import { badge, capped, errorExcerpt, jsonExcerpt, link, notice } from '../values.ts';
+import { ACTIONS, PREVIEWS, workflowOf } from './actions.ts';
+import { conditionsIn, filterIn } from './filter.ts';
+import { runView } from './run.ts';
+import { LISTED_VALUE_MAX_BYTES, runsTable } from './runs-table.ts';
+import { COUNT_MAX, STATE_NAMES, STATES, TITLE } from './states.ts';
 
-/** Counting takes time in proportion to the result, so it stops here. */
-const COUNT_MAX = 10_000;
-const COUNTS = ['queued', 'running', 'waiting', 'stuck', 'completed', 'unsuccessful'] as const;
-
-const workflowOf = (shared: Shared, params: Params): WorkflowRuns =>
-  shared.admin.workflow(required(params, 'workflow'));
+/** A count under a filter intersects indexes, which costs more for each run. */
+const FILTERED_COUNT_MAX = 1000;
+const QUEUE_PREFIX = queueOfWorkflow('');
 
 export const workflowsSection: Section = {
   id: 'workflows',
@@ -19,67 +23,65 @@ export const workflowsSection: Section = {
   isSupported: ({ backend }) => backend.queues?.append !== undefined,
   async view(shared, params) {
     if (params['workflow'] === undefined) return listView(shared, params);
-    if (params['run'] !== undefined) return runView(workflowOf(shared, params), params['run'], params);
-    return workflowView(shared, params);
+    return params['run'] === undefined ? workflowView(shared, params) : runView(shared, params);
   },
-  actions: {
-    async signal(shared, params) {
-      const name = required(params, 'signal');
-      const workflow = workflowOf(shared, params);
-      const run = required(params, 'run');
-      const value = signalValue(params['value'] || 'true');
-      if (await wouldExposeSignal(workflow, run, value))
-        throw conflict(
-          'This dashboard lacks the codec of the run, so it cannot encode the value. Send the signal without a value, or from your application.',
-        );
-      await workflow.signal(run, name, value);
-      return `Sent ${name}.`;
-    },
-    async cancel(shared, params) {
-      if (!(await workflowOf(shared, params).cancel(required(params, 'run')))) throw conflict('The run has finished.');
-      return 'Asked the run to stop. A worker runs its compensations.';
-    },
-    async terminate(shared, params) {
-      if (!(await workflowOf(shared, params).terminate(required(params, 'run'))))
-        throw conflict('The run has finished.');
-      return 'Terminated the run.';
-    },
-    async redrive(shared, params) {
-      if (!(await workflowOf(shared, params).redrive(required(params, 'run'))))
-        throw conflict('The run is no longer stuck.');
-      return 'The run will continue.';
-    },
-    'redrive-all': async (shared, params) =>
-      `${counted(await workflowOf(shared, params).redriveAll(), 'run')} will continue.`,
+  previews: PREVIEWS,
+  actions: ACTIONS,
+  async find(shared, term) {
+    const names = await workflowNames(shared);
+    const runs = await findInEach(names, 'workflows', (name) => findRuns(shared.admin.workflow(name), term));
+    return merged(
+      runs,
+      findNames(names, term, 'Workflow', (workflow) => ({ workflow })),
+    );
   },
 };
 
-function signalValue(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    throw new HttpError(400, 'The value must be JSON, such as {"amount": 20} or "text".');
-  }
+async function workflowNames({ backend }: Shared): Promise<string[]> {
+  const queues = (await backend.queues!.names()).filter((name) => name.startsWith(QUEUE_PREFIX));
+  return queues.map((name) => name.slice(QUEUE_PREFIX.length)).sort();
 }
 
-const countOf = (status: WorkflowStatus | undefined, name: (typeof COUNTS)[number]): Value => ({
-  kind: 'count',
-  count: Math.min(status?.[name] ?? 0, COUNT_MAX),
-  isCapped: (status?.[name] ?? 0) > COUNT_MAX,
-  ...(name === 'stuck' && { tone: 'bad' }),
-});
+async function findRuns(workflow: WorkflowRuns, term: string): Promise<Matches> {
+  const { name } = workflow;
+  const matchOf = (run: WorkflowRunSummary): Match => ({
+    type: 'Run',
+    name: run.id,
+    to: { workflow: name, run: run.id },
+    within: name,
+    state: STATES[run.state],
+    at: run.startedAt,
+    detail: errorExcerpt(run.error) ?? jsonExcerpt(run.input),
+  });
+  const exact = await workflow.get(term);
+  const found: Matches[] = [{ matches: exact === undefined ? [] : [matchOf(exact)] }];
+  for (const condition of ['key', 'tag'] as const) {
+    const options = { [condition]: term, limit: MATCHES_MAX, valueMaxBytes: LISTED_VALUE_MAX_BYTES };
+    const { runs, next } = await workflow.find(options);
+    const all = { text: `All runs of ${name} with this ${condition}`, to: { workflow: name, [condition]: term } };
+    found.push({ matches: runs.map(matchOf), more: next === undefined ? [] : [all] });
+  }
+  return merged(...found);
+}
+
+const countOf = (count: number, state: WorkflowRunState, max: number): Value =>
+  capped(count, max, state === 'stuck' || state === 'failed' ? 'bad' : undefined);
 
 async function listView(shared: Shared, params: Params): Promise<View> {
-  const { items, footer } = pageOf(await shared.workflows({ limit: COUNT_MAX + 1 }), params, ({ name }) => [name]);
+  const { items, footer } = pageOf(await workflowNames(shared), params, (name) => [name]);
+  const rows: Table['rows'][number][] = [];
+  // One at a time, because the pool is the application's.
+  for (const workflow of items) {
+    const counts = await shared.admin.workflow(workflow).counts({ limit: COUNT_MAX + 1 });
+    const cells = STATE_NAMES.map((state) => countOf(counts[state], state, COUNT_MAX));
+    rows.push({ id: workflow, cells: [link(workflow, { workflow }), ...cells] });
+  }
   const table: Table = {
     kind: 'table',
     title: 'All workflows',
     search: 'Search by name',
-    columns: ['Workflow', ...COUNTS.map((name) => (name === 'unsuccessful' ? 'Unsuccessful' : STATES[name].text))],
-    rows: items.map((status) => ({
-      id: status.name,
-      cells: [link(status.name, { workflow: status.name }), ...COUNTS.map((name) => countOf(status, name))],
-    })),
+    columns: ['Workflow', ...STATE_NAMES.map((state) => STATES[state].text)],
+    rows,
     empty: { title: 'No workflows yet', hint: 'A workflow appears here while it has runs. Start one with start().' },
     ...footer,
   };
@@ -88,52 +90,35 @@ async function listView(shared: Shared, params: Params): Promise<View> {
 
 async function workflowView(shared: Shared, params: Params): Promise<View> {
   const workflow = workflowOf(shared, params);
-  const status = (await shared.workflows({ limit: COUNT_MAX + 1 })).find(({ name }) => name === workflow.name);
-  const firstUsed = (['stuck', 'waiting', 'running', 'queued'] as const).find((state) => (status?.[state] ?? 0) > 0);
-  const selected = (params['state'] ?? firstUsed ?? 'completed') as WorkflowRunState;
-  const stats = (Object.keys(STATES) as WorkflowRunState[]).map((state): Stat => {
-    // The last three states share one count.
-    const isCounted = state !== 'failed' && state !== 'cancelled' && state !== 'terminated';
-    const value = isCounted
-      ? countOf(status, state)
-      : (status?.unsuccessful ?? 0) > 0
-        ? 'Show'
-        : countOf(status, 'unsuccessful');
-    return { label: STATES[state].text, value, to: { workflow: workflow.name, state }, isSelected: state === selected };
-  });
-  const blocks = [{ kind: 'stats', stats } as const, await runsTable(workflow, selected, params)];
-  return { title: workflow.name, trail: [link(TITLE, {})], blocks };
-}
-
-async function runsTable(workflow: WorkflowRuns, state: WorkflowRunState, params: Params): Promise<Table> {
-  const { search, page: cursor } = params;
-  const { runs, next } =
-    search === undefined
-      ? await workflow.list(state, { limit: PAGE_ROWS, cursor })
-      : { runs: [await workflow.get(search)].filter((run) => run !== undefined), next: undefined };
-  const confirm = `Let all stuck runs of ${workflow.name} continue?`;
-  const redriveAll = { label: 'Redrive all', name: 'redrive-all', params: { workflow: workflow.name }, confirm };
-  return {
-    kind: 'table',
-    title: search === undefined ? `${STATES[state].text} runs` : 'Runs in any state',
-    search: 'Find a run by its full id',
-    columns: ['Run', 'State', 'Input', 'Started', 'Finished', 'Error'],
-    rows: runs.map((run) => ({
-      id: run.id,
-      cells: [
-        link(run.id, { workflow: workflow.name, run: run.id }),
-        ...[
-          STATES[run.state],
-          jsonExcerpt(run.input),
-          time(run.startedAt),
-          time(run.finishedAt),
-          errorExcerpt(run.error),
-        ],
-      ],
-      actions: runActions(workflow.name, run).filter(({ name }) => name === 'redrive'),
+  const selected = params['state'] === undefined ? undefined : oneOf(params, 'state', STATE_NAMES);
+  const conditions = conditionsIn(params);
+  const max = Object.keys(conditions).length === 0 ? COUNT_MAX : FILTERED_COUNT_MAX;
+  const atMs = await serverTime(shared);
+  const counts = await workflow.counts({ ...filterIn(params), limit: max + 1 });
+  const to = { workflow: workflow.name, ...conditions };
+  const total = STATE_NAMES.reduce((sum, state) => sum + Math.min(counts[state], max), 0);
+  const isCapped = STATE_NAMES.some((state) => counts[state] > max);
+  const stats: Stat[] = [
+    { label: 'All', value: { kind: 'count', count: total, isCapped }, to, isSelected: selected === undefined },
+    ...STATE_NAMES.map((state) => ({
+      label: STATES[state].text,
+      value: countOf(counts[state], state, max),
+      to: { ...to, state },
+      isSelected: state === selected,
     })),
-    empty: { title: search === undefined ? `No ${state} runs` : 'No run has this id' },
-    actions: state === 'stuck' && search === undefined && runs.length > 0 ? [redriveAll] : [],
-    ...cursorFooter(next),
+  ];
+  const queue = shared.queue(queueOfWorkflow(workflow.name));
+  const { isPaused } = await queue.counts({ limit: 1 });
+  const lacksWorker = !isPaused && counts.queued > 0 && (await queue.workers()).length === 0;
+  return {
+    title: workflow.name,
+    trail: [link(TITLE, {})],
+    badges: isPaused ? [badge('Paused', 'warning')] : [],
+    actions: isPaused ? [{ label: 'Resume', name: 'resume', params: { workflow: workflow.name } }] : [],
+    blocks: [
+      ...(lacksWorker ? [notice('No worker of this workflow has reported. Start one with work().', 'warning')] : []),
+      { kind: 'stats', stats },
+      await runsTable(workflow, selected, atMs, params),
+    ],
   };
 }

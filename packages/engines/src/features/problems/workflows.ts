@@ -1,6 +1,8 @@
 import type { QueueStatus } from '../inspection/queues.ts';
+import { summaryOf } from '../workflow/run-info.ts';
 import { WorkflowRuns } from '../workflow/runs.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
+import { RunStores } from '../workflow/storage/run-store.ts';
 import {
   type Check,
   COUNT_MAX,
@@ -12,6 +14,9 @@ import {
   tally,
 } from './check.ts';
 import { backlog, countQueues, intakeSymptoms } from './queues.ts';
+
+/** The first page is small, so that a workflow with few recent failures costs little. */
+const PAGES = [10, 1000, 1000, 1000];
 
 export const workflowsCheck: Check = {
   feature: 'workflow',
@@ -52,23 +57,27 @@ export const workflowsCheck: Check = {
  */
 async function failures(inspection: Inspection, name: string, queue: QueueStatus): Promise<Symptom[]> {
   if (queue.cancelled === 0) return [];
-  const workflow = new WorkflowRuns(inspection.context, name, inspection.timeoutMs);
+  const { context, timeoutMs } = inspection;
+  if ((await new WorkflowRuns(context, name, timeoutMs).counts({ limit: 1 })).failed === 0) return [];
+  // `find()` orders runs by their start, and one that has just failed may be old. The queue orders them by their end.
+  const store = context.state(RunStores).of(name, timeoutMs);
+  const list = (state: 'completed' | 'cancelled', limit: number, cursor?: string) =>
+    store.call(() => store.port.list(store.queue, state, limit, cursor, 0));
   const recentMs = (await inspection.now()) - RECENT_MS;
-  const [completed] = (await workflow.list('completed', { limit: 1, valueMaxBytes: 0 })).runs;
-  const completedMs = completed?.finishedAt?.getTime() ?? 0;
+  const completedMs = (await list('completed', 1)).jobs[0]?.finishedAtMs ?? 0;
   const sinceMs = Math.min(recentMs, completedMs);
-  let count = 0;
-  let error: string | undefined;
+  const failed: string[] = [];
   let cursor: string | undefined;
-  // Each page is larger than the one before, so that a workflow with few recent failures costs little.
-  for (let limit = 10; count <= COUNT_MAX; limit = Math.min(10 * limit, COUNT_MAX + 1 - count)) {
-    const { runs, next } = await workflow.list('failed', { limit, cursor, valueMaxBytes: 0 });
-    const recent = runs.filter(({ finishedAt }) => Number(finishedAt) >= sinceMs);
-    count += recent.length;
-    error ??= recent[0]?.error;
+  for (const limit of PAGES) {
+    const { jobs, next } = await list('cancelled', limit, cursor);
+    const recent = jobs.filter(({ finishedAtMs = 0 }) => finishedAtMs >= sinceMs);
+    failed.push(...recent.filter(({ index }) => index?.phase === 'failed').map(({ id }) => id));
     cursor = next;
-    if (cursor === undefined || recent.length < runs.length) break;
+    if (cursor === undefined || recent.length < jobs.length || failed.length > COUNT_MAX) break;
   }
+  const count = failed.length;
+  const latest = count === 0 ? undefined : await store.job(failed[0]!);
+  const error = latest && summaryOf(context.values, name, latest).error;
   return completedMs < recentMs
     ? symptom('error', 'failed', count, ['failed run', 'and no recent success'], error)
     : symptom('warning', 'failed', count, ['failed run', 'in the last hour'], error);

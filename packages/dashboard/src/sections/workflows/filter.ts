@@ -1,0 +1,30 @@
+/** The conditions that select runs, as parameters of a view or an action. */
+import type { WorkflowRunFilter } from '@quorate/engines';
+import type { Fact, Field, Params } from '../../views.ts';
+import { timeIn } from '../inputs.ts';
+
+export const FILTERS: readonly Field[] = [
+  { name: 'id', label: 'Id starts with' },
+  { name: 'tag', label: 'Tag' },
+  { name: 'key', label: 'Key' },
+  { name: 'since', label: 'Started from', isTime: true },
+  { name: 'until', label: 'Started before', isTime: true },
+];
+
+/** Returns only the parameters that are conditions. */
+export const conditionsIn = (params: Params): Params =>
+  Object.fromEntries(FILTERS.flatMap(({ name }) => (params[name] ? [[name, params[name]]] : [])));
+
+export const conditionFacts = (params: Params): Fact[] =>
+  FILTERS.flatMap(({ name, label }): Fact[] => (params[name] ? [[label, params[name]]] : []));
+
+export function filterIn(params: Params): Omit<WorkflowRunFilter, 'state'> {
+  const { id: idPrefix, tag, key, since, until } = conditionsIn(params);
+  return {
+    idPrefix,
+    tag,
+    key,
+    since: since === undefined ? undefined : timeIn(since),
+    until: until === undefined ? undefined : timeIn(until),
+  };
+}

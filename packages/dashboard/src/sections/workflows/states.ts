@@ -1,0 +1,28 @@
+import type { WorkflowRunState, WorkflowRunSummary } from '@quorate/engines';
+import type { Badge } from '../../views.ts';
+import { badge } from '../values.ts';
+
+export const TITLE = 'Workflows';
+/** Counting takes time in proportion to the result, so it stops here. */
+export const COUNT_MAX = 10_000;
+
+export const STATES: Readonly<Record<WorkflowRunState, Badge>> = {
+  queued: badge('Queued', 'neutral'),
+  running: badge('Running', 'neutral'),
+  waiting: badge('Waiting', 'neutral'),
+  stuck: badge('Stuck', 'bad'),
+  completed: badge('Completed', 'good'),
+  failed: badge('Failed', 'bad'),
+  cancelled: badge('Cancelled', 'warning'),
+  terminated: badge('Terminated', 'warning'),
+};
+
+export const STATE_NAMES = Object.keys(STATES) as readonly WorkflowRunState[];
+
+export const isActive = (state: WorkflowRunState): boolean =>
+  state === 'queued' || state === 'running' || state === 'waiting';
+
+export const isFinished = (state: WorkflowRunState): boolean => !isActive(state) && state !== 'stuck';
+
+/** An active run changes between its three states all the time, which makes no difference to any action. */
+export const seenOf = ({ state }: Pick<WorkflowRunSummary, 'state'>): string => (isActive(state) ? 'active' : state);
