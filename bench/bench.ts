@@ -3,6 +3,7 @@
 import { parseArgs } from 'node:util';
 import { benchActors } from './actors/main.ts';
 import { benchCore } from './core/main.ts';
+import { benchDashboard } from './dashboard/main.ts';
 import { benchEmbedded } from './embedded/main.ts';
 import { benchEngines } from './engines/main.ts';
 import { benchGroups } from './groups/main.ts';
@@ -27,6 +28,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
 
   actors             durable actors compared with PostgreSQL transactions, workerd and Effect Cluster
   core               a three-node Raft cluster compared with etcd (default)
+  dashboard          every page and search of the dashboard, with a million runs and jobs; needs PostgreSQL
   embedded           the in-process store compared with ioredis and a local Redis
   engines            locks, rate limits, the outbox and cron jobs compared with npm packages; needs Redis or PostgreSQL
   groups             a hundred Raft groups on three nodes compared with one group
@@ -116,6 +118,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
           };
       return benchCore({ runs, only, ...size }, print);
     }
+    case 'dashboard':
+      return benchDashboard({ runs, size: short ? 10_000 : 1_000_000 }, print);
     case 'embedded':
       return benchEmbedded({ runs, ...(short ? { keys: 1000, forMs: 200 } : { keys: 10_000, forMs: 1000 }) }, print);
     case 'engines':

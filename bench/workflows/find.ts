@@ -15,7 +15,7 @@ const QUERIES = {
 } as const;
 
 /** Copies the job of the run `model`, and stores the terms as `backends/postgres/queues/job-index.ts` does. */
-const FILL = `with model as (
+export const FILL = `with model as (
   select job.*, left(record, 16) as prefix from quorate_queue_job job join quorate_queue_list using (id)
   where data ->> 'id' = 'model' and list = 'term' limit 1
 ), copies as (

@@ -88,19 +88,18 @@ describe('npm start', () => {
       await page.getByText('Nothing needs attention.').waitFor();
 
       const { id } = JSON.parse(await run(/curl .*/.exec(output())![0]));
-      await page
-        .getByRole('row', { name: /Workflow/ })
-        .getByRole('link')
-        .click();
       await page.getByRole('searchbox').fill(id);
       await page.keyboard.press('Enter');
-      await link(id).click();
+      await page
+        .getByRole('row', { name: / Run orders / })
+        .getByRole('link', { name: id, exact: true })
+        .click();
       const timeline = page.getByRole('region', { name: 'Timeline' });
-      await timeline.getByRole('row', { name: /receive payment/ }).waitFor();
+      await timeline.getByRole('row', { name: /payment receive/ }).waitFor();
       for (const name of ['app1', leader]) kill(name);
       await expect.poll(output, WAIT).toContain(`${leader} was killed by SIGKILL; restarting`);
       await page.locator('.heading').getByText('Completed').waitFor();
-      await timeline.getByRole('row', { name: /ship Done/ }).waitFor();
+      await timeline.getByRole('row', { name: /ship step Done/ }).waitFor();
       await link('Members').click();
       await page.getByText('Reachable members: 3 of 3. The cluster accepts writes.').waitFor();
 

@@ -60,6 +60,16 @@ const PICTURES = [
       await page.getByText('Nothing needs attention.').waitFor();
     },
   },
+  {
+    name: 'dashboard-timeline',
+    address: `http://127.0.0.1:${BASE_PORT}/#workflows?workflow=orders&state=completed`,
+    start: startShop,
+    async ready(page) {
+      await page.getByRole('region', { name: 'Completed runs' }).getByRole('link').first().click();
+      await page.getByRole('region', { name: 'Timeline' }).waitFor();
+      await page.mouse.move(0, 0);
+    },
+  },
 ];
 
 /** Runs what `npm start` runs, in a temporary directory. */
