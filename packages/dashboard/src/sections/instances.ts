@@ -85,19 +85,17 @@ function processesTable(processes: readonly ProcessInfo[], params: Params): Tabl
     kind: 'table',
     title: 'Alive now',
     search: 'Search by host or by what it runs',
-    columns: ['Instance', 'Runs', 'Busy with', 'Started', 'Last report'],
+    columns: ['Instance', 'Runs', 'Running jobs and runs', 'Started', 'Last report'],
     rows: items.map((process) => {
       const work = workOf(process);
-      const summary = work.slice(0, SUMMARY_MAX).map((each) => ({
-        ...each.link,
-        text: `${each.link.text} ${versionsOf(each)}`.trim(),
-      }));
+      const summary = work.slice(0, SUMMARY_MAX).map((each) => `${each.link.text} ${versionsOf(each)}`.trim());
+      if (work.length > SUMMARY_MAX) summary.push(`and ${work.length - SUMMARY_MAX} more`);
       const isFailing = work.some(({ error }) => error !== undefined);
       return {
         id: process.id,
         cells: [
           isFailing ? group(processLink(process), badge('Failing', 'bad')) : processLink(process),
-          group(...summary, ...(work.length > SUMMARY_MAX ? [`and ${work.length - SUMMARY_MAX} more`] : [])),
+          summary.join(', '),
           count(work.reduce((sum, { running = 0 }) => sum + running, 0)),
           time(process.startedAt),
           time(process.seenAt),
