@@ -134,8 +134,10 @@ describe('large queues', () => {
     const id = await queue.add('needle');
     const first = await tableOf('queues', { queue: 'emails', search: 'needle' });
     expect(first).toMatchObject({ rows: [], note: expect.stringContaining('continues') });
-    const second = await tableOf('queues', { queue: 'emails', search: 'needle', page: first.next! });
-    expect([second.rows.map((row) => row.id), second.next]).toEqual([[id], undefined]);
+    let last = first;
+    while (last.next !== undefined)
+      last = await tableOf('queues', { queue: 'emails', search: 'needle', page: last.next });
+    expect(last.rows.map((row) => row.id)).toEqual([id]);
     expect(JSON.stringify(await viewOf('queues', { queue: 'emails' })).length).toBeLessThan(30_000);
   });
 

@@ -9,6 +9,7 @@ const QUEUES_MAX = 20;
 /** The jobs to read when a queue is opened, and on each later poll. */
 const FIRST_SAMPLE_JOBS = 5000;
 const SAMPLE_JOBS = 2000;
+const SAMPLE_MS_MAX = { completed: 250, dead: 100 };
 
 type Histories = Readonly<Record<'completed' | 'dead', FinishHistory>>;
 
@@ -69,6 +70,7 @@ async function sample(
   const oldestMs = (): number => finishes.at(-1)?.atMs ?? nowMs;
   const rest = await scan(queue, state, {
     jobsMax,
+    msMax: SAMPLE_MS_MAX[state],
     valueMaxBytes: 0,
     visit(jobs) {
       finishes.push(...jobs.map(finishOf));

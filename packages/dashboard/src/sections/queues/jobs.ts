@@ -21,6 +21,7 @@ import { whyWaiting } from './waiting.ts';
 
 /** No index covers payloads, so a search reads this many jobs and then offers to continue. */
 const SEARCH_JOBS_MAX = 10_000;
+const SEARCH_MS_MAX = 350;
 /** A list shows only the start of a payload, so it does not read larger ones. */
 const LISTED_VALUE_MAX_BYTES = 4096;
 const ID_MAX_BYTES = 512;
@@ -87,6 +88,7 @@ async function findJobs(queue: Queue, state: QueueJobState, params: Params): Pro
   const next = await scan(queue, state, {
     cursor,
     jobsMax: SEARCH_JOBS_MAX,
+    msMax: SEARCH_MS_MAX,
     visit(batch) {
       searched += batch.length;
       // A cursor exists only between batches, so a page has all the matches of its last batch.

@@ -5,7 +5,6 @@ import { toJsonText } from '@quorate/engines/internal';
 const FIRST_REQUEST_JOBS = 5;
 const REQUEST_JOBS_MAX = 500;
 const SCAN_CHARACTERS_MAX = 8 * 1024 ** 2;
-const SCAN_MS_MAX = 700;
 
 export interface ScannedJob extends QueueJobInfo {
   /** The payload as JSON text. */
@@ -15,6 +14,8 @@ export interface ScannedJob extends QueueJobInfo {
 export interface Scan {
   readonly cursor?: string | undefined;
   readonly jobsMax: number;
+  /** No further request is made after this time. */
+  readonly msMax: number;
   /** Larger payloads and results are not read. */
   readonly valueMaxBytes?: number;
   /** Receives each batch, and returns false to stop. */
@@ -28,9 +29,9 @@ export interface Scan {
 export async function scan(
   queue: Pick<Queue, 'list'>,
   state: QueueJobState,
-  { cursor, jobsMax, valueMaxBytes, visit }: Scan,
+  { cursor, jobsMax, msMax, valueMaxBytes, visit }: Scan,
 ): Promise<string | undefined> {
-  const deadline = performance.now() + SCAN_MS_MAX;
+  const deadline = performance.now() + msMax;
   let [read, characters] = [0, 0];
   for (let limit = Math.min(FIRST_REQUEST_JOBS, jobsMax); ; ) {
     const { jobs, next } = await queue.list(state, { limit, cursor, valueMaxBytes });

@@ -15,6 +15,8 @@ import { COUNT_MAX, STATE_NAMES, STATES, TITLE } from './states.ts';
 
 /** A count under a filter intersects indexes, which costs more for each run. */
 const FILTERED_COUNT_MAX = 1000;
+/** The runs with a common prefix are counted by reading all the runs between them. */
+const PREFIX_COUNT_MAX = 100;
 const QUEUE_PREFIX = queueOfWorkflow('');
 
 export const workflowsSection: Section = {
@@ -92,7 +94,8 @@ async function workflowView(shared: Shared, params: Params): Promise<View> {
   const workflow = workflowOf(shared, params);
   const selected = params['state'] === undefined ? undefined : oneOf(params, 'state', STATE_NAMES);
   const conditions = conditionsIn(params);
-  const max = Object.keys(conditions).length === 0 ? COUNT_MAX : FILTERED_COUNT_MAX;
+  const filteredMax = 'id' in conditions ? PREFIX_COUNT_MAX : FILTERED_COUNT_MAX;
+  const max = Object.keys(conditions).length === 0 ? COUNT_MAX : filteredMax;
   const atMs = await serverTime(shared);
   const counts = await workflow.counts({ ...filterIn(params), limit: max + 1 });
   const to = { workflow: workflow.name, ...conditions };
