@@ -63,9 +63,11 @@ async function race(url: string, hasTransactions: boolean): Promise<void> {
   const onLine = (child: ChildProcess, [kind, id]: string[]): void => {
     if (kind === 'ready' && ++ready === PROCESSES) for (const each of children) each.stdin!.write('start');
     if (kind === 'stored' || kind === 'refused') ids[kind].push(id!);
-    // The victim holds the key in a transaction, or is about to send its next request.
-    const victim = hasTransactions && kills % 2 === 0 ? 'committing' : 'refused';
-    if (kind !== victim || child.killed || ids.stored.length < (kills + 1) * KILL_EVERY) return;
+    // The victim holds the key in a transaction, or is about to send its next request. One process can win many times
+    // in a row, so there may be no such transaction.
+    const overdue = ids.stored.length - (kills + 1) * KILL_EVERY;
+    const isVictim = kind === 'committing' || !hasTransactions || kills % 2 === 1 || overdue >= 2;
+    if (overdue < 0 || !isVictim || child.killed) return;
     kills += 1;
     child.kill('SIGKILL');
   };
