@@ -52,7 +52,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for streams: append, replay, scale, latency, redis;
                for core: writes;
                for services: proxy, fetch, dns, health;
-               for workflows: throughput, alone, signal, children, sleeping;
+               for workflows: throughput, alone, signal, output, chunks, children, sleeping;
                for actors: calls, peers, pauses, memory;
                for kv: bank, hot, ycsb, latency, and on request load, disk;
                for engines: overhead, locks, limits, outbox, jobs)

@@ -1,5 +1,5 @@
 /**
- * The same three workflows in each library. All use one PostgreSQL with `synchronous_commit` on, and ten connections.
+ * The same workflows in each library. All use one PostgreSQL with `synchronous_commit` on, and ten connections.
  * The peers are loaded on demand, so the types below describe only what is used here.
  */
 
@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
 import { type TurnCosts, turnCosts } from './restarts.ts';
+import { type Emission, type Emitted, emitTimes } from './output.ts';
 import { ScheduleLoads } from './schedules.ts';
 
 export const STEPS = 10;
@@ -20,6 +21,9 @@ export interface Engine {
   /** Its run waits for a signal, and then calls `onSignal` in a step. */
   listen(id: string): Promise<unknown>;
   signal(id: string): Promise<unknown>;
+  /** Starts a run that emits times. Resolves with a function that waits for its result. */
+  emit?(id: string, emission: Emission): Promise<() => Promise<Emitted>>;
+  read?(id: string): AsyncIterable<number>;
   /** Starts a run that sleeps for a day. */
   sleep?(id: string): Promise<unknown>;
   /** The number of runs that are not yet asleep. */
@@ -44,6 +48,8 @@ interface Dbos {
   registerWorkflow<Input>(run: Run<Input>, config: { name: string }): Run<Input>;
   startWorkflow<Input>(run: Run<Input>, params?: object): (input: Input) => Promise<{ getResult(): Promise<unknown> }>;
   runStep(step: () => Promise<unknown>, config: { name: string }): Promise<unknown>;
+  writeStream(key: string, value: unknown): Promise<void>;
+  readStream(id: string, key: string): AsyncIterable<number>;
   recv(topic: string, timeoutSeconds: number): Promise<unknown>;
   send(id: string, message: unknown, topic: string): Promise<void>;
 }
@@ -68,6 +74,9 @@ const dbos: Contender = {
       await DBOS.runStep(async () => onSignal(), { name: 'next' });
     };
     const listener = DBOS.registerWorkflow<unknown>(waiting, { name: 'listener' });
+    const emitting = (emission: Emission): Promise<unknown> =>
+      DBOS.runStep(() => emitTimes(emission, (atMs) => DBOS.writeStream('times', atMs)), { name: 'emit' });
+    const emitter = DBOS.registerWorkflow(emitting, { name: 'emitter' });
     const executorID = isWorker ? 'worker' : 'sender';
     const settings = { systemDatabasePoolSize: 10, runAdminServer: false, enableOTLP: false, logLevel: 'error' };
     DBOS.setConfig({ name: 'bench', systemDatabaseUrl: url, executorID, ...settings });
@@ -79,6 +88,11 @@ const dbos: Contender = {
       children: (id, count) => run(parent, id, count),
       listen: (id) => run(listener, id, null),
       signal: (id) => DBOS.send(id, 1, 'go'),
+      async emit(workflowID, emission) {
+        const handle = await DBOS.startWorkflow(emitter, { workflowID })(emission);
+        return () => handle.getResult() as Promise<Emitted>;
+      },
+      read: (id) => DBOS.readStream(id, 'times'),
     };
   },
 };
@@ -158,13 +172,21 @@ const quorate: Contender = {
       await wf.receive('go');
       await wf.step('next', onSignal);
     });
+    const emitter = shared.workflow('emitter', (wf, emission: Emission) =>
+      wf.step('emit', ({ emit }) => emitTimes(emission, emit)),
+    );
     const sleeper = shared.workflow('sleeper', (wf) => wf.sleep('a day', 86_400_000));
-    if (isWorker) for (const each of [steps, parent, listener, sleeper]) each.work({ concurrentMax: IN_FLIGHT });
+    if (isWorker)
+      for (const each of [steps, parent, listener, emitter, sleeper]) each.work({ concurrentMax: IN_FLIGHT });
     return {
       steps: (id) => steps.start(id, STEPS).then(() => steps.result(id)),
       children: (id, count) => parent.start(id, count).then(() => parent.result(id)),
       listen: (id) => listener.start(id).then(() => listener.result(id)),
       signal: (id) => listener.signal(id, 'go'),
+      emit: (id, emission) => emitter.start(id, emission).then(() => () => emitter.result(id)),
+      async *read(id) {
+        for await (const { value } of emitter.output<number>(id)) yield value;
+      },
       sleep: (id) => sleeper.start(id),
       turnCosts: (restarts) => turnCosts(shared, restarts),
       schedules: () => new ScheduleLoads(shared),

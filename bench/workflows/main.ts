@@ -11,6 +11,7 @@ import { againstBestPeer, type Figure, median, table } from '../core/report.ts';
 import { startPostgres } from '../engines/servers.ts';
 import { CONTENDERS, IN_FLIGHT, STEPS } from './contenders.ts';
 import { benchFind } from './find.ts';
+import type { Emission } from './output.ts';
 import type { Workloads } from './workloads.ts';
 
 export interface WorkflowBenchOptions {
@@ -19,7 +20,7 @@ export interface WorkflowBenchOptions {
   readonly only: readonly string[];
 }
 
-const COMPARED_ROWS = ['throughput', 'alone', 'children', 'signal'];
+const COMPARED_ROWS = ['throughput', 'alone', 'children', 'signal', 'output', 'chunks'];
 const ROWS = [...COMPARED_ROWS, 'sleeping', 'restarts', 'find', 'idle-schedules', 'due-schedules'];
 const FULL = { forMs: 2000, children: 1000, childrenMaxMs: 15_000, sleeping: 100_000, idleMs: 10_000 };
 const SHORT = { forMs: 300, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
@@ -70,6 +71,21 @@ async function signalLatency({ name, worker, sender }: Entrant, forMs: number): 
   return median(latencies);
 }
 
+/** Returns undefined if the contender has no output. */
+async function streamed(
+  { name, worker, sender }: Entrant,
+  emission: Emission,
+): Promise<{ readonly latencyMs: number; readonly perSecond: number } | undefined> {
+  const id = randomUUID();
+  if (!(await worker.ask('startEmitting', id, emission))) return undefined;
+  const [[sent, perSecond], [read, latencyMs]] = await Promise.all([
+    worker.ask('finishEmitting'),
+    sender.ask('read', id),
+  ]);
+  if (read !== sent) throw new Error(`the reader of ${name} got ${read} of ${sent} chunks`);
+  return { latencyMs, perSecond };
+}
+
 export async function benchWorkflows(
   { runs, short, only }: WorkflowBenchOptions,
   print: (text: string) => void,
@@ -108,15 +124,16 @@ export async function benchWorkflows(
       throughput: () => worker.ask('throughput', size.forMs),
       alone: () => worker.ask('alone', size.forMs / 2),
       signal: () => signalLatency(entrant, size.forMs / 2),
+      output: async () => (await streamed(entrant, { forMs: size.forMs / 2, gapMs: 10 }))?.latencyMs ?? null,
+      chunks: async () => (await streamed(entrant, { forMs: size.forMs / 2, gapMs: 0 }))?.perSecond ?? null,
       children: () => worker.ask('children', size.children, size.childrenMaxMs),
     };
     await worker.ask('throughput', size.forMs);
     for (const [row, measure] of Object.entries(measures).filter(([row]) => wants(row))) {
       const values: number[] = [];
       for (let value = await measure(); value !== null && values.push(value) < runs; ) value = await measure();
-      print(
-        `${name}, ${row}: ${values.length > 0 ? median(values).toPrecision(3) : `not within ${size.childrenMaxMs} ms`}`,
-      );
+      const missing = row === 'children' ? `not within ${size.childrenMaxMs} ms` : 'not supported';
+      print(`${name}, ${row}: ${values.length > 0 ? median(values).toPrecision(3) : missing}`);
       if (values.length > 0) samples.set(row, (samples.get(row) ?? new Map()).set(name, values));
     }
     await leave(entrant);
@@ -176,6 +193,8 @@ export async function benchWorkflows(
     },
     alone: { label: `one run of ${STEPS} steps`, unit: 'ms', better: 'lower', targets: { Quorate: 1 } },
     signal: { label: 'from signal() to the next step', unit: 'ms', better: 'lower', targets: { Quorate: 1 } },
+    output: { label: 'from emit() to a reader in another process (target: 20 ms)', unit: 'ms', better: 'lower' },
+    chunks: { label: 'chunks of one step', unit: 'chunks/s', better: 'higher', targets: { Quorate: 2 } },
     children: {
       label: `a parent with ${count(size.children)} children`,
       unit: 'ms',

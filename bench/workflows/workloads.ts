@@ -7,14 +7,13 @@ import { perSecond } from '../engines/measure.ts';
 import { requestsSent } from '../engines/requests.ts';
 import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
 import type { TurnCosts } from './restarts.ts';
+import { type Emission, type Emitted, nowMs } from './output.ts';
 import type { ScheduleLoads } from './schedules.ts';
-
-/** All processes of a machine share this clock. */
-const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 let engine: Engine;
 let schedules: ScheduleLoads | undefined;
 let signalledAt = 0;
+let emitted: () => Promise<Emitted>;
 
 async function timed(work: Promise<unknown>): Promise<number> {
   const start = nowMs();
@@ -48,6 +47,22 @@ const workloads = {
     const sentAt = nowMs();
     await engine.signal(id);
     return sentAt;
+  },
+  /** Returns false if the contender has no output. */
+  async startEmitting(id: string, emission: Emission): Promise<boolean> {
+    if (engine.emit !== undefined) emitted = await engine.emit(id, emission);
+    return engine.emit !== undefined;
+  },
+  /** Returns the number of chunks, and how many were stored per second. */
+  async finishEmitting(): Promise<[number, number]> {
+    const { count, startedAt } = await emitted();
+    return [count, (1000 * count) / (nowMs() - startedAt)];
+  },
+  /** Returns the number of chunks, and their median latency. */
+  async read(id: string): Promise<[number, number]> {
+    const latencies: number[] = [];
+    for await (const atMs of engine.read!(id)) latencies.push(nowMs() - atMs);
+    return [latencies.length, median(latencies)];
   },
   async putToSleep(count: number): Promise<void> {
     for (let left = count; left > 0; left -= 1000)
