@@ -7,8 +7,8 @@ import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
-import { type TurnCosts, turnCosts } from './restarts.ts';
 import { type Emission, type Emitted, emitTimes } from './output.ts';
+import { type TurnCosts, turnCosts } from './restarts.ts';
 import { ScheduleLoads } from './schedules.ts';
 
 export const STEPS = 10;

@@ -6,8 +6,8 @@ import { median } from '../core/report.ts';
 import { perSecond } from '../engines/measure.ts';
 import { requestsSent } from '../engines/requests.ts';
 import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
-import type { TurnCosts } from './restarts.ts';
 import { type Emission, type Emitted, nowMs } from './output.ts';
+import type { TurnCosts } from './restarts.ts';
 import type { ScheduleLoads } from './schedules.ts';
 
 let engine: Engine;

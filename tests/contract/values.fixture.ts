@@ -72,6 +72,24 @@ export const CARRIERS: readonly Carrier[] = [
     },
   },
   {
+    name: 'output and progress of runs',
+    capability: 'workflows',
+    store: (shared, name, value) => shared.workflow(name, async (_wf, _input: unknown) => {}).start('run', value),
+    async load(shared, name) {
+      const workflow = shared.workflow(name, async (wf, input: unknown) => {
+        await wf.step('emit', ({ emit }) => emit(input));
+        wf.progress(await wf.step('read', firstChunk));
+      });
+      const firstChunk = async (): Promise<unknown> => {
+        for await (const { value } of shared.admin.workflow(name).output('run')) return value;
+        return undefined;
+      };
+      workflow.work();
+      await workflow.result('run');
+      return (await workflow.get('run'))?.progress;
+    },
+  },
+  {
     name: 'inputs of schedules',
     capability: 'queues',
     store: (shared, name, input) => shared.queue(name).schedules.put('often', { everyMs: 50, input }),

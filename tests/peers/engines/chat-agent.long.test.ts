@@ -113,7 +113,10 @@ class Browser {
 
   async #connect(signal: AbortSignal): Promise<boolean> {
     const last = this.positions.at(-1);
-    const { body } = await this.#instances.fetch(this.#chat, { signal, headers: last ? { 'last-event-id': last } : {} });
+    const { body } = await this.#instances.fetch(this.#chat, {
+      signal,
+      headers: last ? { 'last-event-id': last } : {},
+    });
     this.connections++;
     let rest = '';
     for await (const text of body!.pipeThrough(new TextDecoderStream())) {
@@ -181,7 +184,13 @@ describe.skipIf(programs === undefined)('the chat agent of the manual, on Postgr
       expect(replies.map((reply) => reply.split(':')[0])).toEqual(replies.map((_, n) => `q${n}`));
       expect(new Set(positions).size, 'the number of distinct chunks').toBe(positions.length);
     }
-    expect(sum(({ restarts }) => restarts), 'the answers that a fault has interrupted').toBeGreaterThan(0);
-    expect(sum(({ connections }) => connections), 'the connections').toBeGreaterThan(2 * CHATS);
+    expect(
+      sum(({ restarts }) => restarts),
+      'the answers that a fault has interrupted',
+    ).toBeGreaterThan(0);
+    expect(
+      sum(({ connections }) => connections),
+      'the connections',
+    ).toBeGreaterThan(2 * CHATS);
   });
 });

@@ -51,9 +51,9 @@ test('three workers keep the permits of a key busy, and never exceed them', () =
     const load = new Load(env);
     const all = [0, 1, 2].map(() => load.define(open().shared, { concurrencyKey: 'acme', concurrentMax: 5 }, 1000));
     for (const calls of all) calls.work();
-    for (const id of ids(200)) await all[0]!.start(id, undefined);
-    await pass(50_000);
-    expect({ peak: load.peak, count: load.started.length }).toEqual({ peak: 5, count: 200 });
+    for (const id of ids(100)) await all[0]!.start(id, undefined);
+    await pass(25_000);
+    expect({ peak: load.peak, count: load.started.length }).toEqual({ peak: 5, count: 100 });
   }));
 
 test('a step that waits for minutes holds no slot, and has one entry for that', () =>

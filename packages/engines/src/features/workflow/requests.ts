@@ -19,6 +19,8 @@ const REQUEST = new Operation('workflow.request');
 const POLL_FRACTION = 0.1;
 const POLL_MIN_MS = 10;
 const POLL_MAX_MS = 500;
+/** Replaces that bound while a sandbox skips time, which may be months. */
+const SKIPPING_FRACTION = 0.01;
 /** Most replies come sooner, so their callers never read the run. */
 const WATCH_AFTER_MS = 50;
 
@@ -57,6 +59,10 @@ export class Request {
     const make = async (): Promise<unknown> => this.#valueOf(await this.#reply());
     if (!REQUEST.isObserved) return make();
     return REQUEST.trace({ engine: context.backend.name, name, id: this.#id, request: this.#signal.name }, make);
+  }
+
+  get #isSkipping(): boolean {
+    return this.#target.store.context.sandbox?.isSkipping === true;
   }
 
   get #description(): string {
@@ -106,7 +112,8 @@ export class Request {
             waker.abort();
           });
         }
-        const pollMs = Math.min(POLL_MAX_MS, Math.max(POLL_MIN_MS, POLL_FRACTION * waitedMs));
+        const pollMaxMs = this.#isSkipping ? Math.max(POLL_MAX_MS, SKIPPING_FRACTION * waitedMs) : POLL_MAX_MS;
+        const pollMs = Math.min(pollMaxMs, Math.max(POLL_MIN_MS, POLL_FRACTION * waitedMs));
         await sleepUnlessAborted(env, pollMs, waker.signal, signal, shutdown.closing);
         signal?.throwIfAborted();
         shutdown.closing.throwIfAborted();
@@ -118,7 +125,8 @@ export class Request {
 
   /** Resolves with the error for a request without a reply, when the run has ended or is stuck, or the time is up. */
   async #end(waitMaxMs: number, signal: AbortSignal): Promise<unknown> {
-    const cause: unknown = await this.#target.result({ waitMaxMs, signal }).then(
+    const isPatient = this.#isSkipping && this.#options.waitMaxMs === undefined;
+    const cause: unknown = await this.#target.result(isPatient ? { signal } : { waitMaxMs, signal }).then(
       () => undefined,
       (error: unknown) => error,
     );

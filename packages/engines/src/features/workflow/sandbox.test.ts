@@ -60,6 +60,20 @@ test('result() skips time until its promise settles, and no further', async () =
   expect(+box.now() - 10 * DAY).toBeLessThan(1000);
 });
 
+test('result() waits days for the reply to a request, in a run that restarts and is replayed', async () => {
+  await using box = sandbox({ repeat: true });
+  const turns = box.instance().workflow('turns', async (wf, turn: number) => {
+    const question = await wf.request('ask');
+    await wf.sleep('think', 3 * DAY);
+    await question.reply(turn);
+    return wf.restart(turn + 1);
+  });
+  turns.work();
+  await turns.start('7', 1);
+  const other = box.instance().admin.workflow('turns');
+  for (const turn of [1, 2]) expect(await box.result(other.request('7', 'ask', null))).toBe(turn);
+});
+
 test('result() rejects if the sandbox is closed first', async () => {
   const box = sandbox();
   const pending = expect(box.result(new Promise(() => {}))).rejects.toMatchObject({ code: 'closed' });

@@ -1,9 +1,11 @@
 import { expect, test, vi } from 'vitest';
 import { Coordinator } from '../../../coordinator.ts';
+import type { Backend } from '../../../ports/backend.ts';
 import { EncodedValue } from '../../../runtime/values/codec.ts';
 import type { WorkflowStepAttempt } from '../scope.ts';
+import { jobIdOf } from '../storage/format.ts';
 import type { Port } from '../storage/run-store.ts';
-import { DAY, type Setting, simulated, untilAborted } from '../workflow.fixture.ts';
+import { DAY, permanent, simulated, untilAborted } from '../workflow.fixture.ts';
 import type { WorkflowChunk } from './reader.ts';
 
 async function all<T>(chunks: AsyncIterable<WorkflowChunk<T>>): Promise<WorkflowChunk<T>[]> {
@@ -15,7 +17,7 @@ async function all<T>(chunks: AsyncIterable<WorkflowChunk<T>>): Promise<Workflow
 const valuesOf = async (chunks: AsyncIterable<WorkflowChunk>): Promise<unknown[]> =>
   (await all(chunks)).map(({ value }) => value);
 
-const portOf = ({ queues }: Setting['backend']): Port => queues as Port;
+const portOf = ({ queues }: Pick<Backend, 'queues'>): Port => queues as Port;
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 
@@ -104,6 +106,31 @@ test('the attempt of a chunk rises after a failure and after a crash, while othe
       ...['search 1.0', 'model 3.0', 'model 3.1'],
     ]);
     expect(new Set(chunks.map(({ key }) => key)).size).toBe(2);
+  }));
+
+test('output and progress outlast a restart and a redrive, and go with the run', () =>
+  simulated(async ({ shared }) => {
+    let isBroken = true;
+    const chats = shared.workflow('chats', async (wf, turn: number) => {
+      await wf.step('model', ({ emit }) => {
+        emit(turn);
+        if (turn === 2 && isBroken) throw permanent('broken');
+      });
+      if (turn === 2) return;
+      wf.progress('restarted');
+      return wf.restart(2);
+    });
+    chats.work();
+    await chats.start('a', 1);
+    await expect(chats.result('a')).rejects.toMatchObject({ reason: 'run-failed' });
+    isBroken = false;
+    await chats.redrive('a');
+    const chunks = await all(chats.output('a'));
+    expect(chunks.map(({ value, attempt }) => `${value} in ${attempt}`)).toEqual(['1 in 1', '2 in 1', '2 in 2']);
+    expect((await chats.get('a'))?.progress).toBe('restarted');
+    await portOf(shared.backend).delete!('workflow/chats', [jobIdOf('chats', 'a')]);
+    await chats.start('a', 2);
+    expect(await valuesOf(chats.output('a'))).toEqual([2]);
   }));
 
 test('a step that has timed out emits nothing more', () =>
