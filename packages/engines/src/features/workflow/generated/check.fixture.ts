@@ -24,6 +24,9 @@ export interface Trial {
 export async function runTrial(program: Program, seed: number, way: WayName): Promise<Trial> {
   const deployment = new Deployment(program, seed);
   let runs: ObservedRun[] = [];
+  // Stacks are slow to capture. They are also stored, so a trial would depend on the paths of the files.
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
   try {
     WAYS[way].begin(deployment);
     const lives = await observe(deployment, program);
@@ -32,6 +35,8 @@ export async function runTrial(program: Program, seed: number, way: WayName): Pr
     return { deployment, runs, models, disagreement: undefined };
   } catch (error) {
     return { deployment, runs, models: [], disagreement: (error as Error).message };
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
   }
 }
 

@@ -1,4 +1,4 @@
-/** Compares what a run has done outside its function with a model whose trace agrees. */
+/** Compares what a run has done outside its function with a model. */
 import { isFinal, type ModelCall } from './model-calls.fixture.ts';
 import type { ModelRun } from './model-run.fixture.ts';
 import { childId, childOf, Disagreement, type ObservedRun, recordedToken } from './observation.fixture.ts';
@@ -21,32 +21,38 @@ export function checkEffects(model: ModelRun, runs: Runs, restarts: boolean): vo
   const left = model.signals.map(({ value }) => value).join();
   ensure(run.unreceived.join() === left, `expected the unreceived signals [${left}], but saw [${run.unreceived}]`);
   checkOneHistory(model);
-  for (const call of model.calls) {
-    if (call.node.kind === 'step') checkStep(model, call, call.node);
-    else if (call.node.kind === 'child') checkChild(model, call, childOf(runs, run, call.id));
-    else checkTimer(model, call);
-  }
-  if (run.earlier !== undefined) checkRedrive(model, run.earlier, runs);
+  for (const call of model.pending) checkCall(model, call, runs);
+  if (run.earlier !== undefined) checkRedrive(model, run.earlier);
   checkCompensations(model, runs);
 }
 
-function checkRedrive({ run, calls, outcome }: ModelRun, earlier: ObservedRun, runs: Runs): void {
+/** Checks a call as soon as it ends, which spares the search all orders that begin with a wrong one. */
+export function checkCall(model: ModelRun, call: ModelCall, runs: Runs): void {
+  const { run } = model;
+  if (call.node.kind === 'step') checkStep(model, call, call.node);
+  else if (call.node.kind === 'child') checkChild(model, call, childOf(runs, run, call.id));
+  else checkTimer(model, call);
+  if (run.earlier !== undefined) checkRedrivenCall(run, call, run.earlier, runs);
+}
+
+function checkRedrive({ run, outcome }: ModelRun, earlier: ObservedRun): void {
   const isOldFailure = outcome !== undefined && 'error' in outcome && /^step\S+\.\d/.test(outcome.error);
   ensure(
     !isOldFailure || earlier.outcome !== run.outcome,
     `the call that has failed with ${run.outcome} is not repeated`,
   );
-  for (const call of calls) {
-    const { id, node, isKept } = call;
-    const key = run.log.executions.get(id)?.[0]?.key;
-    const child = node.kind === 'child' ? childOf(runs, run, id) : undefined;
-    ensure(isKept !== true || (key ?? child) === undefined, `${id} was executed again, although its outcome was kept`);
-    const keyBefore = earlier.log.executions.get(id)?.[0]?.key;
-    const hasNewKey = key !== undefined && keyBefore !== undefined ? key !== keyBefore : undefined;
-    const isNew = child === undefined ? hasNewKey : child.id !== childId(run, id);
-    const expected = hasNewIdentity(call, earlier) ?? isNew;
-    ensure(isNew === undefined || isNew === expected, `${id} ${expected ? 'has kept its' : 'has a new'} key or id`);
-  }
+}
+
+function checkRedrivenCall(run: ObservedRun, call: ModelCall, earlier: ObservedRun, runs: Runs): void {
+  const { id, node, isKept } = call;
+  const key = run.log.executions.get(id)?.[0]?.key;
+  const child = node.kind === 'child' ? childOf(runs, run, id) : undefined;
+  ensure(isKept !== true || (key ?? child) === undefined, `${id} was executed again, although its outcome was kept`);
+  const keyBefore = earlier.log.executions.get(id)?.[0]?.key;
+  const hasNewKey = key !== undefined && keyBefore !== undefined ? key !== keyBefore : undefined;
+  const isNew = child === undefined ? hasNewKey : child.id !== childId(run, id);
+  const expected = hasNewIdentity(call, earlier) ?? isNew;
+  ensure(isNew === undefined || isNew === expected, `${id} ${expected ? 'has kept its' : 'has a new'} key or id`);
 }
 
 /** "A run has one history." */

@@ -45,6 +45,11 @@ export class Part {
     if (this.#parent === undefined || (this.#isFunction && this.isCancelled)) return true;
     return !this.hasLost && this.#parent.isAwaited;
   }
+
+  /** Returns its state and that of the parts around it. */
+  describe(): string {
+    return `${this.#parent?.describe() ?? ''}/${this.hasLost ? 'lost' : ''}${this.isCancelled ? 'cancelled' : ''}`;
+  }
 }
 
 /** What the function needs of its run. */

@@ -25,8 +25,10 @@ import type { Block, Call, Child, Reply } from './program.fixture.ts';
 export interface Surroundings {
   readonly allowances: Allowances;
   childEnd(call: string, node: Child): ChildEnd | undefined;
-  /** Picks one of `count` possibilities that the manual leaves open. */
-  choose(count: number): number;
+  /** Throws if the effects of a call that has ended contradict the model. */
+  checkCall(call: ModelCall): void;
+  /** Picks one of `count` possibilities that the manual leaves open. Equal states must have the same future. */
+  choose(count: number, describeState: () => string): number;
 }
 
 interface Event extends Span {
@@ -132,10 +134,24 @@ export class ModelRun implements Runtime, Situation {
     const deadlineMs = Math.min(...events.filter(({ isOptional }) => !isOptional).map(({ untilMs }) => untilMs));
     const first = events.filter(({ fromMs }) => fromMs <= deadlineMs + this.allowances.tieMs);
     if (first.length === 0) return false;
-    const event = first.sort((a, b) => a.fromMs - b.fromMs)[this.#surroundings.choose(first.length)]!;
+    const picked = this.#surroundings.choose(first.length, () => this.#describeState());
+    const event = first.sort((a, b) => a.fromMs - b.fromMs)[picked]!;
     this.now = { fromMs: Math.max(this.now.fromMs, event.fromMs), untilMs: Math.max(this.now.untilMs, event.untilMs) };
     event.happen();
     return true;
+  }
+
+  /** The place of the function follows from the trace, the outcomes of its calls, and which parts have lost. */
+  #describeState(): string {
+    const calls = this.calls.map(({ part, calledAt, cancelledAt, isRejected, outcome, isKept }) => [
+      part.describe(),
+      calledAt,
+      cancelledAt,
+      isRejected,
+      outcome,
+      isKept,
+    ]);
+    return JSON.stringify([this.matched, this.now, this.endedAt, this.outcome, calls]);
   }
 
   #eventOf(call: ModelCall, { fromMs, untilMs, isOptional, isKept, outcome, signal }: Ending): Event {
@@ -144,6 +160,7 @@ export class ModelRun implements Runtime, Situation {
       this.signals = this.signals.filter((other) => other !== signal);
       call.outcome = outcome;
       call.isKept = isKept;
+      this.#surroundings.checkCall(call);
       call.continuation(outcome);
     };
     return { fromMs, untilMs, isOptional, happen };

@@ -6,7 +6,7 @@
  * Where the manual allows several orders, it tries each.
  */
 import type { ChildEnd, ModelCall } from './model-calls.fixture.ts';
-import { checkEffects } from './model-effects.fixture.ts';
+import { checkCall, checkEffects } from './model-effects.fixture.ts';
 import { ModelRun } from './model-run.fixture.ts';
 import {
   type Allowances,
@@ -22,14 +22,20 @@ import type { Block, Program } from './program.fixture.ts';
 
 const TRIES_MAX = 20_000;
 
-/** Enumerates the sequences of choices, depth first. */
+/** Enumerates the sequences of choices, depth first. Of those that lead to the same state, it continues only one. */
 class Choices {
   readonly #made: { picked: number; readonly count: number }[] = [];
+  readonly #states = new Set<string>();
   #position = 0;
 
-  choose(count: number): number {
+  choose(count: number, describeState: () => string): number {
     if (count === 1) return 0;
-    this.#made[this.#position] ??= { picked: 0, count };
+    if (this.#position === this.#made.length) {
+      const state = describeState();
+      if (this.#states.has(state)) throw new Disagreement('another order has led to the same state');
+      this.#states.add(state);
+      this.#made.push({ picked: 0, count });
+    }
     return this.#made[this.#position++]!.picked;
   }
 
@@ -62,9 +68,10 @@ class Judge {
     const choices = new Choices();
     let best = { matched: -1, message: '' };
     for (let tries = 0; tries < TRIES_MAX; tries++) {
-      const model = new ModelRun(run, {
+      const model: ModelRun = new ModelRun(run, {
         allowances: this.#allowances,
-        choose: (count) => choices.choose(count),
+        choose: (count, describeState) => choices.choose(count, describeState),
+        checkCall: (call) => checkCall(model, call, this.#runs),
         childEnd: (call, node) => this.#childEnd(childOf(this.#runs, run, call), node.body),
       });
       let bonus = 0;
