@@ -83,7 +83,7 @@ export class WorkflowInbox<E> {
   }
 
   #orderOf(message: WorkflowMessage<E>): number {
-    if (message.kind === 'signal' && message.isCarried === true) return Number.MIN_SAFE_INTEGER;
+    if (message.kind === 'signal' && message.carriedBy !== undefined) return Number.MIN_SAFE_INTEGER;
     if (message.kind === 'signal' && message.isTransactional === true) return message.atMs;
     this.#latestMs = Math.max(this.#latestMs, message.atMs);
     return this.#latestMs;

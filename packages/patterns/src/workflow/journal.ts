@@ -113,8 +113,8 @@ export type WorkflowMessage<E = unknown> = { readonly id: string; readonly atMs:
       readonly value?: unknown;
       /** It reached the inbox only after a commit, so `atMs` gives its place among the others. */
       readonly isTransactional?: boolean | undefined;
-      /** It was sent again across a restart, and comes before all signals that were not. */
-      readonly isCarried?: boolean | undefined;
+      /** The id of the restart that has copied it. It comes before all signals that were not copied. */
+      readonly carriedBy?: string | undefined;
       /** Where its sender expects a reply. */
       readonly replyTo?: string | undefined;
     }

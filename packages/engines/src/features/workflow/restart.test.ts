@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import type { WorkflowScope } from './scope.ts';
+import { jobIdOf, queueOf } from './storage/format.ts';
 import { simulated } from './workflow.fixture.ts';
 
 async function collect(wf: WorkflowScope, seen: unknown[]): Promise<unknown[]> {
@@ -127,6 +128,21 @@ test('no signal is lost or repeated when a worker loses its connection at any re
       expect(await lists.result(id)).toEqual([1, 2, 3, 4]);
       await Promise.all([worker.stop(), doomed.shared.close({ timeoutMs: 0 })]);
     }
+  }));
+
+test('a copy from a worker that has lost the run does not revive a signal that a failover has lost', () =>
+  simulated(async ({ shared, backend }) => {
+    const lists = shared.workflow('lists', collect);
+    await lists.start('l', []);
+    await lists.signal('l', 'item', 'older');
+    const copy = { kind: 'signal', id: 'key k', name: 'item', value: 'lost', atMs: 0, carriedBy: 'another restart' };
+    const write = { id: jobIdOf('lists', 'l'), record: JSON.stringify([copy]), isUrgent: false };
+    expect(await backend.queues.post(queueOf('lists'), [write])).toEqual(['stored']);
+    expect((await lists.get('l'))!.signals).toMatchObject([{ value: 'older' }]);
+    await lists.signal('l', 'item', 'sent again', { dedupeKey: 'k' });
+    await lists.signal('l', 'item', 'end');
+    lists.work();
+    expect(await lists.result('l')).toEqual(['older', 'sent again']);
   }));
 
 test('a restart carries both an unreceived signal and a cancellation that has come too late', () =>

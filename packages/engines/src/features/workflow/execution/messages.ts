@@ -7,7 +7,7 @@ import { byteLength } from '../../../runtime/values/size.ts';
 import { validated } from '../../queue/schema.ts';
 import type { Definition } from '../options.ts';
 import { type Cancellation, type Message, messageKey, type RunData, type Signal, storable } from '../storage/format.ts';
-import { isObsolete } from '../storage/generations.ts';
+import { isObsolete, isStrayCopy } from '../storage/generations.ts';
 import type { Reply } from '../storage/replies.ts';
 import { UnreadSignals } from '../storage/unread-signals.ts';
 
@@ -26,14 +26,21 @@ export interface MessagesOptions {
 /** Undefined in the place of a signal that its schema has rejected. */
 type Checked = readonly (Message | undefined)[];
 
+/** The copies that one attempt to restart has made for the next generation. */
+interface Copies {
+  /** The keys of the signals, in the order of the inbox. */
+  readonly keys: Set<string>;
+  sizeBytes: number;
+}
+
 export class Messages {
   readonly unread: UnreadSignals = new UnreadSignals();
   /** The signals of this generation, without repeats and without their values, by position. */
   readonly signals: Map<number, Signal> = new Map();
   /** The part of the inbox's totals that the signals of this generation account for. */
   readonly totals = { count: 0, sizeBytes: 0 };
-  /** The same for the copies that this generation has made for the next. */
-  readonly copies = { count: 0, sizeBytes: 0 };
+  /** By the id of the restart. Only a record that has nothing else counts. */
+  readonly copies: Map<string, Copies> = new Map();
   cancellation: Cancellation | undefined;
   /** How often it has been sent or copied. */
   cancellationCount = 0;
@@ -51,19 +58,31 @@ export class Messages {
     return checked;
   }
 
-  /** Whether a record consists of copies for the next generation. They do not count towards the limits of this one. */
+  /** Whether a record consists of copies for another generation. They do not count towards the limits of this one. */
   isCopy(messages: readonly Message[]): boolean {
-    return messages.every((each) => each.kind === 'signal' && each.isCarried === true && this.unread.has(each));
+    return messages.every((each) => isStrayCopy(this.#options.data, each));
   }
 
   /** Returns the messages of the next record, as the kernel must see them. */
   add(record: string, messages: readonly Message[], checked: Checked = messages): WorkflowMessage<ErrorDetails>[] {
     if (messages[0]?.kind === 'signal') {
-      const totals = this.isCopy(messages) ? this.copies : this.totals;
-      totals.count += messages.filter(({ kind }) => kind === 'signal').length;
-      totals.sizeBytes += byteLength(record);
+      const signals = messages.filter((message) => message.kind === 'signal');
+      if (this.isCopy(messages)) this.#addCopies(record, signals);
+      else {
+        this.totals.count += signals.length;
+        this.totals.sizeBytes += byteLength(record);
+      }
     }
     return messages.map((message, index) => this.#add(message, checked[index]));
+  }
+
+  #addCopies(record: string, signals: readonly Signal[]): void {
+    const restartId = signals[0]!.carriedBy!;
+    if (signals.some(({ carriedBy }) => carriedBy !== restartId)) return;
+    const copies = this.copies.get(restartId) ?? { keys: new Set(), sizeBytes: 0 };
+    for (const signal of signals) copies.keys.add(messageKey(signal));
+    copies.sizeBytes += byteLength(record);
+    this.copies.set(restartId, copies);
   }
 
   #add(message: Message, checked: Message | undefined): WorkflowMessage<ErrorDetails> {

@@ -3,10 +3,19 @@
  * drops the old records atomically.
  */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { randomId } from '../../../runtime/random-id.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
-import { FORMAT, type Message, type Restart, type RunData, storedLimits } from '../storage/format.ts';
+import {
+  FORMAT,
+  type Message,
+  messageKey,
+  type Restart,
+  type RunData,
+  type Signal,
+  storedLimits,
+} from '../storage/format.ts';
 import { nextEpochOf, remembered } from '../storage/generations.ts';
 import { itemsIn } from '../storage/records.ts';
 import type { FunctionHost } from './function-host.ts';
@@ -26,24 +35,26 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   const unread = new Set([...host.kernel.unreadSignals, ...messages.unread.positions]);
   const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
   const totals = { ...messages.totals };
-  const copiesBefore = { ...messages.copies };
+  const restartId = randomId(context.env);
   const { cancellation, cancellationCount } = messages;
   const unanswered = received.flatMap(({ replyTo }) =>
     replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
   );
   await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
   if (unread.size > 0 || cancellation !== undefined) {
-    const carried = await signalsAt(run, unread);
+    const carried = (await signalsAt(run, unread)).map((signal) => ({ ...signal, carriedBy: restartId }));
     await journal.persist(() => Promise.all(carried.map((message) => run.store.post(run.jobId, message))));
     // Only a record that has nothing else counts as copies.
     if (cancellation !== undefined) await journal.persist(() => run.store.post(run.jobId, cancellation));
     // The checkpoint then proves that a failover has not lost the copies.
     await journal.refresh();
     const lacksCancellation = cancellation !== undefined && messages.cancellationCount === cancellationCount;
-    if (lacksCancellation || messages.copies.count - copiesBefore.count < unread.size) throw claimLost();
+    const stored = [...(messages.copies.get(restartId)?.keys ?? [])];
+    if (lacksCancellation || carried.some((signal, index) => messageKey(signal) !== stored[index])) throw claimLost();
   }
   const journalFrom = await journal.checkpoint();
   const restart: Restart = {
+    id: restartId,
     epoch: nextEpochOf(data),
     count: (data.restart?.count ?? 0) + 1,
     journal: journalFrom,
@@ -55,7 +66,7 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   const text = checkSize('the input', JSON.stringify(context.values.pack(next, ['input'])), JOB_MAX_BYTES);
   const signals = {
     count: Math.max(0, totals.count - unread.size),
-    sizeBytes: Math.max(0, totals.sizeBytes - (messages.copies.sizeBytes - copiesBefore.sizeBytes)),
+    sizeBytes: Math.max(0, totals.sizeBytes - (messages.copies.get(restartId)?.sizeBytes ?? 0)),
   };
   if (RESTART.isObserved) RESTART.begin({ engine: context.backend.name, name, id })();
   const follows = { journal: journalFrom + 1 };
@@ -63,7 +74,7 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
 }
 
 /** Reads signals again, because the kernel has only what their schemas have made of them. */
-async function signalsAt({ store, jobId, data, journal }: Run, positions: ReadonlySet<number>): Promise<Message[]> {
+async function signalsAt({ store, jobId, data, journal }: Run, positions: ReadonlySet<number>): Promise<Signal[]> {
   if (positions.size === 0) return [];
   const found = new Map<number, Message>();
   await journal.persist(async () => {
@@ -76,6 +87,6 @@ async function signalsAt({ store, jobId, data, journal }: Run, positions: Readon
     const message = found.get(position);
     // A failover has changed the inbox.
     if (message?.kind !== 'signal' || message.id !== journal.messages.signals.get(position)?.id) throw claimLost();
-    return { ...message, isCarried: true };
+    return message;
   });
 }

@@ -106,6 +106,8 @@ export interface Parent extends Partial<Epoch> {
 }
 
 export interface Restart extends Epoch {
+  /** Tells its copies of signals from those of attempts that were never stored. */
+  readonly id: string;
   /** The number of restarts so far. */
   readonly count: number;
   /** The first records of the journal and of the inbox. Entries count the positions of messages from there. */

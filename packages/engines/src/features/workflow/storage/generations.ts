@@ -40,6 +40,15 @@ export function remembered({ restart }: Generation, received: readonly Signal[])
   };
 }
 
-/** Whether a message belongs to the time before a restart or a redrive. */
+/**
+ * Whether a message is a copy of a signal that was not made for this generation. A worker that has lost the run may
+ * post its copies at any time, even after a failover has lost their originals.
+ */
+export const isStrayCopy = ({ restart }: Generation, message: Message): boolean =>
+  message.kind === 'signal' && message.carriedBy !== undefined && message.carriedBy !== restart?.id;
+
+/** Whether a message does not belong to the time since the last restart or redrive. */
 export const isObsolete = (data: Generation, message: Message, position: number): boolean =>
-  message.kind === 'signal' ? wasReceived(data, message) : position < (data.redrive?.messages ?? 0);
+  message.kind === 'signal'
+    ? isStrayCopy(data, message) || wasReceived(data, message)
+    : position < (data.redrive?.messages ?? 0);

@@ -34,7 +34,7 @@ import {
   type Signal,
   signalQueueOf,
 } from './format.ts';
-import { listStartsOf, wasReceived } from './generations.ts';
+import { isObsolete, isStrayCopy, listStartsOf, wasReceived } from './generations.ts';
 import { InboxWriter, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
 import { BATCH, itemsIn, itemText } from './records.ts';
@@ -240,8 +240,9 @@ export class RunStore {
    */
   async reportUnread(job: StoredQueueJob, unread: UnreadSignals): Promise<void> {
     const data = fieldsIn(job.data);
+    let position = 0;
     for await (const message of this.items(job.id, 'inbox', data.restart?.inbox))
-      unread.addMessage(message, message.kind === 'signal' && wasReceived(data, message));
+      unread.addMessage(message, isObsolete(data, message, position++));
     unread.report(this.context, this.workflow, data.id ?? job.id);
   }
 
@@ -260,7 +261,7 @@ export class RunStore {
     const data = fieldsIn(await this.#payloads.add(id));
     if (wasReceived(data, signal)) return true;
     for await (const message of this.items(id, 'inbox', data.restart?.inbox))
-      if (messageKey(message) === messageKey(signal)) return true;
+      if (messageKey(message) === messageKey(signal) && !isStrayCopy(data, message)) return true;
     return false;
   }
 

@@ -28,13 +28,13 @@ export class UnreadSignals {
     return this.#keys.has(messageKey(message));
   }
 
-  /** @param isIgnored Whether an earlier generation has received it. */
+  /** @param isIgnored Whether it only takes a position, because it does not belong to this generation. */
   addMessage(message: Message, isIgnored: boolean = false): void {
     const position = this.#position++;
     const isReceived = this.#received.delete(position);
-    if (message.kind !== 'signal' || this.has(message)) return;
+    if (message.kind !== 'signal' || isIgnored || this.has(message)) return;
     this.#keys.add(messageKey(message));
-    if (!isReceived && !isIgnored) this.#names.set(position, message.name);
+    if (!isReceived) this.#names.set(position, message.name);
   }
 
   addEntry(entry: Entry): void {
