@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { WorkflowScope } from './scope.ts';
-import { jobIdOf, queueOf } from './storage/format.ts';
+import { DEFAULT_LIMITS, jobIdOf, queueOf } from './storage/format.ts';
+import { InboxWriter } from './storage/inbox-writer.ts';
 import { simulated } from './workflow.fixture.ts';
 
 async function collect(wf: WorkflowScope, seen: unknown[]): Promise<unknown[]> {
@@ -143,6 +144,25 @@ test('a copy from a worker that has lost the run does not revive a signal that a
     await lists.signal('l', 'item', 'end');
     lists.work();
     expect(await lists.result('l')).toEqual(['older', 'sent again']);
+  }));
+
+test('the copies of a restart share a record with no other message', () =>
+  simulated(async ({ env }) => {
+    const records: string[] = [];
+    const writer = new InboxWriter({
+      env,
+      timeoutMs: 1000,
+      limitsOf: async () => DEFAULT_LIMITS,
+      send: async (writes) => {
+        records.push(...writes.map(({ record }) => record));
+        return writes.map(() => 'stored');
+      },
+    });
+    const restarts = [undefined, 'a', 'a', 'b', undefined];
+    await Promise.all(
+      restarts.map((carriedBy, index) => writer.post('job', { text: String(index), isUrgent: false, carriedBy })),
+    );
+    expect(records).toEqual(['[0]', '[1,2]', '[3]', '[4]']);
   }));
 
 test('a restart carries both an unreceived signal and a cancellation that has come too late', () =>

@@ -39,7 +39,7 @@ export class Messages {
   readonly signals: Map<number, Signal> = new Map();
   /** The part of the inbox's totals that the signals of this generation account for. */
   readonly totals = { count: 0, sizeBytes: 0 };
-  /** By the id of the restart. Only a record that has nothing else counts. */
+  /** By the id of the restart. */
   readonly copies: Map<string, Copies> = new Map();
   cancellation: Cancellation | undefined;
   /** How often it has been sent or copied. */
@@ -78,7 +78,6 @@ export class Messages {
 
   #addCopies(record: string, signals: readonly Signal[]): void {
     const restartId = signals[0]!.carriedBy!;
-    if (signals.some(({ carriedBy }) => carriedBy !== restartId)) return;
     const copies = this.copies.get(restartId) ?? { keys: new Set(), sizeBytes: 0 };
     for (const signal of signals) copies.keys.add(messageKey(signal));
     copies.sizeBytes += byteLength(record);

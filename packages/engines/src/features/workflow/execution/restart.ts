@@ -44,7 +44,6 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   if (unread.size > 0 || cancellation !== undefined) {
     const carried = (await signalsAt(run, unread)).map((signal) => ({ ...signal, carriedBy: restartId }));
     await journal.persist(() => Promise.all(carried.map((message) => run.store.post(run.jobId, message))));
-    // Only a record that has nothing else counts as copies.
     if (cancellation !== undefined) await journal.persist(() => run.store.post(run.jobId, cancellation));
     // The checkpoint then proves that a failover has not lost the copies.
     await journal.refresh();

@@ -30,6 +30,7 @@ test.each<[string, number, WayName]>([
   ['a redriven run gives no signal to a receive that has lost against a kept child', 4271, 'uninterrupted'],
   ['a run lists its signals in order if one has arrived during a restart', 5375, 'interrupted'],
   ['the model finds the order of a redriven run that keeps many outcomes at once', 8114, 'failover'],
+  ['a restart needs no replay if a child reports while it copies a signal', 19_839, 'uninterrupted'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });

@@ -14,6 +14,8 @@ export type PostResult = Exclude<InboxResult, 'locked'>;
 export interface Post {
   readonly text: string;
   readonly isUrgent: boolean;
+  /** Set for the copy of a signal. The copies of one restart share a record with nothing else. */
+  readonly carriedBy?: string | undefined;
   /** Set for a signal. Without `limits`, those that the run was started with apply. */
   readonly signal?: { readonly limits: RunLimits | undefined; readonly isLate: boolean } | undefined;
 }
@@ -103,8 +105,8 @@ export class InboxWriter {
   }
 }
 
-const haveSameTerms = ({ signal: a }: Post, { signal: b }: Post): boolean =>
-  a?.isLate === b?.isLate && a?.limits === b?.limits;
+const haveSameTerms = (a: Post, b: Post): boolean =>
+  a.carriedBy === b.carriedBy && a.signal?.isLate === b.signal?.isLate && a.signal?.limits === b.signal?.limits;
 
 /** Returns the first messages that can share a record. */
 function nextRecord(pending: readonly Post[], countMax: number): readonly Post[] {

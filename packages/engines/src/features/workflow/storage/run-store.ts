@@ -318,7 +318,8 @@ export class RunStore {
     // The nonce tells a record from a repeat that takes its position after a failover.
     const stored = { ...message, nonce: randomId(this.context.env).slice(-8) };
     const text = itemText(this.context.values, stored);
-    return this.#inboxes.post(id, { text, isUrgent: message.kind === 'cancel', signal });
+    const carriedBy = message.kind === 'signal' ? message.carriedBy : undefined;
+    return this.#inboxes.post(id, { text, isUrgent: message.kind === 'cancel', carriedBy, signal });
   }
 
   async #post(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
