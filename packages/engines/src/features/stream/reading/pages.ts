@@ -55,7 +55,7 @@ async function* readPages<Tx>(
   const request = <T>(send: () => Promise<T>): Promise<T> =>
     follow ? retry(env, send, throughOutages(env, signal)) : send();
   const refresh = async (): Promise<void> => {
-    if (await log.configure(await reader.refresh())) void upkeep.run();
+    if (await log.configure(await reader.refresh())) void upkeep.run({ isInUse: false });
   };
   let membership: Disposable | undefined;
   try {
@@ -67,6 +67,7 @@ async function* readPages<Tx>(
       if (fedThrough > reader.head) earlier!.end();
       while (reader.hasMore && !signal.aborted) yield await request(() => reader.next());
       if (!follow || signal.aborted) return;
+      await request(() => reader.anchor());
       if (handle.feed?.hasEnded !== false) handle.feed = new Feed(log, reader.mark);
       const { feed } = handle;
       const former = membership;

@@ -49,6 +49,17 @@ export class Reader<Tx> {
     return snapshot;
   }
 
+  /**
+   * Learns the id at its position, unless it has read that event. Without it, a reader that waits there would pass over
+   * the first events of a stream that is deleted and created again. A trimmed event gets an id that no event has.
+   */
+  async anchor(): Promise<void> {
+    const { position, id } = this.mark;
+    if (position === 0 || id !== undefined) return;
+    const [event] = await this.#log.peek([{ after: position - 1 }]);
+    this.#last = { position, id: event?.id ?? '' };
+  }
+
   /** Moves past events that follow `mark`, and returns those of its key. */
   accept(events: readonly StoredStreamEvent[]): readonly StoredStreamEvent[] {
     const { position, id } = events.at(-1)!;

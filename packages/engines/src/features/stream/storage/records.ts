@@ -33,6 +33,8 @@ export interface Header {
   readonly format: number;
   readonly keepMs?: number | undefined;
   readonly keepMaxMs?: number | undefined;
+  /** The default of format 1 for a missing `keepMs`. Only the stream's own producers and consumers apply it. */
+  readonly defaultKeepMs?: number | undefined;
   /** The events up to this position count as deleted. The last of them may still exist. */
   readonly trimmed: number;
   /** The time of the last deleted event. Missing if it was deleted in format 1. */
@@ -165,10 +167,19 @@ export class Snapshot {
     return this.partitions > 0;
   }
 
-  /** The age from which events can be deleted. */
+  /** The age from which the stream's own producers and consumers can delete events. */
   get keepMs(): number {
-    const { keepMs = Infinity, keepMaxMs = Infinity } = this.header.value;
-    return this.state.isVersioned || !hasRetention(this.header.value) ? Infinity : Math.min(keepMs, keepMaxMs);
+    return this.#retention(this.header.value.keepMs ?? this.header.value.defaultKeepMs);
+  }
+
+  /** The same for everything else, which deletes only what the application has asked for. */
+  get chosenKeepMs(): number {
+    return this.#retention(this.header.value.keepMs);
+  }
+
+  #retention(keepMs: number = Infinity): number {
+    const { keepMaxMs = Infinity } = this.header.value;
+    return this.state.isVersioned || !hasRetention({ keepMs, keepMaxMs }) ? Infinity : Math.min(keepMs, keepMaxMs);
   }
 
   /** Undefined until its first event has decided that. */
@@ -216,12 +227,12 @@ export function inEpoch({ epoch, start }: Group, stored: Versioned<Cursor | unde
 }
 
 /**
- * In format 1, a stream without `keepMs` kept its events for seven days, and continues to do so. The `keepMs` of dead
- * letters was not the application's choice, and no longer applies.
+ * In format 1, a stream without `keepMs` lost its events after seven days while it was in use, and continues to do so.
+ * The `keepMs` of dead letters was not the application's choice, and no longer applies.
  */
 function fromFormat1(stream: string, header: Header): Header {
-  const keepMs = stream.includes('/dead/') ? undefined : (header.keepMs ?? 7 * 86_400_000);
-  return { ...header, format: FORMAT, keepMs };
+  if (stream.includes('/dead/')) return { ...header, format: FORMAT, keepMs: undefined };
+  return { ...header, format: FORMAT, defaultKeepMs: 7 * 86_400_000 };
 }
 
 /** Replaces a record unless it has changed. Versions are random, because a failover or a deletion resets a counter. */

@@ -7,9 +7,8 @@ import { cursorsOf, type Snapshot, writeOf } from './records.ts';
 const BLOCKED_MS = 3_600_000;
 
 /** Trims one page. Returns the milliseconds until the next call can trim more, or `Infinity` if it needs new events. */
-export async function trimPage<Tx>(log: Log<Tx>, snapshot: Snapshot): Promise<number> {
+export async function trimPage<Tx>(log: Log<Tx>, snapshot: Snapshot, keepMs: number): Promise<number> {
   const { groups, keepMaxMs = Infinity } = snapshot.header.value;
-  const { keepMs } = snapshot;
   if (keepMs === Infinity) return Infinity;
   const oldest = await oldestOf(log, snapshot);
   if (oldest === undefined) return Infinity;

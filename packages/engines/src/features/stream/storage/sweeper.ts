@@ -25,8 +25,12 @@ const JITTER_MS = 10_000;
 export const reminderAt = (nowMs: number, inMs: number): number =>
   Math.ceil((nowMs + Math.max(1, inMs)) / MINUTE_MS) * MINUTE_MS;
 
-/** Numbers and trims a stream, without creating it. Returns the milliseconds until there can be more to trim. */
-export async function maintain<Tx>(log: Log<Tx>): Promise<number> {
+/**
+ * Numbers and trims a stream, without creating it. Returns the milliseconds until there can be more to trim.
+ *
+ * @param isInUse Whether the caller appends to the stream or consumes it.
+ */
+export async function maintain<Tx>(log: Log<Tx>, isInUse: boolean): Promise<number> {
   const { shutdown } = log.context;
   let snapshot = await log.load([REMOVED]);
   await forgetRemovals(log, snapshot);
@@ -36,7 +40,7 @@ export async function maintain<Tx>(log: Log<Tx>): Promise<number> {
   }
   if (await log.configure(snapshot)) snapshot = await log.load();
   while (shutdown.phase === 'open') {
-    const dueInMs = await trimPage(log, snapshot);
+    const dueInMs = await trimPage(log, snapshot, isInUse ? snapshot.keepMs : snapshot.chosenKeepMs);
     if (dueInMs > 0) return dueInMs;
     snapshot = await log.load();
   }
@@ -126,7 +130,7 @@ export class Sweeper<Tx> {
   /** The next reminder is stored before this one is deleted, so a crash loses neither. */
   async #handle({ stream, atMs }: StreamReminder, nowMs: number): Promise<void> {
     const log = new Log(this.#context, stream, { timeoutMs: REQUEST_TIMEOUT_MS });
-    const nextAtMs = await maintain(log).then(
+    const nextAtMs = await maintain(log, false).then(
       (dueInMs) => reminderAt(Math.max(nowMs, log.nowMs), dueInMs),
       (error: unknown) => {
         warnOfMaintenance(log, error);

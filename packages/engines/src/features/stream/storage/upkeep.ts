@@ -43,7 +43,7 @@ export class Upkeep<Tx> {
   /** A removed group leaves a reminder, and may have held events back. */
   afterRemoval(): void {
     this.#log.context.state(Sweeper<Tx>).expect(Number.POSITIVE_INFINITY);
-    void this.run();
+    void this.run({ isInUse: false });
   }
 
   /** Resolves when nothing that was started earlier can create the stream. */
@@ -52,22 +52,22 @@ export class Upkeep<Tx> {
   }
 
   /** Starts a run, unless one is in progress or has just ended. Returns a promise that never rejects if it does. */
-  run(): Promise<void> | undefined {
+  run({ isInUse = true }: { readonly isInUse?: boolean } = {}): Promise<void> | undefined {
     const { context } = this.#log;
     if (context.env.clock.monotonic() < this.#notBefore) {
       this.dueAt = Math.min(this.dueAt, this.#notBefore);
       return undefined;
     }
     this.#notBefore = this.dueAt = Number.POSITIVE_INFINITY;
-    return context.state(PendingWrites).track(withoutAsyncContext(() => this.#run()));
+    return context.state(PendingWrites).track(withoutAsyncContext(() => this.#run(isInUse)));
   }
 
-  async #run(): Promise<void> {
+  async #run(isInUse: boolean): Promise<void> {
     const log = this.#log;
     const { context } = log;
     let hasFailed = false;
     try {
-      const dueInMs = await maintain(log);
+      const dueInMs = await maintain(log, isInUse);
       if (dueInMs < Infinity) await this.#remindIn(dueInMs);
       context.state(Sweeper<Tx>).start();
     } catch (error) {
