@@ -117,6 +117,8 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     expect((await pool.query(hashes)).rowCount).toBe(5);
     await (await open('events')).shared.stream('secret').append([{ key: 'k', body: 1 }]);
     await expect(pool.query(`select quorate_append('secret', 'k', '1')`)).rejects.toThrow('codec');
+    await pool.query(`select quorate_append(name, 'k', '1') from unnest('{unread,unread,unseen}'::text[]) name`);
+    expect(await shared.admin.streamNames()).toEqual(['accounts', 'secret', 'unread', 'unseen']);
   });
 
   test('bad input is refused in SQL', async () => {

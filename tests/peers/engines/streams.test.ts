@@ -91,6 +91,20 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
       ]).toEqual([table, 0]);
   });
 
+  test('a deletion that waits for a transaction leaves no key without its first events', async () => {
+    await using shared = postgres(pool);
+    const stream = shared.stream('erased', { versioned: true });
+    await stream.append(entries('first'));
+    const tx = await begin();
+    await stream.append(entries('second'), { tx });
+    const deleted = stream.delete();
+    await expect.poll(async () => (await pool.query('select from pg_locks where not granted')).rowCount, WAIT).toBe(1);
+    await tx.query('commit');
+    await deleted;
+    expect(await bodiesOf(stream)).toEqual([]);
+    await stream.append(entries('again'), { expectedVersion: 0 });
+  });
+
   test('a gap in the sequence, as after maintenance, does not stop a consumer', async () => {
     const [stream, positions] = [open('gap'), [] as number[]];
     stream.consume('mail', ({ position }) => positions.push(position), QUICK);

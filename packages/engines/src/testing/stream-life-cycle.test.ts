@@ -1,4 +1,5 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MemoryStreams } from '../backends/memory/memory-streams.ts';
 import type { StreamEvent } from '../features/stream/events.ts';
 import { type Sandbox, sandbox } from './sandbox.ts';
 
@@ -11,6 +12,8 @@ function openSandbox(): Sandbox {
 }
 
 const numbered = (count: number) => Array.from({ length: count }, (_, body) => ({ key: 'k', body }));
+
+afterEach(() => void vi.restoreAllMocks());
 
 describe('the life cycle of streams', () => {
   it('trims a stream whose producer has ended, from a process that uses another stream', async () => {
@@ -25,6 +28,43 @@ describe('the life cycle of streams', () => {
     await box.advance(120_000);
     expect(await shared.streams()).toMatchObject([{ events: 0, position: 3 }, { events: 1 }]);
     expect((await shared.backend.streams!.reminders()).earliest).toEqual([]);
+  });
+
+  it('applies the default retention of format 1 only to a stream that is appended to or consumed', async () => {
+    const box = openSandbox();
+    const shared = box.instance();
+    const store = shared.backend.streams!;
+    const chosen = { appended: undefined, asked: HOUR, kept: undefined, unused: undefined };
+    for (const [name, keepMs] of Object.entries(chosen)) {
+      await shared.stream(name, { partitions: 1 }).append(numbered(2));
+      const value = JSON.stringify({ format: 1, keepMs, trimmed: 0, floors: [0], groups: [] });
+      await store.swap(name, [{ set: 'header', slot: 0, expected: 0, version: 1, value }], false);
+    }
+    await box.advance(8 * 24 * HOUR);
+    for (const name of Object.keys(chosen)) await store.remind(name, 0);
+    const upgraded = box.instance();
+    await upgraded.stream('appended').append(numbered(1));
+    await box.advance(HOUR);
+    await upgraded.stream('kept', { keepMs: Infinity }).append(numbered(1));
+    await upgraded.stream('unused').seek('g', 'latest');
+    await upgraded.stream('unused').removeGroup('g');
+    await box.advance(30 * 24 * HOUR);
+    expect((await upgraded.streams()).map(({ events }) => events)).toEqual([1, 0, 3, 2]);
+  });
+
+  it('does not report a versioned stream as deleted while a key is left without its first events', async () => {
+    const shared = openSandbox().instance();
+    const accounts = shared.stream('accounts', { versioned: true });
+    const { trim } = MemoryStreams.prototype;
+    await accounts.append(numbered(1));
+    const busy = vi.spyOn(MemoryStreams.prototype, 'trim');
+    busy.mockImplementation(async function (this: MemoryStreams, ...parameters) {
+      await accounts.append(numbered(1));
+      await trim.apply(this, parameters);
+    });
+    await expect(accounts.delete()).rejects.toThrow('only partly deleted');
+    busy.mockRestore();
+    expect([await accounts.delete(), await accounts.status()]).toEqual([true, undefined]);
   });
 
   it('stops the consumers of a deleted stream, and leaves nothing behind', async () => {
@@ -85,6 +125,7 @@ describe('the life cycle of streams', () => {
       () => accounts.append([...numbered(1), { key: 'other', body: 1 }], { expectedVersion: 0 }),
       () => accounts.append(numbered(1), { expectedVersion: -1 }),
       () => accounts.append([{ id: 'with a space', key: 'k', body: 1 }]),
+      () => accounts.append(['ann', 'bob'].map((key) => ({ id: 'transfer', key, body: 1 }))),
       () => accounts.read({ key: undefined as never }).next(),
     ];
     for (const call of calls) await expect(call()).rejects.toMatchObject({ code: 'invalid-argument' });
@@ -104,8 +145,9 @@ describe('live readers', () => {
       return (await waiting).map(({ value }) => value?.position);
     };
     await nextOfAll(1);
-    const read = vi.spyOn(shared.backend.streams!, 'read');
+    const read = vi.spyOn(MemoryStreams.prototype, 'read');
     expect(await nextOfAll(2500)).toEqual(Array(50).fill(2));
+    expect(read).toHaveBeenCalled();
     expect(read.mock.calls.length).toBeLessThanOrEqual(2);
     for (const reader of readers.slice(0, 2)) {
       const positions: number[] = [];
@@ -126,6 +168,27 @@ describe('live readers', () => {
     await box.advance(0);
     await chat.append([{ key: 'k', body: 'new' }]);
     expect((await first).value).toMatchObject({ body: 'new', position: 1 });
+  });
+
+  it.each([
+    ['a key without events', { key: 'other' }, 0],
+    ['a position', { after: 2 }, 0],
+    ['expired events', {}, 2 * HOUR],
+  ])('that wait after %s notice that the stream was deleted and created again', async (_what, options, ageMs) => {
+    const box = openSandbox();
+    const shared = box.instance();
+    const chat = shared.stream('chat', { keepMs: HOUR });
+    await chat.append(numbered(2));
+    await box.advance(ageMs);
+    // Like a reader that polls, it does not see the stream while that is empty.
+    vi.spyOn(MemoryStreams.prototype, 'wakeups').mockImplementation(async function* () {});
+    const reader = chat.read({ ...options, follow: true });
+    const result = reader.next().catch((error: unknown) => error);
+    await box.advance(0);
+    await chat.delete();
+    await chat.append([1, 2, 3].map((body) => ({ key: 'other', body })));
+    await box.advance(10_000);
+    expect(await result).toMatchObject({ code: 'mismatch' });
   });
 
   it('end their wait when the iterator is ended', async () => {

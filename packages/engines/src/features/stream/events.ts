@@ -95,6 +95,7 @@ export function newEvents(
   if (!Array.isArray(entries)) throw invalid(`append() takes an array of { key, body }, not ${shown(entries)}`);
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
   const size = new BatchSize('the bodies of one append()');
+  const keysById = new Map<string, string>();
   const events = Array.from(entries, (entry: StreamEntry, index): NewStreamEvent => {
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
     const key = checkName(entry.key, `events[${index}].key`);
@@ -102,9 +103,14 @@ export function newEvents(
     size.add(body);
     const { id } = entry;
     if (id === undefined) return { id: randomId(env), key, hash: kafkaHash(key), body, headers: '' };
-    if (typeof id === 'string' && ID.test(id))
-      return { id, isUnique: true, key, hash: kafkaHash(key), body, headers: '' };
-    throw invalid(`events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`);
+    if (typeof id !== 'string' || !ID.test(id))
+      throw invalid(
+        `events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`,
+      );
+    if ((keysById.get(id) ?? key) !== key)
+      throw invalid(`events[${index}] has the id ${id} of an event with another key: give each event its own id`);
+    keysById.set(id, key);
+    return { id, isUnique: true, key, hash: kafkaHash(key), body, headers: '' };
   });
   return withoutRepeats(events);
 }

@@ -319,7 +319,8 @@ describe('consumers', () => {
     const { stream, requests } = open();
     stream.consume('g', () => {});
     await stream.append(entries('a1'));
-    await wait(MINUTE);
+    // After its last batch, it looks once more for the reminders of other coordinators, an hour later.
+    await wait(HOUR + MINUTE);
     requests.length = 0;
     await wait(3 * HOUR);
     expect(requests).toEqual([]);

@@ -50,7 +50,7 @@ export class StreamStatements {
 
   constructor(tables: Tables) {
     const { stream, streamEvent, streamRecord, streamPlace, streamKey, streamVersion } = tables;
-    const { streamId, streamReminder } = tables;
+    const { streamId, streamPending, streamReminder } = tables;
     this.create = `insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[$2::int])
 where not exists (select from ${stream} where name = $1) on conflict do nothing`;
     this.append = `select ${tables.streamAppend}($1::text, $2::text::json, $3::text::json, $4::text, $5::int, $6::text::boolean, $7::text::bigint)::text as refusal`;
@@ -109,7 +109,12 @@ delete from ${streamEvent} where seq = any (array(select seq from old))`;
     this.remove = `with removed as (delete from ${stream} where name = $1 and head = $2::bigint and ${isGuarded} returning name),
 header as (delete from ${streamRecord} where ${isHeader} and exists (select from removed))
 select name from removed`;
-    this.names = `select name from ${stream}`;
+    // A stream that has only events from `quorate_append()` has no row yet. Each step jumps to the next name.
+    this.names = `with recursive pending (name) as (
+  select min(stream) from ${streamPending}
+  union all select (select min(stream) from ${streamPending} where stream > name) from pending where name is not null
+)
+select name from ${stream} union select name from pending where name is not null`;
     this.remind = `insert into ${streamReminder} (stream, at_ms) values ($1, $2::bigint) on conflict do nothing`;
     this.forget = `delete from ${streamReminder} where stream = $1 and at_ms = $2::bigint`;
     this.reminders = `select json_build_object('nowMs', ${NOW_MS}, 'earliest', array(

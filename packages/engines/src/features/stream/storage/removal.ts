@@ -1,4 +1,5 @@
 /** Removes groups and streams. Every step can be repeated, so a call that was interrupted is completed by the next. */
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { deadLettersOf, Log } from './log.ts';
 import { cursorsOf, type Group, idOf, REMOVED, type Removal, renewalsOf, type Snapshot, writeOf } from './records.ts';
 import { oldestOf, trimWhile } from './retention.ts';
@@ -6,7 +7,7 @@ import { oldestOf, trimWhile } from './retention.ts';
 /** A consumer that has been unreachable for longer than this takes its removed group for a lost one. */
 const REMEMBERED_MS = 7 * 86_400_000;
 const REMEMBERED_MAX = 300;
-/** After this many attempts, a deletion leaves the events of producers that keep appending. */
+/** After this many attempts, a deletion leaves the events of producers that keep appending, or fails if they have versions. */
 const DELETIONS_MAX = 5;
 
 export const removalsOf = (snapshot: Snapshot): readonly Removal[] =>
@@ -21,25 +22,33 @@ export async function removeGroup<Tx>(log: Log<Tx>, name: string): Promise<boole
 
 /** Returns whether the stream existed. */
 export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
-  let existed = false;
+  let latest = await log.loadLatest();
+  const existed = latest.exists;
   for (let attempt = 0; attempt < DELETIONS_MAX; attempt++) {
-    const { exists, state } = await log.loadLatest();
-    existed ||= exists;
-    await unlist(log, () => true);
-    let snapshot = await log.load([REMOVED]);
-    for (const name of new Set(removalsOf(snapshot).map((removal) => removal.name))) await deleteRemains(log, name);
-    while ((await oldestOf(log, snapshot)) !== undefined && snapshot.header.value.trimmed < state.head) {
-      await trimWhile(log, snapshot, ({ position }) => position <= state.head);
-      snapshot = await log.load();
-    }
-    if (!snapshot.exists) break;
-    const { version, value } = snapshot.header;
-    if (value.groups.length === 0 && (await log.request((store) => store.remove(log.name, value.trimmed, version))))
-      break;
+    const wasVersioned = latest.state.isVersioned;
+    const isRemoved = await deleteThrough(log, latest.state.head);
+    // This also tells the log that the next append has to create the stream.
+    latest = await log.loadLatest();
+    // An append that was in flight may have continued the versions of a key, which would now lack its first events.
+    if (isRemoved && !(wasVersioned && latest.state.isVersioned)) return existed;
   }
-  // Afterwards the log knows that the next append has to create the stream.
-  await log.load();
-  return existed;
+  if (!latest.state.isVersioned) return existed;
+  const message = `stream ${log.name} is only partly deleted, because producers keep appending to it: stop them, and delete it again`;
+  throw new EngineError('unavailable', message, { outcome: 'unknown' });
+}
+
+/** Deletes the groups, and the events up to a position. Returns whether that was all, so that the stream is gone. */
+async function deleteThrough<Tx>(log: Log<Tx>, head: number): Promise<boolean> {
+  await unlist(log, () => true);
+  let snapshot = await log.load([REMOVED]);
+  for (const name of new Set(removalsOf(snapshot).map((removal) => removal.name))) await deleteRemains(log, name);
+  while ((await oldestOf(log, snapshot)) !== undefined && snapshot.header.value.trimmed < head) {
+    await trimWhile(log, snapshot, ({ position }) => position <= head);
+    snapshot = await log.load();
+  }
+  if (!snapshot.exists) return true;
+  const { version, value } = snapshot.header;
+  return value.groups.length === 0 && log.request((store) => store.remove(log.name, value.trimmed, version));
 }
 
 /** Takes groups out of the header. They are recorded as removed first, so that their consumers do not create them again. */
