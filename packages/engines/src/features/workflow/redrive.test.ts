@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { WorkflowAttempt, WorkflowScope } from './scope.ts';
 import { permanent, simulated } from './workflow.fixture.ts';
 
@@ -174,4 +174,28 @@ test('whenFailed stuck pauses a run until it is continued or cancelled', () =>
     expect(await orders.redrive('a')).toBe(true);
     expect(await orders.result('a')).toBe('charge 1');
     expect(services.log).toEqual(['undo reserve 2', 'charge 1']);
+  }));
+
+test('one redrive continues a paused run, whenever its other calls have ended', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    const queues = backend.queues!;
+    const append = queues.append!.bind(queues);
+    vi.spyOn(queues, 'append').mockImplementation((...args) => pass(10).then(() => append(...args)));
+    let isDown = true;
+    const charge = (): void => {
+      if (isDown) throw new Error('down');
+    };
+    const run = (wf: WorkflowScope, ms: number): Promise<unknown> =>
+      Promise.all([wf.step('mail', () => pass(ms)), wf.step('charge', charge, { attemptsMax: 1 })]);
+    const orders = shared.workflow('orders', run, { whenFailed: 'stuck' });
+    orders.work();
+    for (let ms = 0; ms < 40; ms += 3) {
+      isDown = true;
+      await orders.start(`${ms}`, ms);
+      await pass(1000);
+      isDown = false;
+      expect(await orders.redrive(`${ms}`)).toBe(true);
+      await pass(1000);
+      expect(await orders.get(`${ms}`)).toMatchObject({ id: `${ms}`, state: 'completed' });
+    }
   }));

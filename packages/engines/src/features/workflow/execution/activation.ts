@@ -424,9 +424,12 @@ export class Activation implements StepRun, ParentRun {
     return { ...finishedOutcome(this, finished), follows: { ...follows, ...this.journal.follows } };
   }
 
-  /** The entry tells a redrive that the run has stopped at a failure, and at which. */
+  /**
+   * The entry tells a redrive that the run has stopped at a failure, and at which. It must be the last one, although the
+   * calls in flight may record something while it is being written.
+   */
   async #paused(defect: Defect): Promise<QueueOutcome> {
-    if (this.journal.lastKind !== 'paused')
+    while (this.journal.lastKind !== 'paused' || this.#writes > 0)
       await this.append({ kind: 'paused', error: defect.error!, atMs: this.#nowMs });
     return this.#stuck(defect);
   }
