@@ -109,6 +109,8 @@ export class Trial {
   readonly #sabotage: TrialOptions['sabotage'];
   readonly #instances: Instance[] = [];
   readonly #ended = new AbortController();
+  /** All calls that hang share it, because Node.js warns of a signal with many listeners. */
+  readonly #whenEnded = whenAborted(this.#ended.signal);
 
   constructor(site: Site, feature: Feature, { sabotage, patienceMs = 60_000 }: TrialOptions = {}) {
     this.env = site.env;
@@ -176,7 +178,7 @@ export class Trial {
 
   /** Resolves only when the trial ends. */
   hang(): Promise<void> {
-    return whenAborted(this.#ended.signal);
+    return this.#whenEnded;
   }
 
   async end(): Promise<void> {
