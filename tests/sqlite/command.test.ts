@@ -43,8 +43,9 @@ describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
     await shared.queue('secret').add('a');
     await Promise.all([
       run('queues', 'add', 'emails', '{"to":"bob"}', '--id', 'first'),
-      run('workflows', 'start', 'orders', 'order-7', '{"total":20}'),
-      run('schedules', 'put', 'workflow/reports', 'acme', '--cron', '0 7 * * *', '--input', '[1]'),
+      run('workflows', 'start', 'orders', 'order-7', '{"total":20}', '--key', 'k', '--tag', 'a', '--tag', 'b'),
+      expect(run('workflows', 'cancel', 'orders', '--all', '--tag', 'a', '--tag', 'b')).rejects.toThrow('one --tag'),
+      run('schedules', 'put', 'workflow/reports', 'acme', '--cron', '0 7 * * *', '--input', '[1]', '--tag', 'a'),
       expect(run('queues', 'add', 'secret', '"b"')).rejects.toThrow('--unencoded'),
     ]);
     expect((await shared.queue('emails').get('first'))?.data).toEqual({ to: 'bob' });
@@ -52,8 +53,13 @@ describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
     orders.work();
     expect(await orders.result('order-7')).toEqual({ total: 20 });
     expect(await run('workflows', 'show', 'orders', 'order-7')).toMatch(/input +"?\[encoded\]/);
+    expect(await orders.get('order-7')).toMatchObject({ key: 'k', tags: ['a', 'b'] });
     await run('schedules', 'pause', 'workflow/reports', 'acme');
-    expect(await shared.admin.workflow('reports').schedules.get('acme')).toMatchObject({ input: [1], isPaused: true });
+    expect(await shared.admin.workflow('reports').schedules.get('acme')).toMatchObject({
+      input: [1],
+      tags: ['a'],
+      isPaused: true,
+    });
     const [owners, listed] = await Promise.all([run('schedules'), run('schedules', 'workflow/reports')]);
     expect(owners).toMatch(/workflow\/reports +0/);
     expect(listed).toMatch(/acme +0 7 \* \* \* UTC +paused/);

@@ -29,7 +29,7 @@ export interface ListingFlags {
   readonly id?: string;
   readonly idPrefix?: string;
   readonly input?: string;
-  readonly tag?: string;
+  readonly tag?: readonly string[];
   readonly since?: Date;
   readonly until?: Date;
   readonly cron?: string;

@@ -17,9 +17,18 @@ function pastTime(text: string): Date {
   throw new InvalidArgumentError('expected an age such as 30m, 24h or 7d, or a time such as 2027-01-05T10:00Z.');
 }
 
+/** A flag that may be repeated. */
+export const tagOption = (description: string): Option =>
+  new Option('--tag <tag>', description).argParser((tag, earlier: readonly string[] = []) => [...earlier, tag]);
+
+function onlyTag(tags: readonly string[] = []): string | undefined {
+  if (tags.length > 1) throw new SettingsError(`a filter takes one --tag, not ${tags.length}`);
+  return tags[0];
+}
+
 export const filterOptions = (): Option[] => [
-  new Option('--key <key>', 'only the runs with this key'),
-  new Option('--tag <tag>', 'only the runs with this tag'),
+  new Option('--key <key>', 'only the runs with this key, or the key of the run to start'),
+  tagOption('only the runs with this tag, or a tag of the run to start (repeatable)'),
   new Option('--id-prefix <text>', 'only the runs whose id starts with this text'),
   new Option('--since <time>', 'only the runs started since this time, or within an age such as 24h').argParser(
     pastTime,
@@ -30,7 +39,7 @@ export const filterOptions = (): Option[] => [
 export const filterOf = ({ state, key, tag, idPrefix, since, until }: ListingFlags): WorkflowRunFilter => ({
   state: state as WorkflowRunState | undefined,
   key,
-  tag,
+  tag: onlyTag(tag),
   idPrefix,
   since,
   until,

@@ -6,6 +6,7 @@ import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
 import { writeError } from '../support/output.ts';
 import { type Action, type Listing, type ListingFlags, listed, parsedJson } from './engine-command.ts';
+import { tagOption } from './run-filters.ts';
 
 const LIMIT_DEFAULT = 100;
 const PAGE_MAX = 1000;
@@ -62,6 +63,7 @@ function describe(schedule: ScheduleInfo): string {
     missed: schedule.missed,
     overlap: schedule.overlap,
     key: schedule.key,
+    tags: schedule.tags?.join(', '),
     input: toJsonText(schedule.input),
     next: schedule.isPaused ? 'paused' : schedule.nextAt.map((at) => at.toISOString()).join(' ') || 'never',
     last: last && `${last.scheduledAt.toISOString()} ${last.outcome}`,
@@ -101,9 +103,9 @@ const actions: readonly Action[] = [
     name: 'put',
     arguments: [OWNER, '<id>'],
     description: 'create a schedule with --cron or --every, or replace its whole definition',
-    flags: ['cron', 'timeZone', 'every', 'missed', 'overlap', 'input', 'key', 'unencoded'],
+    flags: ['cron', 'timeZone', 'every', 'missed', 'overlap', 'input', 'key', 'tag', 'unencoded'],
     async run(shared, [owner, id], time, flags) {
-      const { cron, timeZone, every, missed, overlap, key } = flags;
+      const { cron, timeZone, every, missed, overlap, key, tag: tags } = flags;
       if ((cron === undefined) === (every === undefined)) throw new SettingsError('put needs either --cron or --every');
       const input = flags.input === undefined ? undefined : parsedJson(flags.input);
       const { schedules, queue } = ownerOf(shared, owner!, time);
@@ -111,7 +113,7 @@ const actions: readonly Action[] = [
         throw new Error(
           `${owner} uses a codec, but this command would store the input in plain text: put the schedule from your application, or pass --unencoded`,
         );
-      await schedules.put(id!, { cron, timeZone, everyMs: every && every * 1000, missed, overlap, key, input });
+      await schedules.put(id!, { cron, timeZone, everyMs: every && every * 1000, missed, overlap, key, tags, input });
       return show(schedules, owner!, id!);
     },
   },
@@ -146,6 +148,7 @@ export const schedules: Listing = {
     new Option('--overlap <rule>', 'while the previous run is unfinished (default: skip)').choices(['skip', 'allow']),
     new Option('--input <json>', 'the input of each run, or the payload of each job'),
     new Option('--key <key>', 'the key of each run or job'),
+    tagOption('a tag of each run (repeatable)'),
     new Option('--unencoded', 'store the input in plain text, although the application uses a codec'),
   ],
   actions,

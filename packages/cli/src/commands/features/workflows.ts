@@ -235,8 +235,9 @@ const actions: readonly Action[] = [
     name: 'start',
     arguments: ['<name>', '<id>', '<json>'],
     description: 'start a run with this input, unless one with this id exists',
-    async run(shared, [name, id, json], time) {
-      const isNew = await shared.admin.workflow(name!, time).start(id!, parsedJson(json!));
+    flags: ['key', 'tag'],
+    async run(shared, [name, id, json], time, { key, tag: tags }) {
+      const isNew = await shared.admin.workflow(name!, time).start(id!, parsedJson(json!), { key, tags });
       return {
         message: `run ${id} of workflow ${name}: ${isNew ? 'started' : 'exists already'}`,
         object: { name, id, isNew },

@@ -13,6 +13,8 @@ export interface ScheduleDefinition<I = unknown>
   readonly missed?: MissedRunPolicy | undefined;
   /** Whether to `skip` a time while the schedule's previous run or job is unfinished, or `allow` both. Default `skip`. */
   readonly overlap?: 'skip' | 'allow' | undefined;
+  /** Up to 16 tags for each run, by which `find()` lists it. Only the schedules of a workflow can have them. */
+  readonly tags?: readonly string[] | undefined;
 }
 
 /** Options of the methods of {@link Schedules} that concern one schedule. */

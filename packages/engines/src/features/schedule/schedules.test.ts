@@ -185,3 +185,18 @@ test('put() refuses what a worker could not start', () =>
       await expect(schedules.put(id, good)).rejects.toMatchObject({ code: 'invalid-argument' });
     expect((await schedules.list()).schedules).toEqual([]);
   }));
+
+test('the runs of a schedule have its tags, and the schedule of a queue refuses them', () =>
+  simulated(async (open, env) => {
+    await align(env);
+    const { queue, shared } = open();
+    const reports = shared.workflow('reports', async () => {});
+    reports.work();
+    await reports.schedules.put('a', { ...EVERY_MINUTE, tags: ['tenant:acme'] });
+    await reports.schedules.put('z', EVERY_MINUTE);
+    await sleep(env, 2 * MINUTE_MS);
+    expect((await reports.find({ tag: 'tenant:acme' })).runs.map(({ id }) => id[0])).toEqual(['a', 'a']);
+    expect((await reports.schedules.get('a'))?.tags).toEqual(['tenant:acme']);
+    await expect(reports.schedules.put('a', { ...EVERY_MINUTE, tags: Array(17).fill('t') })).rejects.toThrow('16 tags');
+    await expect(queue.schedules.put('a', { ...EVERY_MINUTE, tags: ['t'] })).rejects.toThrow('jobs have no tags');
+  }));

@@ -7,6 +7,7 @@ import { checkMissed } from '../cron/missed.ts';
 import { newJob } from '../queue/new-jobs.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
+import { checkTags } from '../workflow/finding/terms.ts';
 import type { ScheduleCallOptions, ScheduleDefinition, ScheduleInfo, ScheduleListOptions } from './options.ts';
 import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredDefinition, startedIdOf } from './record.ts';
 import { type Change, ScheduleStore } from './store.ts';
@@ -21,6 +22,7 @@ const FIELDS: Names<ScheduleDefinition> = {
   key: true,
   keyConcurrentMax: true,
   priority: true,
+  tags: true,
 };
 /** The record is rewritten at each of its times. */
 const INPUT_MAX_BYTES = 2 ** 16;
@@ -39,6 +41,8 @@ export interface ScheduleOwner {
   readonly schema?: QueueSchema | undefined;
   /** Stands in for a missing input. */
   readonly defaultInput?: null;
+  /** Default `queue`. */
+  readonly kind?: 'queue' | 'workflow';
 }
 
 /**
@@ -70,7 +74,7 @@ export class Schedules<I = unknown, Tx = never> {
     const tx = txOf('put', id, options);
     const stored = this.#stored(definition);
     const { schema } = this.#owner;
-    if (schema !== undefined) await validated(schema, this.#inputOf(stored), 'input');
+    if (schema !== undefined) await validated(schema, this.#inputOf(stored), 'input', this.#kind);
     await this.#readClock(tx);
     let isTimerKept = false;
     const change: Change = (before) => {
@@ -137,7 +141,7 @@ export class Schedules<I = unknown, Tx = never> {
       put: (id, definition) => {
         const stored = this.#stored(definition);
         const { schema } = this.#owner;
-        if (schema !== undefined) validateSynchronously(schema, this.#inputOf(stored), 'input');
+        if (schema !== undefined) validateSynchronously(schema, this.#inputOf(stored), 'input', this.#kind);
         apply(id, (record) => this.#rules.defined(record, stored, this.#now));
       },
       pause: (id) => apply(id, this.#pausing(true)),
@@ -148,6 +152,10 @@ export class Schedules<I = unknown, Tx = never> {
 
   #pausing(isPaused: boolean): Change {
     return (record) => record && this.#rules.withPause(record, isPaused, this.#now);
+  }
+
+  get #kind(): 'queue' | 'workflow' {
+    return this.#owner.kind ?? 'queue';
   }
 
   get #now(): number {
@@ -175,9 +183,12 @@ export class Schedules<I = unknown, Tx = never> {
     this.#rules.calendarOf({ cron, timeZone, everyMs });
     newJob(env, '', { key, keyConcurrentMax, priority });
     const missed = checkMissed(definition.missed);
+    if (definition.tags !== undefined && this.#kind === 'queue')
+      throw invalid('jobs have no tags, so only the schedule of a workflow can set them');
+    const tags = checkTags(definition.tags);
     const input =
       definition.input === undefined ? undefined : values.encode('input', definition.input, INPUT_MAX_BYTES);
-    return { cron, timeZone, everyMs, missed, overlap, key, keyConcurrentMax, priority, input };
+    return { cron, timeZone, everyMs, missed, overlap, key, keyConcurrentMax, priority, tags, input };
   }
 
   #inputOf({ input }: StoredDefinition): unknown {

@@ -19,10 +19,10 @@ import { type ChosenTime, chooseTime } from '../cron/missed.ts';
 import type { HeldJob } from '../queue/attempt.ts';
 import { type Companion, companionQueueOf } from '../queue/companions.ts';
 import { storedIdOf } from '../queue/job-ids.ts';
-import type { QueueJobOptions } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { batchedRecords } from './batched-records.ts';
 import { FailingSchedules } from './failing.ts';
+import type { ScheduleDefinition } from './options.ts';
 import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredOutcome, startedIdOf } from './record.ts';
 import { type Change, type Found, ScheduleStore, TIMER_QUEUE_PREFIX, type Timer, UNNAMED_MAX_MS } from './store.ts';
 
@@ -49,7 +49,7 @@ export interface ScheduleTarget {
   start(
     id: string,
     input: string | undefined,
-    options: Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority'>,
+    options: Pick<ScheduleDefinition, 'key' | 'keyConcurrentMax' | 'priority' | 'tags'>,
   ): Promise<unknown>;
 }
 
@@ -157,9 +157,9 @@ class Timers {
       return isBacklog ? retryAfter(now - previous.at, SOON_MS) : this.#record(turn, scheduledAt, 'skipped');
     }
     if (turn.held.interruption === 'lost') return releaseFor(0);
-    const { input, key, keyConcurrentMax, priority } = current.definition;
+    const { input, key, keyConcurrentMax, priority, tags } = current.definition;
     const start = (): Promise<unknown> =>
-      this.#target.start(startedIdOf(id, scheduledAt), input, { key, keyConcurrentMax, priority });
+      this.#target.start(startedIdOf(id, scheduledAt), input, { key, keyConcurrentMax, priority, tags });
     await (START.isObserved ? START.trace(this.#callOf(id, scheduledAt), start) : start());
     return this.#record(turn, scheduledAt, 'started');
   }

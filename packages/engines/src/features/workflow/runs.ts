@@ -76,6 +76,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   /** Undefined without the workflow's code. */
   readonly #limits: RunLimits | undefined;
   readonly #signals: Definition['signals'];
+  readonly #schema: Definition['schema'];
 
   /** @internal */
   constructor(
@@ -88,12 +89,14 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     this.#context = context;
     this.#limits = definition;
     this.#signals = definition?.signals;
+    this.#schema = definition?.schema;
     this.store = context.state(RunStores).of(name, checkAbove('timeoutMs', timeoutMs, 0));
   }
 
   /** The stored schedules that start runs of this workflow. Its workers serve them. */
   get schedules(): Schedules<I, Tx> {
-    return new Schedules(this.#context, { queue: this.store.queue, timeoutMs: this.store.timeoutMs });
+    const { queue, timeoutMs } = this.store;
+    return new Schedules(this.#context, { kind: 'workflow', queue, timeoutMs, schema: this.#schema });
   }
 
   /**

@@ -88,3 +88,13 @@ test('the output of a schema is the same in every replay, and an invalid input o
       error: expect.stringContaining('expected a string'),
     });
   }));
+
+test('a schedule whose input does not match the schema is refused', () =>
+  simulated(async ({ shared }) => {
+    const { schedules } = shared.workflow('bills', async (_wf, due) => due, { schema: date });
+    await expect(schedules.put('s', { everyMs: 1000 })).rejects.toMatchObject(MISMATCH);
+    await expect(schedules.put('s', { everyMs: 1000, input: 1 as never })).rejects.toThrow("the workflow's schema");
+    expect(await schedules.get('s')).toBeUndefined();
+    await schedules.put('s', { everyMs: 1000, input: '2030-01-01' });
+    expect((await schedules.get('s'))?.input).toBe('2030-01-01');
+  }));
