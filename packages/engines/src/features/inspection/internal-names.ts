@@ -1,10 +1,15 @@
 /** Tells the queues and leases that features use for themselves from those of the application. */
 import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import { TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
+import { DEADLINE_QUEUE_PREFIX } from '../workflow/deadline-timers.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
 
 const INTAKE_PREFIXES = [INTAKE_PREFIX, signalQueueOf('')];
-const QUEUE_PREFIXES = [QUEUE_PREFIX, TIMER_QUEUE_PREFIX, ...INTAKE_PREFIXES];
+const TIMER_PREFIXES = [TIMER_QUEUE_PREFIX, DEADLINE_QUEUE_PREFIX];
+const QUEUE_PREFIXES = [QUEUE_PREFIX, ...TIMER_PREFIXES, ...INTAKE_PREFIXES];
+
+/** Whether the jobs of an internal queue only wake a worker at a time. */
+export const isTimerQueue = (name: string): boolean => TIMER_PREFIXES.some((prefix) => name.startsWith(prefix));
 
 /** Whether an internal queue passes messages on. Its dead letters are those that were rejected. */
 export const isIntakeQueue = (name: string): boolean => INTAKE_PREFIXES.some((prefix) => name.startsWith(prefix));

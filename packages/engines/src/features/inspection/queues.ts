@@ -6,7 +6,7 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
-import { TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
+import { isTimerQueue } from './internal-names.ts';
 import type { ListOptions } from './options.ts';
 
 /** A queue as listed by `shared.queues()`. */
@@ -45,7 +45,7 @@ export async function listQueues<Tx>(
   const queues: QueueStatus[] = [];
   // One at a time, because counting is expensive and shares the application's pool.
   for (const name of (await request(() => store.names()))
-    .filter((each) => isWanted(each) && !each.startsWith(TIMER_QUEUE_PREFIX))
+    .filter((each) => isWanted(each) && !isTimerQueue(each))
     .toSorted()) {
     const counts = await request(() => store.counts(name, limit));
     const oldestWaitingMs = counts.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(name));

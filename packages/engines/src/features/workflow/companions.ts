@@ -1,19 +1,21 @@
 /** What the worker of a workflow serves beside its runs. */
-import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Companion } from '../queue/companions.ts';
 import { scheduleCompanion } from '../schedule/timers.ts';
+import { deadlineCompanion } from './deadline-timers.ts';
 import type { WorkflowStartOptions } from './options.ts';
-import { queueOf } from './storage/format.ts';
+import type { RunStore } from './storage/run-store.ts';
 
 /** Starts a run on behalf of a schedule or of SQL. */
 export type StartRun = (id: string, input: unknown, options: WorkflowStartOptions) => Promise<void>;
 
-export function companionsOf(context: Context<unknown>, name: string, start: StartRun): Companion[] {
+export function companionsOf(store: RunStore, start: StartRun): Companion[] {
+  const { context } = store;
   return [
+    deadlineCompanion(store),
     scheduleCompanion(context, {
-      queue: queueOf(name),
-      subject: `workflow ${name}`,
+      queue: store.queue,
+      subject: `workflow ${store.workflow}`,
       unfinished: ['waiting', 'delayed', 'running', 'dead'],
       start: (id, input, options) =>
         start(id, context.values.decode(input), options).catch((error: unknown) => {

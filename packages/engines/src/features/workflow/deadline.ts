@@ -1,4 +1,4 @@
-/** The `deadlineMs` of a run. Its worker enforces it, as a cancellation at that time. */
+/** The `deadlineMs` of a run. Its worker enforces it, as a cancellation at that time. See also deadline-timers.ts. */
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
 import { dueOf } from '../queue/new-jobs.ts';

@@ -83,3 +83,27 @@ test('the deadline of a child holds across its restarts, and its parent can catc
     expect(await endless.get('parent/p/c')).toMatchObject({ state: 'cancelled', restarts: 5 });
     await expect(parent.start('q', undefined, { deadlineMs: 0 })).rejects.toThrow('deadlineMs');
   }));
+
+test('a deadline cancels a run or a child that still waits for its key', () =>
+  simulated(async ({ shared, open, pass }) => {
+    const waits = shared.workflow('waits', (wf) => wf.receive('go'));
+    const parent = shared.workflow('parent', (wf) =>
+      wf.child('c', waits, undefined, { key: 'k', deadlineMs: 20_000 }).catch((error: Error) => error.message),
+    );
+    for (const each of [waits, parent]) each.work();
+    await waits.start('holder', undefined, { key: 'k' });
+    await open().shared.admin.workflow('waits').start('late', undefined, { key: 'k', deadlineMs: 10_000 });
+    await waits.start('patient', undefined, { key: 'k', deadlineMs: 60_000 });
+    // A repeated start does not change the deadline.
+    await waits.start('patient', undefined, { key: 'k', deadlineMs: 1000 });
+    await pass(9900);
+    expect((await waits.get('late'))!.state).toBe('queued');
+    await pass(200);
+    expect(await waits.get('late')).toMatchObject({ state: 'cancelled', error: expect.stringContaining('of 10000') });
+    await parent.start('p');
+    expect(await parent.result('p', { waitMaxMs: 21_000 })).toContain('deadlineMs of 20000');
+    expect((await shared.queues()).map(({ name }) => name)).toEqual(['workflow/parent', 'workflow/waits']);
+    for (const id of ['holder', 'patient']) await waits.signal(id, 'go');
+    await pass(60_000);
+    expect(await waits.result('patient')).toBe(true);
+  }));

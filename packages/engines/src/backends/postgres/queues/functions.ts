@@ -53,7 +53,7 @@ const ROUTINES: readonly Routine[] = [
     returns: 'text',
     variables: VARIABLES,
     body: `${checkText('queue', NAME_MAX_BYTES - INTAKE_PREFIX.length)}
-${check(`queue !~ '^(workflow|workflow-signals|quorate/intake|quorate/schedules)/'`, 'queue is internal: use quorate_start_run() for a workflow')}
+${check(`queue !~ '^(workflow|workflow-signals|quorate/(intake|schedules|deadlines))/'`, 'queue is internal: use quorate_start_run() for a workflow')}
 ${checkJson('payload', PAYLOAD_MAX_BYTES)}
 ${optional('id', checkText('id', NAME_MAX_BYTES))}
 ${optional('key', checkText('key', NAME_MAX_BYTES))}

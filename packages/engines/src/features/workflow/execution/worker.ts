@@ -44,7 +44,7 @@ export function startWorker(
     advice: 'stop the first worker, or use another name or version',
   };
   const worker = context.declarations.start(declaration, () =>
-    withCompanions(context, runWorker(definition, store, options, start), companionsOf(context, name, start), options),
+    withCompanions(context, runWorker(definition, store, options, start), companionsOf(store, start), options),
   );
   return stopOnAbort(context, options.signal, worker);
 }

@@ -12,8 +12,10 @@ import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
+import { Companions } from '../../queue/companions.ts';
 import { Queue } from '../../queue/queue.ts';
 import { syncStoresOf } from '../../transactions/sync-stores.ts';
+import { deadlineQueueOf, deadlineTimersOf } from '../deadline-timers.ts';
 import {
   type Cancellation,
   DEFAULT_LIMITS,
@@ -90,6 +92,7 @@ export class RunStore {
   readonly jobQueue: Queue<unknown, unknown, unknown>;
   readonly signalQueue: Queue<RelayedSignal, void, unknown>;
   readonly receipts: Receipts = new Receipts((id, from) => this.records(id, 'inbox', from));
+  readonly #deadlineQueue: Queue<unknown, unknown, unknown>;
   readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
   readonly #reads: Batcher<JournalRead, Records>;
   readonly #payloads: Batcher<string, string | undefined>;
@@ -103,6 +106,7 @@ export class RunStore {
     this.queue = queueOf(workflow);
     this.jobQueue = new Queue(context, this.queue, { timeoutMs });
     this.signalQueue = new Queue(context, signalQueueOf(workflow), { timeoutMs });
+    this.#deadlineQueue = new Queue(context, deadlineQueueOf(workflow), { timeoutMs });
     // With two in flight, the server commits one batch while this process prepares the next.
     const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
@@ -122,6 +126,11 @@ export class RunStore {
 
   /** Adds the runs that do not exist. */
   async start(jobs: readonly NewQueueJob[], tx?: unknown): Promise<Start[]> {
+    const timers = deadlineTimersOf(this.context, jobs);
+    if (timers.length > 0) {
+      await this.#deadlineQueue.addJobs(timers, tx);
+      this.context.state(Companions).wake(this.#deadlineQueue.name);
+    }
     const added = await this.jobQueue.addJobs(jobs, tx);
     const read = (id: string): Promise<string | undefined> =>
       tx === undefined ? this.send(() => this.#payloads.add(id), true) : this.port.payloadWithin!(tx, this.queue, id);
@@ -134,6 +143,7 @@ export class RunStore {
 
   /** Like `start`, in a synchronous transaction. */
   startWithin(tx: unknown, job: NewQueueJob): Start {
+    for (const timer of deadlineTimersOf(this.context, [job])) this.#deadlineQueue.addJobsWithin(tx, [timer]);
     this.jobQueue.addJobsWithin(tx, [job]);
     return this.#startOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
   }
