@@ -176,26 +176,35 @@ test('whenFailed stuck pauses a run until it is continued or cancelled', () =>
     expect(services.log).toEqual(['undo reserve 2', 'charge 1']);
   }));
 
-test('one redrive continues a paused run, whenever its other calls have ended', () =>
+test('one redrive continues a paused run, whenever the start of its child is recorded', () =>
   simulated(async ({ shared, backend, pass }) => {
     const queues = backend.queues!;
     const append = queues.append!.bind(queues);
-    vi.spyOn(queues, 'append').mockImplementation((...args) => pass(10).then(() => append(...args)));
+    vi.spyOn(queues, 'append').mockImplementation((...args) => append(...args).finally(() => pass(10)));
+    // The run becomes stuck only after the writes that were sent with the pause.
+    const exchange = queues.exchange.bind(queues);
+    vi.spyOn(queues, 'exchange').mockImplementation((...args) => pass(5).then(() => exchange(...args)));
+    const add = queues.add.bind(queues);
+    let addMs = 0;
+    vi.spyOn(queues, 'add').mockImplementation((...args) => pass(addMs).then(() => add(...args)));
+    const mails = shared.workflow('mails', async () => {});
+    mails.work();
     let isDown = true;
     const charge = (): void => {
       if (isDown) throw new Error('down');
     };
-    const run = (wf: WorkflowScope, ms: number): Promise<unknown> =>
-      Promise.all([wf.step('mail', () => pass(ms)), wf.step('charge', charge, { attemptsMax: 1 })]);
+    const run = (wf: WorkflowScope): Promise<unknown> =>
+      Promise.all([wf.child('mail', mails, undefined), wf.step('charge', charge, { attemptsMax: 1 })]);
     const orders = shared.workflow('orders', run, { whenFailed: 'stuck' });
     orders.work();
-    for (let ms = 0; ms < 40; ms += 3) {
+    for (; addMs < 40; addMs += 7) {
+      const id = `${addMs}`;
       isDown = true;
-      await orders.start(`${ms}`, ms);
+      await orders.start(id);
       await pass(1000);
       isDown = false;
-      expect(await orders.redrive(`${ms}`)).toBe(true);
+      expect(await orders.redrive(id)).toBe(true);
       await pass(1000);
-      expect(await orders.get(`${ms}`)).toMatchObject({ id: `${ms}`, state: 'completed' });
+      expect(await orders.get(id)).toMatchObject({ id, state: 'completed' });
     }
   }));
