@@ -6,7 +6,7 @@
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { SMALL_BYTES } from '../support/new-work.ts';
+import { CONTINUING_PREFIXES, SMALL_BYTES } from '../support/new-work.ts';
 import { isOutOfMemory, type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { NEXT_TOKEN } from './redis-leases.ts';
@@ -34,11 +34,14 @@ end`;
 /** Each write with an expiry deletes up to this many expired records, so no backlog builds up. */
 const SWEPT = 10;
 
-/**
- * A Lua condition: the record ARGV[2] is a directory or a lease of actors. Their sizes are bounded by the numbers of
- * shards and processes, and a process cannot stay or hand its shards over without rewriting them.
- */
-const IS_MEMBERSHIP = `string.find(ARGV[2], '^actors/[^/]+/directory$') or string.find(ARGV[2], '^actors/[^/]+/process/')`;
+/** A Lua condition: a full server may rewrite the record ARGV[2] at any size. See `REWRITABLE` in `new-work.ts`. */
+const IS_REWRITABLE = ['^actors/[^/]+/directory$', '^actors/[^/]+/process/', '^schedule/']
+  .map((pattern) => `string.find(ARGV[2], '${pattern}')`)
+  .join(' or ');
+/** Likewise: it may create the record. */
+const IS_CONTINUING = CONTINUING_PREFIXES.map((prefix) => `string.find(ARGV[2], '${prefix}', 1, true) == 1`).join(
+  ' or ',
+);
 
 /**
  * KEYS: lease, last, revisions, values, index, removal, expiry. ARGV: token, key, expected revision, write id, value or
@@ -47,7 +50,7 @@ const IS_MEMBERSHIP = `string.find(ARGV[2], '^actors/[^/]+/directory$') or strin
  * A deletion's id is kept in a separate key, for longer than a client resends. A new record does not inherit its
  * predecessor's expiry. A full server accepts a script whose first write is a deletion, so a fenced write starts
  * with one: it is the result of work that has been done. So does a small update, such as a heartbeat, any
- * update of the membership of actors, and the invalidation of a cached value.
+ * update of a schedule or of the membership of actors, and a record that existing work creates.
  */
 const PUT = scriptOf(`${NEXT_TOKEN}${SWEEP}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
@@ -55,7 +58,7 @@ if id == ARGV[4] then return {1, present} end
 if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
 if ${LOST} then return {-1, present} end
 if present ~= ARGV[3] then return {0, present} end
-if ARGV[5] == '' or (present == '0' and (ARGV[1] ~= '' or string.find(ARGV[2], '^cache//'))) then redis.call('zrem', KEYS[7], ARGV[2]) end
+if ARGV[5] == '' or (present == '0' and (ARGV[1] ~= '' or ${IS_CONTINUING})) then redis.call('zrem', KEYS[7], ARGV[2]) end
 if ARGV[5] == '' then
   redis.call('hdel', KEYS[3], ARGV[2])
   redis.call('hdel', KEYS[4], ARGV[2])
@@ -63,7 +66,7 @@ if ARGV[5] == '' then
   redis.call('set', KEYS[6], '', 'px', 600000)
   return {1, '0'}
 end
-if present ~= '0' and (ARGV[1] ~= '' or #ARGV[5] <= ${SMALL_BYTES} or ${IS_MEMBERSHIP}) then redis.call('hdel', KEYS[4], ARGV[2]) end
+if present ~= '0' and (ARGV[1] ~= '' or #ARGV[5] <= ${SMALL_BYTES} or ${IS_REWRITABLE}) then redis.call('hdel', KEYS[4], ARGV[2]) end
 local revision = grown(KEYS[2])
 redis.call('hset', KEYS[3], ARGV[2], revision .. ' ' .. ARGV[4])
 redis.call('hset', KEYS[4], ARGV[2], ARGV[5])

@@ -7,18 +7,25 @@ import type { Fence } from '../../ports/backend.ts';
 /** A full backend lets an existing value be rewritten up to this size, so that heartbeats and removals continue. */
 export const SMALL_BYTES = 1024;
 
-/** The directory and the leases of actors. A process cannot stay or hand its shards over without rewriting them. */
-const MEMBERSHIP = /^actors\/[^/]+\/(?:directory$|process\/)/;
+/**
+ * Larger records of a bounded size that must be rewritten too. A process cannot stay or hand its actors over without
+ * their directory and leases. A schedule cannot be paused, or note what it has started, without its record.
+ */
+const REWRITABLE = /^(?:actors\/[^/]+\/(?:directory$|process\/)|schedule\/)/;
 
-/** A fenced record is the result of work that has been done, and those under `cache//` invalidate cached values. */
+/** Records that existing work creates: the invalidations of cached values, and the replies of runs to requests. */
+export const CONTINUING_PREFIXES: readonly string[] = ['cache//', 'workflow-replies/'];
+
+/** A fenced record is the result of work that has been done. */
 export function isNewWorkRecord(
   key: string,
   value: Uint8Array | undefined,
   ifRevision: bigint,
   under?: Fence,
 ): boolean {
-  if (value === undefined || under !== undefined || key.startsWith('cache//')) return false;
-  return ifRevision === 0n || (value.length > SMALL_BYTES && !MEMBERSHIP.test(key));
+  if (value === undefined || under !== undefined) return false;
+  if (CONTINUING_PREFIXES.some((prefix) => key.startsWith(prefix))) return false;
+  return ifRevision === 0n || (value.length > SMALL_BYTES && !REWRITABLE.test(key));
 }
 
 /** The first entry of a log starts a saga. */
