@@ -44,6 +44,20 @@ describe('openBackend() prepares the backend, and closes its client', () => {
     expect([await run(url, 'ioredis'), await run(url, 'redis')]).toEqual(['redis 42', 'redis 42']);
   });
 
+  test.skipIf(redis === undefined)(
+    'on Redis, with a subscriber that wakes the workers of other processes',
+    async () => {
+      const server = await RedisServer.start(redis!);
+      onTestFinished(() => server.stop());
+      const url = `redis://${server.host}:${server.port}`;
+      await using worker = await openBackend(url);
+      await using sender = await openBackend(url);
+      worker.queue('jobs').work(({ data }) => data, { pollMs: 600_000 });
+      const queue = sender.queue('jobs');
+      for (const data of [1, 2, 3]) expect(await queue.result(await queue.add(data), { waitMaxMs: 10_000 })).toBe(data);
+    },
+  );
+
   test.skipIf(mysql === undefined)('on MySQL', async () => {
     const server = await MysqlServer.start(mysql!);
     onTestFinished(() => server.stop());

@@ -84,12 +84,24 @@ async function openRedis({ url: given, prefix, timeoutMs, command, options, ...a
   const { redis } = await import('../backends/redis/index.ts');
   const [name, library] = installed(['ioredis', 'redis']);
   const tls = (files ?? access.tls) && { ...files, ...access.tls };
-  const connect = name === 'ioredis' ? withIoredis : withNodeRedis;
-  const connecting = connect(library, { url, timeoutMs, tls, reconnects: command?.isLongRunning ?? true });
-  const { client, close } = await connecting.catch((cause: unknown) => Promise.reject(redisFailure(cause, url)));
-  // A command stores nothing that eviction could lose.
-  const eviction = command && { eviction: 'accept' as const };
-  return { shared: redis(client, { ...options, ...eviction, ...own, ...(prefix !== undefined && { prefix }) }), close };
+  const settings = { url, timeoutMs, tls, reconnects: command?.isLongRunning ?? true };
+  const connect = () =>
+    (name === 'ioredis' ? withIoredis : withNodeRedis)(library, settings).catch((cause: unknown) =>
+      Promise.reject(redisFailure(cause, url)),
+    );
+  const main = await connect();
+  let subscriber: typeof main | undefined;
+  const close = (): Promise<unknown> => Promise.allSettled([main, subscriber].map(async (each) => each?.close()));
+  try {
+    // A command waits for no work, and stores nothing that eviction could lose.
+    if (command === undefined) subscriber = await connect();
+    const defaults = subscriber === undefined ? { eviction: 'accept' as const } : { subscriber: subscriber.client };
+    const shared = redis(main.client, { ...options, ...defaults, ...own, ...(prefix !== undefined && { prefix }) });
+    return { shared, close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
 }
 
 async function openMysql(access: Access): Promise<Opened> {
