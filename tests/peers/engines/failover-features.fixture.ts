@@ -58,6 +58,7 @@ const events: Feature = async (world) => {
   const [stream, other] = both.map((shared) => shared.stream<string>('events', { partitions: 2 }));
   const options = { ...SOON, from: 'earliest' } as const;
   const handled: string[] = [];
+  const handledLate: string[] = [];
   for (const each of [stream!, other!]) each.consume('early', ({ body }) => void handled.push(body), options);
   if (servers.sql !== undefined) {
     const bookAll = async (tx: Sql, batch: readonly { body: string }[]): Promise<void> => {
@@ -65,12 +66,17 @@ const events: Feature = async (world) => {
     };
     other!.consumeBatches('ledger', (all, batch) => batch.transaction((tx) => bookAll(tx, all)), options);
   }
-  const writes = load.repeat(KEYS, ({ key, id }) => stream!.append([{ key, body: id }]));
+  let late: unknown;
+  const writes = load.repeat(KEYS, ({ key, id, begunIn }) => {
+    // The replica may never learn of this group.
+    if (begunIn !== 'before') late ??= other!.consume('late', ({ body }) => void handledLate.push(body), options);
+    return stream!.append([{ key, body: id }]);
+  });
   return async () => {
     const stored: string[] = [];
     for await (const { body } of stream!.read()) stored.push(body);
     expect(new Set(stored).size, 'distinct events').toBe(stored.length);
-    for (const found of [handled]) {
+    for (const found of [handled, handledLate]) {
       await expect.poll(() => missing(stored, found), PATIENT).toEqual([]);
       expectInOrder('handled events', writes, found);
     }
@@ -83,7 +89,7 @@ const runs: Feature = async (world) => {
   const { load, both, servers } = world;
   const [workflow, other] = both.map((shared) =>
     shared.workflow('runs', async (wf, id: string) => {
-      await wf.step('first', () => id);
+      await wf.step('first', ({ emit }) => emit(id));
       if (servers.sql !== undefined) await wf.transaction('book', (tx) => book(tx, `run ${id}`));
       await wf.sleep('pause', 300);
       return wf.receive('approval');
@@ -105,7 +111,64 @@ const runs: Feature = async (world) => {
     }
     for (const id of stored) expect(await workflow!.result(id)).toBe(id);
     await expectBooked(world, 'run', stored);
+    for (const id of stored) {
+      const chunks: unknown[] = [];
+      for await (const { value } of workflow!.output(id)) chunks.push(value);
+      expect(chunks.at(-1), 'the output of a run').toBe(id);
+      expect(await workflow!.delete(id)).toBe(true);
+    }
     return expectDelivered('runs', writes, stored);
+  };
+};
+
+/** One sharded run that restarts after each request, with the list of those that it has answered. */
+const restarts: Feature = async ({ load, both }) => {
+  const [workflow, other] = both.map((shared) =>
+    shared.workflow<string[]>(
+      'restarts',
+      async (wf, ids) => {
+        const request = await wf.request<string>('add');
+        await request.reply(ids);
+        return wf.restart([...ids, request.value]);
+      },
+      { shards: 3 },
+    ),
+  );
+  await workflow!.start('list', []);
+  other!.work(SOON);
+  const add = (id: string, waitMaxMs: number) =>
+    workflow!.request<string[]>('list', 'add', id, { dedupeKey: id, waitMaxMs });
+  const writes = load.repeat(['a'], ({ id }) => add(id, 10_000));
+  return async () => {
+    const ids = await add('last', PATIENT.timeout);
+    expect(new Set(ids).size, 'distinct requests').toBe(ids.length);
+    return expectDelivered('requests', writes, ids);
+  };
+};
+
+/** Two writers compete for the next version of one key. */
+const versions: Feature = async ({ load, both }) => {
+  const accounts = both.map((shared) => shared.stream<string>('accounts', { versioned: true }));
+  const history = async (at: number) => {
+    const all: { body: string; version: number }[] = [];
+    for await (const { body, version } of accounts[at]!.read({ key: 'ann' })) all.push({ body, version });
+    return all;
+  };
+  const writes = load.repeat(KEYS, async ({ key, id }) => {
+    const at = KEYS.indexOf(key);
+    try {
+      const expectedVersion = (await history(at)).length;
+      await accounts[at]!.append([{ key: 'ann', body: `${id}@${expectedVersion + 1}` }], { expectedVersion });
+    } catch (error) {
+      throw Object(error).reason === 'version-conflict' ? new Error('the other writer came first') : error;
+    }
+  });
+  return async () => {
+    const stored = await history(0);
+    const numbers = stored.map(({ body, version }) => [version, Number(body.split('@')[1])]);
+    expect(numbers, 'stored and expected versions').toEqual(stored.map((_, at) => [at + 1, at + 1]));
+    const ids = stored.map(({ body }) => body.split('@')[0]!);
+    return expectDelivered('versioned events', writes, ids);
   };
 };
 
@@ -182,14 +245,16 @@ const background: Feature = async ({ load, both }) => {
   let ticks = 0;
   for (const shared of both) await shared.cron('tick', { everyMs: 1000, ttlMs: SOON.ttlMs }, () => void ticks++);
   const [here, there] = await Promise.all(both.map((shared) => shared.settings('flags', { n: 0 }, { pollMs: 200 })));
+  let scheduled = 0;
+  await both[0].queue('scheduled').schedules.put('often', { everyMs: 1000 });
+  both[1].queue('scheduled').work(() => void scheduled++, SOON);
   const limit = both[0].limit('calls', { perSecond: 1000 });
   const cache = both[1].cache('values', (key) => key, { freshMs: 100 });
   load.repeat(['a'], ({ n, id }) => Promise.all([here!.set({ n }), limit.tryAcquire(), cache.get(id)]));
   return async () => {
     await here!.set({ n: -1 });
     await expect.poll(() => there!.values.n, PATIENT).toBe(-1);
-    const before = ticks;
-    await expect.poll(() => ticks, PATIENT).toBeGreaterThan(before);
+    for (const count of [() => ticks, () => scheduled]) await expect.poll(count, PATIENT).toBeGreaterThan(count());
     return [];
   };
 };
@@ -199,6 +264,8 @@ export const FEATURES: readonly Feature[] = [
   jobs(3),
   events,
   runs,
+  restarts,
+  versions,
   messages,
   locks,
   keysAndSagas,

@@ -69,6 +69,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...scheduleCases.queues,
     ...valueCases.queues,
     fullCases.queues,
+    fullCases.schedules,
   ],
   workflows: [
     ...workflowCases,

@@ -14,6 +14,8 @@ interface Backlog {
   addMore(): Promise<unknown>;
   /** Works the backlog off, and deletes what an operator would. */
   drain(): Promise<void>;
+  /** Whether background work that had to wait has continued. */
+  resumed?(): boolean;
 }
 
 type Feature = (subject: EngineSubject, client: EngineClient, name: string) => Promise<Backlog | undefined>;
@@ -54,8 +56,11 @@ const queues: Feature = async (subject, { shared }, name) => {
 
 const workflows: Feature = async (subject, { shared }, name) => {
   if (shared.backend.queues?.append === undefined) return undefined;
-  const workflow = shared.workflow(name, async (wf, _input: string) => {
-    await wf.step('first', () => LARGE);
+  const workflow = shared.workflow(name, async (wf, input: string) => {
+    if (input === '') return wf.restart(LARGE);
+    await wf.step('first', ({ emit }) => emit(LARGE));
+    wf.progress(1);
+    await (await wf.request('status')).reply(LARGE);
     if (shared.backend.syncTransactions) await wf.transaction('book', () => LARGE);
     await wf.sleep('pause', 10);
     return wf.receive('approval');
@@ -67,20 +72,45 @@ const workflows: Feature = async (subject, { shared }, name) => {
       const worker = workflow.work({ pollMs: 50 });
       const has = (id: string, state: string): Promise<void> =>
         waitUntil(subject, `the run to be ${state}`, async () => (await workflow.get(id))?.state === state);
+      expectThat((await workflow.request('approved', 'status', '')) === LARGE, 'the reply to a request');
       await workflow.signal('approved', 'approval', LARGE);
       await has('approved', 'completed');
+      let chunks = 0;
+      for await (const _ of workflow.output('approved')) chunks++;
+      expectEqual(chunks, 1, 'chunks of output');
       await workflow.cancel('cancelled');
       await workflow.terminate('terminated');
       await has('cancelled', 'cancelled');
       await has('terminated', 'terminated');
+      expectEqual(await workflow.delete('approved'), true, 'delete()');
       await worker.stop();
     },
   };
 };
 
+/** A schedule that is due adds new work, so it waits. That must hold up neither the worker nor the operator. */
+const schedules: Feature = async (subject, { shared }, name) => {
+  if (shared.backend.queues === undefined) return undefined;
+  const queue = shared.queue<string>(name);
+  for (const id of ['kept', 'deleted']) await queue.schedules.put(id, { everyMs: 1000, input: LARGE });
+  await queue.add('stored');
+  const handled: string[] = [];
+  return {
+    addMore: () => queue.add(`more ${LARGE}`),
+    async drain() {
+      await sleep(subject.env, 1000);
+      queue.work(({ data }) => void handled.push(data), { pollMs: 50 });
+      await waitUntil(subject, 'the stored job', () => handled.includes('stored'));
+      await queue.schedules.pause('deleted');
+      await queue.schedules.delete('deleted');
+    },
+    resumed: () => handled.includes(LARGE),
+  };
+};
+
 const streams: Feature = async (subject, { shared }, name) => {
   if (shared.backend.streams === undefined) return undefined;
-  const stream = shared.stream<number | string>(name, { partitions: 2 });
+  const stream = shared.stream<number | string>(name, { partitions: 2, versioned: true });
   await stream.append(NUMBERS.map((body) => ({ key: `key ${body}`, body })));
   return {
     addMore: () => stream.append([{ key: 'more', body: LARGE }]),
@@ -90,7 +120,7 @@ const streams: Feature = async (subject, { shared }, name) => {
       await consumer.stop();
       await stream.seek('new group', 'earliest');
       await stream.removeGroup('new group');
-      await stream.delete();
+      expectEqual(await stream.delete(), true, 'delete()');
     },
   };
 };
@@ -198,6 +228,7 @@ const fullCase = (what: string, feature: Feature): EngineCase => ({
           await makeRoom();
         }
         await waitUntil(subject, 'new work to be accepted', async () => (await outcome()) === 'accepted');
+        await waitUntil(subject, 'background work to resume', () => backlog.resumed?.() ?? true);
       } finally {
         await client.shared.close({ timeoutMs: 0 });
       }
@@ -205,13 +236,14 @@ const fullCase = (what: string, feature: Feature): EngineCase => ({
   },
 });
 
-type Subjects = 'calls' | 'caches' | 'queues' | 'workflows' | 'streams' | 'outboxes' | 'actors';
+type Subjects = 'calls' | 'caches' | 'queues' | 'workflows' | 'schedules' | 'streams' | 'outboxes' | 'actors';
 
 export const fullCases: Readonly<Record<Subjects, EngineCase>> = {
   calls: fullCase('its sagas and idempotent calls', calls),
   caches: fullCase('a cache', caches),
   queues: fullCase('a queue', queues),
   workflows: fullCase('a workflow', workflows),
+  schedules: fullCase('a queue with schedules', schedules),
   streams: fullCase('a stream', streams),
   outboxes: fullCase('an outbox', outboxes),
   actors: fullCase('its actors', actors),

@@ -20,9 +20,12 @@ function featuresOf(shared: Coordinator<unknown>, name: string) {
     queue: shared.queue<string>(name),
     otherQueue: shared.queue<string>(`other ${name}`),
     stream: shared.stream<string>(name, { partitions: 4 }),
+    accounts: shared.stream<string>(`accounts ${name}`, { versioned: true }),
     outbox: shared.outbox<string>(name),
-    workflow: shared.workflow(`runs ${name}`, async (wf, _input: string) => {
+    workflow: shared.workflow(`runs ${name}`, async (wf, input: string) => {
+      if (input === 'restarts') return wf.restart('');
       await wf.transaction('book', () => {});
+      await wf.step('report', ({ emit }) => emit('booked'));
       return wf.receive('approval');
     }),
   };
@@ -53,11 +56,12 @@ const STALLS: Readonly<Record<string, (world: World) => unknown>> = {
     const held = await shared.lock(name, { ttlMs }).acquire();
     await shared.transaction((tx) => held.guard(tx));
   },
-  'add(), append() and send()': ({ shared, queue, stream, outbox }) =>
+  'add(), append() and send()': ({ shared, queue, stream, accounts, outbox }) =>
     shared.transaction(async (tx) => {
       await queue.add('stalls', { id: 'adding', key: 'adding', tx });
       await queue.add('stalls', { dedupeKey: 'adding', tx });
       await stream.append([{ key: 'appending', body: '' }], { tx });
+      await accounts.append([{ key: 'appending', body: '' }], { expectedVersion: 0, tx });
       await outbox.send(tx, { key: 'sending', body: '' });
     }),
   async 'a repeated add() or start()'({ shared, otherQueue, workflow }) {
@@ -72,7 +76,7 @@ const STALLS: Readonly<Record<string, (world: World) => unknown>> = {
   },
   'start() and signal()': ({ shared, workflow }) =>
     shared.transaction(async (tx) => {
-      await workflow.start('starting', '', { tx });
+      await workflow.start('starting', '', { tags: ['tag'], tx });
       await workflow.signal('starting', 'approval', '', { tx });
     }),
 };
@@ -88,18 +92,30 @@ const PROBES: Readonly<Record<string, (world: World, until: Until) => Promise<un
         await each.add(id, { dedupeKey: id });
       }
       const worker = each.work(() => {}, { concurrentMax: 4, pollMs: 50 });
-      await until('other jobs', async () => (await each.counts()).completed === 2 * OTHERS.length);
+      // The server may end the stalled transaction meanwhile, and its job then completes here too.
+      const isDone = async (): Promise<boolean> =>
+        (await each.list('completed')).jobs.filter(({ data }) => data !== 'stalls').length === 2 * OTHERS.length;
+      await until('other jobs', isDone);
       await worker.stop();
-      expectEqual(await each.purge('completed'), 2 * OTHERS.length, 'purged jobs');
+      const { completed } = await each.counts();
+      expectEqual(await each.purge('completed'), completed, 'purged jobs');
     }
   },
   async runs({ workflow }) {
-    for (const id of OTHERS) await workflow.start(id, '');
+    for (const id of OTHERS) await workflow.start(id, 'restarts', { tags: ['tag'] });
     workflow.work({ concurrentMax: 4, pollMs: 50 });
     // This one may wait, but not hold up the signals that are sent with it.
     workflow.signal('booking', 'approval', '').catch(() => {});
     await Promise.all(OTHERS.map((id) => workflow.signal(id, 'approval', id)));
     expectEqual(await Promise.all(OTHERS.map((id) => workflow.result(id))), OTHERS, 'results of other runs');
+    for (const id of OTHERS) expectEqual(await workflow.delete(id), true, 'delete()');
+  },
+  async 'versions and schedules'({ shared, name, accounts }, until) {
+    for (const key of OTHERS) await accounts.append([{ key, body: '' }], { expectedVersion: 0 });
+    const queue = shared.queue(`scheduled ${name}`);
+    await queue.schedules.put('often', { everyMs: 1000 });
+    queue.work(() => {}, { pollMs: 50 });
+    await until('a scheduled job', async () => (await queue.counts()).completed > 0);
   },
   async events({ stream, ttlMs }, until) {
     await stream.append(OTHERS.map((key) => ({ key, body: '' })));
