@@ -90,3 +90,22 @@ test('a request that has timed out stays with the run, which replies although it
     expect((await late.get('l'))!.steps.map(({ type }) => type)).toContain('reply');
     expect((await late.replay(['l'])).mismatches).toEqual([]);
   }));
+
+test('a worker whose journal is no longer the stored one does not report a request as unanswered', () =>
+  simulated(async ({ shared, backend }) => {
+    const append = backend.queues.append.bind(backend.queues);
+    let isStale = true;
+    backend.queues.append = async (queue, writes, ...rest) => {
+      if (!isStale || !writes[0]!.record.includes('checkpoint')) return append(queue, writes, ...rest);
+      isStale = false;
+      return [undefined];
+    };
+    const echo = shared.workflow('echo', async (wf) => {
+      const request = await wf.request('ask');
+      if (!isStale) await request.reply(request.value);
+      return wf.restart();
+    });
+    await echo.start('e');
+    echo.work();
+    expect(await echo.request('e', 'ask', 'hello')).toBe('hello');
+  }));

@@ -40,6 +40,8 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   const unanswered = received.flatMap(({ replyTo }) =>
     replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
   );
+  // A reply is final and not fenced. The checkpoint proves that this worker's lists are the stored ones.
+  if (unanswered.length > 0) await journal.checkpoint();
   await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
   if (unread.size > 0 || cancellation !== undefined) {
     const carried = (await signalsAt(run, unread)).map((signal) => ({ ...signal, carriedBy: restartId }));
