@@ -119,6 +119,17 @@ describe.skipIf(program === undefined)('with shards', () => {
     }
   });
 
+  test('a full server accepts a repeat of jobs with ids and keys, and refuses new ones', async () => {
+    const queue = open().queue('jobs', SHARDS);
+    const jobs = numbers(10).map((data) => ({ data, id: `${data}`, key: `${data}` }));
+    const ids = await queue.addMany(jobs);
+    await admin.config('SET', 'maxmemory', '1');
+    onTestFinished(async () => void (await admin.config('SET', 'maxmemory', '0')));
+    expect(await queue.addMany(jobs)).toEqual(ids);
+    for (const { id, key } of jobs)
+      await expect(queue.add(0, { id: `new ${id}`, key })).rejects.toMatchObject({ reason: 'no-space' });
+  });
+
   test('a job is still found after a failover has lost its forwarding record', async () => {
     const queue = open().queue('jobs', SHARDS);
     await queue.addMany(numbers(10).map((data) => ({ data, id: `${data}`, key: `${data}` })));

@@ -44,6 +44,7 @@ return results[1] ~= nil and cjson.encode(results) or '[]'`);
 
 /** Input: the index of this `home`, and the `writes`. Returns false for each write that is accepted. */
 export const RESERVE: Script = forwardScript(`
+local addsRecord = false
 for i, new in ipairs(input.writes) do
   local old = readForward(new.identity)
   if old and old.version == new.replaces then
@@ -53,8 +54,13 @@ for i, new in ipairs(input.writes) do
   end
   old = old or isHere(new.identity) and {identity = new.identity, shard = input.home}
   results[i] = old and old.shard ~= new.shard and old
-  if not results[i] and new.shard ~= input.home then writeForward(new, true) end
-end`);
+  if not results[i] and new.shard ~= input.home then
+    addsRecord = addsRecord or not old
+    writeForward(new, true)
+  end
+end
+-- Repeating the addition of a job that exists is not new work.
+if not addsRecord then allowWhenFull() end`);
 
 /** Input: the writes. Another sender's reservation of the same shard stays pending. */
 export const CONFIRM: Script = forwardScript(`
