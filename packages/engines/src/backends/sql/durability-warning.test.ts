@@ -5,12 +5,14 @@ import { postgres } from '../postgres/index.ts';
 const onPostgres = (commits: string) =>
   postgres({ query: async () => ({ rows: [{ usable: true, commits }], rowCount: 1 }) });
 
-/** Responds only to the query for the settings. */
+/** Responds only to the queries for the version and the settings. */
 const onMysql = (flushes: number, syncs: number) =>
   mysql(
     {
       query: async ({ sql }: { sql: string }) =>
-        sql.includes('@@autocommit') ? [[{ autocommit: 1, flushes, syncs }], []] : Promise.reject(new Error('away')),
+        /@@autocommit|@@version/.test(sql)
+          ? [[{ autocommit: 1, flushes, syncs }], []]
+          : Promise.reject(new Error('away')),
     } as never,
     { singleWriter: true },
   );

@@ -17,12 +17,32 @@ async function seenDuring(run: () => Promise<void>): Promise<[OperationKind, str
   return seen;
 }
 
+/** A schedule starts a chat that never ends, so its later times are skipped. */
+const scheduledChat = (): Promise<void> =>
+  simulated(async (shared, env) => {
+    const rateLimit = shared.limit('model', { max: 1, windowMs: 60_000 });
+    const chats = shared.workflow('chats', async (wf) => {
+      const question = await wf.request('ask');
+      for (const name of ['think', 'answer']) await wf.step(name, ({ emit }) => emit(name), { rateLimit });
+      await question.reply('done');
+      return wf.restart(null);
+    });
+    chats.work();
+    await chats.schedules.put('minutely', { everyMs: 60_000, overlap: 'skip' });
+    await sleep(env, 150_000);
+    const [run] = (await chats.find()).runs;
+    await chats.request(run!.id, 'ask', 1, { waitMaxMs: 300_000 });
+    await sleep(env, 1000);
+    await shared.close();
+  });
+
 describe('a subscriber to the tracing channels', () => {
   test('sees each kind of operation, with its fields and outcome', async () => {
     const seen = await seenDuring(() => everything());
+    const ofChat = await seenDuring(scheduledChat);
     const told = (kind: OperationKind): unknown[] =>
       seen.filter(([each]) => each === kind).map(([, outcome, { name }]) => [name, outcome]);
-    expect(new Set(seen.map(([kind]) => kind))).toEqual(
+    expect(new Set([...seen, ...ofChat].map(([kind]) => kind))).toEqual(
       new Set(OPERATION_KINDS.filter((kind) => !/stall|duplicate|actor/.test(kind))),
     );
     expect(new Set(seen.map(([, , { engine }]) => engine))).toEqual(new Set(['memory']));
@@ -39,6 +59,8 @@ describe('a subscriber to the tracing channels', () => {
     ]);
     expect(told('cache.fill')).toEqual([['rates', 'done']]);
     expect(told('outbox.deliver')).toEqual([['mail', 'done']]);
+    for (const kind of ['workflow.request', 'workflow.wait', 'workflow.output', 'workflow.restart'] as const)
+      expect(ofChat, kind).toContainEqual([kind, 'done', expect.objectContaining({ name: 'chats' })]);
     expect(told('job.run')).toEqual([['report', 'failed']]);
     const of = (kind: OperationKind): object[] => seen.filter(([each]) => each === kind).map(([, , call]) => call);
     expect(of('once')).toMatchObject([{ isRepeated: false }, { isRepeated: true }]);

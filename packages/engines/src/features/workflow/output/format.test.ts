@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Port } from '../storage/run-store.ts';
 import { simulated } from '../workflow.fixture.ts';
 
-const records: unknown[] = JSON.parse(readFileSync(new URL('../testdata/output.json', import.meta.url), 'utf8'));
+const records: unknown[] = JSON.parse(readFileSync(new URL('testdata/output.json', import.meta.url), 'utf8'));
 
 test('a stored output is read from a stored position, and continued', () =>
   simulated(async ({ shared, backend }) => {
