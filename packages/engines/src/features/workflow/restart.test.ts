@@ -138,7 +138,7 @@ test('a copy from a worker that has lost the run does not revive a signal that a
     await lists.signal('l', 'item', 'older');
     const copy = { kind: 'signal', id: 'key k', name: 'item', value: 'lost', atMs: 0, carriedBy: 'another restart' };
     const write = { id: jobIdOf('lists', 'l'), record: JSON.stringify([copy]), isUrgent: false };
-    expect(await backend.queues.post(queueOf('lists'), [write])).toEqual(['stored']);
+    expect(await backend.queues.post!(queueOf('lists'), [write])).toEqual(['stored']);
     expect((await lists.get('l'))!.signals).toMatchObject([{ value: 'older' }]);
     await lists.signal('l', 'item', 'sent again', { dedupeKey: 'k' });
     await lists.signal('l', 'item', 'end');
