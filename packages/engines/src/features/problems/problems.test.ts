@@ -34,6 +34,28 @@ test('runs without a worker are healthy at first, and an error after five minute
   expect(await problems()).toEqual(['error orders: 30 runs without a worker, the oldest for over 5 minutes']);
 });
 
+test('a job whose only worker was killed is an error after five minutes, and a long job is none', async () => {
+  for (const name of ['exports', 'imports']) await shared.queue(name).add(1);
+  const claim = { claimId: '0'.repeat(24), isRepeat: false, limit: 1, ttlMs: 30_000, acceptsSuspect: false };
+  await shared.backend.queues!.exchange('exports', [], claim);
+  shared.queue('imports').work(() => new Promise((resolve) => setTimeout(resolve, 7 * MINUTE_MS)));
+  expect(await problems()).toEqual([]);
+  await vi.advanceTimersByTimeAsync(6 * MINUTE_MS);
+  expect(await problems()).toEqual(['error exports: 1 job without a worker, the oldest for over 5 minutes']);
+});
+
+test('dead letters and stuck runs are reported with their latest error', async () => {
+  const orders = shared.workflow('orders', (wf) => wf.sleep('pause', null as never));
+  orders.work();
+  await orders.start('7');
+  shared.queue<string>('emails').work(({ data }) => Promise.reject(new Error(data)), { attemptsMax: 1 });
+  for (const error of ['older', 'newer']) await passing(shared.queue('emails').add(error), 1000);
+  expect(await passing(shared.admin.problems())).toMatchObject([
+    { name: 'emails', error: 'newer' },
+    { name: 'orders', error: expect.stringContaining('pause') },
+  ]);
+});
+
 test('work in a paused queue or workflow is a warning, and a paused queue without work is none', async () => {
   await shared.workflow('orders', async () => {}).start('7');
   await shared.queue('emails').add(1);

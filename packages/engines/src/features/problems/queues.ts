@@ -1,6 +1,9 @@
 import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
+import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
 import { isInternalQueue } from '../inspection/internal-names.ts';
 import { listQueues, type QueueStatus } from '../inspection/queues.ts';
+import { queueStoreOf } from '../queue/store.ts';
 import {
   type Check,
   COUNT_MAX,
@@ -13,24 +16,27 @@ import {
   tally,
 } from './check.ts';
 
+/** This many running jobs are read to learn how long ago their workers went away. */
+const RUNNING_SAMPLE = 100;
+
 export const queuesCheck: Check = {
   feature: 'queue',
   isSupported: ({ queues }) => queues !== undefined,
   async run(inspection) {
     const findings: Finding[] = [];
     for (const queue of await countQueues(inspection, (name) => !isInternalQueue(name))) {
-      const { name, isPaused, waiting, running, completed, dead } = queue;
+      const { name, isPaused, waiting, running, completed } = queue;
       findings.push({
         name,
         state: `${isPaused ? 'Paused: ' : ''}${tally({ waiting, running, completed })}`,
         symptoms: [
-          ...symptom('error', 'dead-letters', dead, ['dead letter']),
+          ...(await givenUp(inspection, queue, 'dead-letters', 'dead letter')),
           ...(await backlog(inspection, queue, 'job')),
         ],
       });
     }
     for (const intake of await countQueues(inspection, (name) => name.startsWith(INTAKE_PREFIX))) {
-      const symptoms = intakeSymptoms(intake);
+      const symptoms = await intakeSymptoms(inspection, intake);
       if (symptoms.length > 0)
         findings.push({ name: intake.name.slice(INTAKE_PREFIX.length), part: 'intake', state: '', symptoms });
     }
@@ -43,22 +49,56 @@ export const countQueues = (
   isWanted: (name: string) => boolean,
 ): Promise<QueueStatus[]> => listQueues(context, { limit: COUNT_MAX + 1, timeoutMs }, isWanted);
 
-/** Reports the jobs or runs that are due and do not start. */
+async function firstJobs(
+  { context, timeoutMs }: Inspection,
+  queue: string,
+  state: QueueJobState,
+  limit: number,
+): Promise<readonly StoredQueueJob[]> {
+  const list = () => queueStoreOf(context).list(queue, state, limit, undefined, 0);
+  return (await withTimeout(context.env, timeoutMs, 'listing jobs', list)).jobs;
+}
+
+const hasWorker = async (inspection: Inspection, queue: string): Promise<boolean> =>
+  (await inspection.processes()).some(({ workers }) => workers.some((each) => each.queue === queue));
+
+/** Reports the dead jobs of a queue, with the error of the latest. */
+export async function givenUp(
+  inspection: Inspection,
+  { name, dead }: QueueStatus,
+  kind: Symptom['kind'],
+  noun: string,
+): Promise<Symptom[]> {
+  if (dead === 0) return [];
+  const [latest] = await firstJobs(inspection, name, 'dead', 1);
+  return symptom('error', kind, dead, [noun], inspection.context.values.inspectText(latest?.error));
+}
+
+/** Only a worker takes back the jobs of one that has crashed. Without any, they stay in the state `running`. */
+async function abandoned(inspection: Inspection, { name, running }: QueueStatus): Promise<number> {
+  if (running === 0 || (await hasWorker(inspection, name))) return 0;
+  const lateMs = (await inspection.now()) - LATE_MS;
+  const jobs = await firstJobs(inspection, name, 'running', RUNNING_SAMPLE);
+  return jobs.some(({ startedAtMs = lateMs }) => startedAtMs < lateMs) ? running : 0;
+}
+
+/** Reports the jobs or runs that are due and do not start, or whose workers have all gone. */
 export async function backlog(inspection: Inspection, queue: QueueStatus, noun: string): Promise<Symptom[]> {
   const { name, isPaused, waiting, oldestWaitingMs = 0 } = queue;
-  if (isPaused) return symptom('warning', 'paused', waiting, [noun, 'waiting while paused']);
-  if (oldestWaitingMs <= LATE_MS) return [];
-  const hasWorker = (await inspection.processes()).some(({ workers }) => workers.some((each) => each.queue === name));
-  return hasWorker
+  const interrupted = await abandoned(inspection, queue);
+  if (isPaused) return symptom('warning', 'paused', waiting + interrupted, [noun, 'waiting while paused']);
+  if (oldestWaitingMs <= LATE_MS && interrupted === 0) return [];
+  return (await hasWorker(inspection, name))
     ? symptom('warning', 'late', waiting, [noun, `waiting, the oldest ${LATE}`])
-    : symptom('error', 'late', waiting, [noun, `without a worker, the oldest ${LATE}`]);
+    : symptom('error', 'late', waiting + interrupted, [noun, `without a worker, the oldest ${LATE}`]);
 }
 
 /** Reports on the messages that SQL or a transaction has sent, and that a worker has to pass on. */
-export const intakeSymptoms = ({ dead, waiting, oldestWaitingMs = 0 }: QueueStatus): Symptom[] => [
-  ...symptom('error', 'dead-letters', dead, ['rejected message']),
-  ...symptom('warning', 'late', oldestWaitingMs > LATE_MS ? waiting : 0, [
-    'message',
-    `not taken in, the oldest ${LATE}`,
-  ]),
-];
+export async function intakeSymptoms(inspection: Inspection, intake: QueueStatus): Promise<Symptom[]> {
+  const { waiting, oldestWaitingMs = 0 } = intake;
+  const late = oldestWaitingMs > LATE_MS ? waiting : 0;
+  return [
+    ...(await givenUp(inspection, intake, 'dead-letters', 'rejected message')),
+    ...symptom('warning', 'late', late, ['message', `not taken in, the oldest ${LATE}`]),
+  ];
+}

@@ -13,7 +13,7 @@ import {
   symptom,
   tally,
 } from './check.ts';
-import { backlog, countQueues, intakeSymptoms } from './queues.ts';
+import { backlog, countQueues, givenUp, intakeSymptoms } from './queues.ts';
 
 /** The first page is small, so that a workflow with few recent failures costs little. */
 const PAGES = [10, 1000, 1000, 1000];
@@ -36,14 +36,14 @@ export const workflowsCheck: Check = {
           completed: queue.completed,
         }),
         symptoms: [
-          ...symptom('error', 'stuck', queue.dead, ['stuck run']),
+          ...(await givenUp(inspection, queue, 'stuck', 'stuck run')),
           ...(await failures(inspection, name, queue)),
           ...(await backlog(inspection, queue, 'run')),
         ],
       });
     }
     for (const intake of queues.filter(({ name }) => !name.startsWith(QUEUE_PREFIX))) {
-      const symptoms = intakeSymptoms(intake);
+      const symptoms = await intakeSymptoms(inspection, intake);
       if (symptoms.length > 0)
         findings.push({ name: intake.name.slice(signalQueueOf('').length), part: 'intake', state: '', symptoms });
     }
