@@ -5,10 +5,20 @@ import { keyRangeOf, positionIn } from '../../support/job-index.ts';
 import type { JobTable } from './job-table.ts';
 import { TERMS } from './layout.ts';
 
+/** A response of the cluster has a limited size. */
+const PAGE_KEYS = 5000;
+
 export async function search({ directory }: JobTable, wanted: JobIndexSearch, limit: number): Promise<string[]> {
-  const range = keyRangeOf(wanted);
-  if (range.from >= range.to) return [];
-  return (await directory.scan(TERMS, { ...range, limit })).entries.map(({ key }) => positionIn(key));
+  let range = keyRangeOf(wanted);
+  const positions: string[] = [];
+  while (range.from < range.to && positions.length < limit) {
+    const { entries } = await directory.scan(TERMS, { ...range, limit: Math.min(limit - positions.length, PAGE_KEYS) });
+    positions.push(...entries.map(({ key }) => positionIn(key)));
+    if (entries.length < PAGE_KEYS) break;
+    const last = entries.at(-1)!.key.slice(TERMS.length);
+    range = range.isReversed ? { ...range, to: last } : { ...range, from: `${last}\0` };
+  }
+  return positions;
 }
 
 export async function countPhase({ directory }: JobTable, phase: JobPhase, limit: number): Promise<number> {

@@ -10,8 +10,10 @@ import { beyond, type RunQuery } from './filter.ts';
 import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
 
 const PAGE_MAX = 1000;
-/** The runs with a prefix, or in an open state, are not ordered by time. Up to this many are read whole and sorted. */
+/** The runs in an open state are not ordered by time. Up to this many are read whole and sorted. */
 const UNORDERED_MAX = 10_000;
+/** The same for a prefix, whose list is read from the index alone. Its runs are often all old, behind many others. */
+const PREFIXED_MAX = 120_000;
 const GROWTH = 4;
 const ID_LENGTH = 24;
 
@@ -41,18 +43,22 @@ function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<C
   });
 }
 
-/** Each list is undefined if it has `limit` jobs or more. */
-function readUnordered(store: RunStore, query: RunQuery, limit: number): Promise<Candidates | undefined>[] {
+/** Returns the lists that have fewer than `size` jobs, in the order of the query. */
+async function readUnordered(store: RunStore, query: RunQuery, size: number): Promise<(readonly string[])[]> {
   const { port, queue } = store;
-  const { idPrefix, state, after = '', before = '~', isReversed } = query;
-  const sorted = (all: readonly string[]): Candidates | undefined => {
-    if (all.length >= limit) return undefined;
-    const positions = [...new Set(all)].filter((position) => position > after && position < before).sort();
-    return { positions: isReversed ? positions.reverse() : positions, isComplete: true };
+  const { idPrefix, state, isReversed } = query;
+  const whole = async (max: number, read: (limit: number) => Promise<readonly string[]>): Promise<string[][]> => {
+    // An earlier round has found that the list is too long.
+    if (size >= max * GROWTH) return [];
+    const limit = Math.min(size, max);
+    const all = await read(limit);
+    if (all.length >= limit) return [];
+    const positions = [...new Set(all)].sort();
+    return [isReversed ? positions.reverse() : positions];
   };
-  const withPrefix = (prefix: string): Promise<readonly string[]> =>
-    store.call(() => port.search(queue, { prefix }, limit));
-  const inState = async (): Promise<string[]> => {
+  const withPrefix = (limit: number): Promise<readonly string[]> =>
+    store.call(() => port.search(queue, { prefix: idTerm(idPrefix!) }, limit));
+  const inState = async (limit: number): Promise<string[]> => {
     const positions: string[] = [];
     let cursor: string | undefined;
     do {
@@ -62,10 +68,17 @@ function readUnordered(store: RunStore, query: RunQuery, limit: number): Promise
     } while (cursor !== undefined && positions.length < limit);
     return positions;
   };
-  return [
-    ...(idPrefix === undefined ? [] : [withPrefix(idTerm(idPrefix)).then(sorted)]),
-    ...(state === undefined ? [] : [inState().then(sorted)]),
-  ];
+  const lists = await Promise.all([
+    idPrefix === undefined ? [] : whole(PREFIXED_MAX, withPrefix),
+    state === undefined ? [] : whole(UNORDERED_MAX, inState),
+  ]);
+  return lists.flat();
+}
+
+/** The next page of a list that was read whole. */
+function pageOf(list: readonly string[], { after = '', before = '~' }: RunQuery, limit: number): Candidates {
+  const rest = list.filter((position) => position > after && position < before);
+  return { positions: rest.slice(0, limit), isComplete: rest.length <= limit };
 }
 
 function better(a: Candidates, b: Candidates, isReversed: boolean): Candidates {
@@ -88,22 +101,24 @@ export async function* search(
 ): AsyncGenerator<StoredQueueJob[], void> {
   const maxBytes = isAmbiguous(wanted.idPrefix ?? '') ? undefined : valueMaxBytes;
   let query = wanted;
+  let sorted: (readonly string[])[] = [];
   for (let size = Math.min(expected, PAGE_MAX); ; size *= GROWTH) {
     const limit = Math.min(size, PAGE_MAX);
-    const lists = await Promise.all([
-      ...readOrdered(store, query, limit),
-      ...(size < UNORDERED_MAX * GROWTH ? readUnordered(store, query, Math.min(size, UNORDERED_MAX)) : []),
+    const [ordered, unordered]: [Candidates[], (readonly string[])[]] = await Promise.all([
+      Promise.all(readOrdered(store, query, limit)),
+      sorted.length > 0 ? sorted : readUnordered(store, query, size),
     ]);
-    const { positions, isComplete } = lists
-      .filter((list) => list !== undefined)
-      .reduce((a, b) => better(a, b, wanted.isReversed));
-    for (let start = 0; start < positions.length; start += limit) {
-      const page = positions.slice(start, start + limit);
-      const ids = page.map((position) => position.slice(-ID_LENGTH));
+    sorted = unordered;
+    const lists = [...ordered, ...sorted.map((list) => pageOf(list, query, limit))];
+    const { positions, isComplete } = lists.reduce((a, b) => better(a, b, wanted.isReversed));
+    if (positions.length > 0) {
+      const ids = positions.map((position) => position.slice(-ID_LENGTH));
       const found = await store.call(() => store.port.get(store.queue, ids, maxBytes));
       // A job with another position has taken the id of a deleted one.
       const byPosition = new Map(found.map((job) => [job.index?.position, job]));
-      const jobs = page.flatMap((position) => byPosition.get(position) ?? []).filter((job) => matches(wanted, job));
+      const jobs = positions
+        .flatMap((position) => byPosition.get(position) ?? [])
+        .filter((job) => matches(wanted, job));
       if (jobs.length > 0) yield jobs;
     }
     if (isComplete) return;
