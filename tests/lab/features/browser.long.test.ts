@@ -201,6 +201,18 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     await page.getByRole('dialog').getByText('end 26').waitFor();
   });
 
+  test('the buttons of a wide table are in view without scrolling', async () => {
+    const queue = shared.queue('wide');
+    await queue.add('x'.repeat(100), { id: 'i'.repeat(100), key: 'k'.repeat(100) });
+    await queue.work(fail).stopWhenEmpty();
+    const page = await open('queues?queue=wide&state=dead');
+    await page.setViewportSize({ width: 900, height: 700 });
+    const table = page.locator('.scrolls[aria-label="Dead letters"]');
+    expect(await table.evaluate((element) => element.scrollWidth - element.clientWidth)).toBeGreaterThan(0);
+    const { x, width } = (await button(table, 'Redrive').boundingBox())!;
+    expect(x + width).toBeLessThan(900);
+  });
+
   test('a visitor without access reads a sentence', async () => {
     const page = await context.newPage();
     await page.goto('/closed');

@@ -47,7 +47,9 @@ export class Operator {
 
   /** The rows of the overview's problems that mention a name. */
   async problems(name: string): Promise<string[]> {
-    const { tables } = await this.open('overview');
+    const { tables, text } = await this.open('overview');
+    // On a busy machine, the page responds before all checks have finished.
+    if (text.includes('no response yet')) return this.problems(name);
     const problems = tables.find(({ title }) => title === 'Problems');
     return (problems === undefined ? [] : linesOf(problems)).filter((line) => line.startsWith(name));
   }

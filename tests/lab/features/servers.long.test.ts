@@ -9,6 +9,7 @@ import { freePorts } from '../../free-ports.ts';
 import { MysqlServer, mysqlPrograms } from '../../peers/engines/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../../peers/engines/postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../../peers/engines/redis-server.fixture.ts';
+import { describeOtherWriters } from './other-writers.fixture.ts';
 import { describeDashboard, QUIET } from './suite.fixture.ts';
 
 const postgres = postgresPrograms();
@@ -29,10 +30,13 @@ function stoppedAfterAll(): <T extends { stop(): unknown }>(server: T) => T {
 
 describe.skipIf(postgres === undefined)('on PostgreSQL', () => {
   const own = stoppedAfterAll();
+  let url: string;
   describeDashboard(async () => {
     const { host, port } = own(await PostgresServer.start(postgres!));
-    return openBackend(`postgres://postgres@${host}:${port}/postgres`, QUIET);
+    url = `postgres://postgres@${host}:${port}/postgres`;
+    return openBackend(url, QUIET);
   });
+  describeOtherWriters(() => url);
 });
 
 describe.skipIf(mysql === undefined)('on MySQL', () => {

@@ -145,6 +145,36 @@ export const WORKFLOWS: Scenarios = {
     ).toBe(200);
   },
 
+  async 'cancelling says that a run is stuck again, and still cancels the other selected runs'({
+    shared,
+    operator,
+    name,
+    expect,
+  }) {
+    let stepName = 'reserve';
+    const workflow = shared.workflow(name, async (wf, isAffected: boolean) => {
+      await wf.step(isAffected ? stepName : 'reserve', () => {}, { compensate: () => {} });
+      await wf.receive('never');
+    });
+    const first = workflow.work();
+    await workflow.start('healthy', false);
+    await workflow.start('broken', true);
+    await expect.poll(() => workflow.counts(), WAIT).toMatchObject({ waiting: 2 });
+    await first.stop();
+    stepName = 'renamed';
+    await using _ = workflow.work();
+    await workflow.signal('broken', 'wake');
+    await expect.poll(() => workflow.counts(), WAIT).toMatchObject({ stuck: 1 });
+    const run = await operator.open('workflows', { workflow: name, run: 'broken' });
+    expect(await run.button('Cancel run').click()).toMatchObject({
+      status: 409,
+      message: expect.stringContaining('broken is stuck again'),
+    });
+    const list = await operator.open('workflows', { workflow: name });
+    expect((await list.selection('Cancel').click()).message).toMatch(/^Applied to 1 run\..*broken is stuck again/);
+    await expect.poll(() => workflow.counts(), WAIT).toMatchObject({ stuck: 1, cancelled: 1 });
+  },
+
   async 'cancelling says when nothing will run the compensations'({ shared, operator, name, expect }) {
     await shared.workflow(name, async () => {}).start('7');
     await shared.queue(`workflow/${name}`).pause();

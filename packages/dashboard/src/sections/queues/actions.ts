@@ -4,7 +4,8 @@ import { changedSince, conflict, notFound, required, type Section, type Shared }
 import type { Params } from '../../views.ts';
 import { changePages, changeSelected } from '../bulk.ts';
 import { integerIn, oneOf } from '../inputs.ts';
-import { counted } from '../values.ts';
+import { deleteQueue } from './deletion.ts';
+import { QUEUE_COUNT_MAX } from './states.ts';
 import { whyWaiting } from './waiting.ts';
 
 const PRIORITY_MAX = 1000;
@@ -13,8 +14,6 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** The memory backend converts times from its monotonic clock at each read, so they vary slightly. */
 const JITTER_MS = 10;
 const BULK_PAGE_JOBS = 1000;
-/** A browser waits for the response, so deleting a queue does not wait long for its running jobs. */
-const DELETE_WAIT_MAX_MS = 15_000;
 
 export function queueOf(shared: Shared, params: Params): Queue {
   const name = required(params, 'queue');
@@ -107,7 +106,29 @@ async function changeJob(action: JobAction, shared: Shared, params: Params): Pro
   return obstacle === undefined ? action.done : `${action.done} ${obstacle}`;
 }
 
-/** Changes the jobs of a state, except those that have arrived after the time `seen`, at which the page showed it. */
+/** Lists the jobs of a state, except those that have arrived after the time `seen`, at which the page showed it. */
+async function seenPage(shared: Shared, params: Params, state: QueueJobState, cursor: string | undefined) {
+  const { name } = queueOf(shared, params);
+  const seenAtMs = integerIn(params, 'seen');
+  const { jobs, next } = await request(shared, (store) => store.list(name, state, BULK_PAGE_JOBS, cursor, 0));
+  const ids = jobs.filter((job) => Math.floor(job.finishedAtMs ?? job.addedAtMs) <= seenAtMs).map(({ id }) => id);
+  return { ids, next };
+}
+
+/** A job that is redriven or retried keeps the time at which it was added, so only their number gives them away. */
+async function expectNoReturns(shared: Shared, params: Params, state: QueueJobState): Promise<void> {
+  const shown = integerIn(params, 'jobs');
+  if (shown > QUEUE_COUNT_MAX || (await queueOf(shared, params).counts({ limit: shown + 1 }))[state] <= shown) return;
+  let count = 0;
+  let cursor: string | undefined;
+  do {
+    const { ids, next } = await seenPage(shared, params, state, cursor);
+    count += ids.length;
+    if (count > shown) throw changedSince(`The number of ${state} jobs`, true);
+    cursor = next;
+  } while (cursor !== undefined);
+}
+
 function changeAll(
   shared: Shared,
   params: Params,
@@ -116,10 +137,8 @@ function changeAll(
   change: 'redrive' | 'cancel' | 'delete',
 ): Promise<string> {
   const { name } = queueOf(shared, params);
-  const seenAtMs = integerIn(params, 'seen');
   return changePages<string>(verb, 'job', async (cursor) => {
-    const { jobs, next } = await request(shared, (store) => store.list(name, state, BULK_PAGE_JOBS, cursor, 0));
-    const ids = jobs.filter((job) => Math.floor(job.finishedAtMs ?? job.addedAtMs) <= seenAtMs).map(({ id }) => id);
+    const { ids, next } = await seenPage(shared, params, state, cursor);
     const apply = (store: QueueStore): Promise<number> =>
       change === 'delete' ? store.delete!(name, ids, state as FinishedJobState) : store[change](name, ids);
     return { changed: ids.length === 0 ? 0 : await request(shared, apply), next };
@@ -156,12 +175,12 @@ export const ACTIONS: NonNullable<Section['actions']> = {
     return `Resumed ${params['queue']}.`;
   },
   'redrive-all': async (shared, params) => changeAll(shared, params, 'dead', 'Redrove', 'redrive'),
-  'cancel-all': async (shared, params) =>
-    changeAll(shared, params, oneOf(params, 'state', ['waiting', 'delayed']), 'Cancelled', 'cancel'),
+  async 'cancel-all'(shared, params) {
+    const state = oneOf(params, 'state', ['waiting', 'delayed']);
+    await expectNoReturns(shared, params, state);
+    return changeAll(shared, params, state, 'Cancelled', 'cancel');
+  },
   purge: async (shared, params) =>
     changeAll(shared, params, oneOf(params, 'state', JOB_ACTIONS.delete.states), 'Deleted', 'delete'),
-  async 'delete-queue'(shared, params) {
-    const count = await queueOf(shared, params).deleteAll({ waitMaxMs: DELETE_WAIT_MAX_MS });
-    return `Deleted ${params['queue']} with ${counted(count, 'job')}.`;
-  },
+  'delete-queue': async (shared, params) => deleteQueue(queueOf(shared, params), params),
 };

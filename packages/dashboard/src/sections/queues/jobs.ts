@@ -1,9 +1,10 @@
 /** The list of a queue's jobs, and the view of one job. */
 import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
-import type { Action, Badge, Block, Params, Row, Table, Value, View } from '../../views.ts';
+import type { Action, Badge, Block, Params, Row, Table, View } from '../../views.ts';
 import { cursorFooter, matches, PAGE_ROWS } from '../paging.ts';
 import {
   badge,
+  capped,
   count,
   counted,
   errorBlock,
@@ -16,7 +17,7 @@ import {
 } from '../values.ts';
 import { HOUR_MS, seenOf } from './actions.ts';
 import { scan } from './scan.ts';
-import { isFinished, STATES } from './states.ts';
+import { isFinished, QUEUE_COUNT_MAX, STATES } from './states.ts';
 import { whyWaiting } from './waiting.ts';
 
 /** No index covers payloads, so a search reads this many jobs and then offers to continue. */
@@ -33,7 +34,7 @@ interface Found extends Pick<Table, 'note' | 'next'> {
 /** The jobs of one state, as they were counted at the time `atMs` of the backend. */
 export interface JobList {
   readonly state: QueueJobState;
-  readonly count: Value;
+  readonly count: number;
   readonly atMs: number;
 }
 
@@ -208,10 +209,10 @@ function stateActions(queue: string, { state, count, atMs }: JobList): Action[] 
   const action = (label: string, name: string, confirm: string): Action => ({
     label,
     name,
-    params: { queue, state, seen: String(atMs) },
+    params: { queue, state, seen: String(atMs), jobs: String(count) },
     confirm,
     facts: [
-      ['Jobs', count],
+      ['Jobs', capped(count, QUEUE_COUNT_MAX)],
       [isFinished(state) ? 'Finished by' : 'Added by', time(atMs)],
     ],
   });

@@ -1,7 +1,7 @@
 import type { Queue, QueueCounts, QueueJobState } from '@quorate/engines';
 import { isIntakeQueue, isInternalQueue } from '@quorate/engines/internal';
 import type { Section, Shared } from '../../section.ts';
-import type { Action, Badge, Params, Row, Table, Value, View } from '../../views.ts';
+import type { Action, Badge, Fact, Params, Row, Table, Value, View } from '../../views.ts';
 import { oneOf } from '../inputs.ts';
 import { matches, pageOf } from '../paging.ts';
 import { findInEach, findNames, merged } from '../search.ts';
@@ -9,14 +9,14 @@ import { serverTime } from '../server-time.ts';
 import { badge, capped, count, duration, group, link, time } from '../values.ts';
 import { ACTIONS, queueOf } from './actions.ts';
 import { QueueActivity } from './activity.ts';
+import { deleteQueueAction } from './deletion.ts';
 import { findJobs } from './find.ts';
 import { jobsTable, jobView } from './jobs.ts';
-import { STATE_NAMES, STATES } from './states.ts';
+import { QUEUE_COUNT_MAX, STATE_NAMES, STATES } from './states.ts';
 
 const TITLE = 'Queues';
-/** Counting takes time in proportion to the result. It stops here in the list of queues, and in the view of one. */
+/** Counting takes time in proportion to the result. It stops here in the list of queues. */
 const LIST_COUNT_MAX = 10_000;
-const QUEUE_COUNT_MAX = 100_000;
 
 const SORTS = [
   { id: 'name', label: 'By name' },
@@ -116,25 +116,16 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
     to: { queue: queue.name, state },
     isSelected: state === selected,
   }));
+  const facts = stats.map(({ label, value }): Fact => [label, value]);
   return {
     title: queue.name,
     trail: [link(TITLE, {})],
     badges: badgesOf(counts),
-    actions: [
-      ...actionsOf(queue.name, counts),
-      {
-        label: 'Delete queue',
-        name: 'delete-queue',
-        params: { queue: queue.name },
-        confirm: `Cancel the running jobs of ${queue.name}, and delete all its jobs permanently?`,
-        facts: stats.map(({ label, value }) => [label, value]),
-        goTo: {},
-      },
-    ],
+    actions: [...actionsOf(queue.name, counts), await deleteQueueAction(queue, counts, facts)],
     blocks: [
       { kind: 'charts', charts: await activity.charts(shared, queue.name) },
       { kind: 'stats', stats },
-      await jobsTable(queue, { state: selected, count: countOf(counts, selected, QUEUE_COUNT_MAX), atMs }, params),
+      await jobsTable(queue, { state: selected, count: counts[selected], atMs }, params),
       await workersTable(queue),
     ],
   };
@@ -144,15 +135,14 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
 async function intakeView(shared: Shared, params: Params): Promise<View> {
   const queue = queueOf(shared, params);
   const atMs = await serverTime(shared);
-  const counts = await queue.counts({ limit: LIST_COUNT_MAX + 1 });
-  const rejected = countOf(counts, 'dead', LIST_COUNT_MAX);
+  const counts = await queue.counts({ limit: QUEUE_COUNT_MAX + 1 });
   const stats = [
-    { label: 'Waiting for a worker', value: countOf(counts, 'waiting', LIST_COUNT_MAX) },
-    { label: 'Rejected', value: rejected },
+    { label: 'Waiting for a worker', value: countOf(counts, 'waiting', QUEUE_COUNT_MAX) },
+    { label: 'Rejected', value: countOf(counts, 'dead', QUEUE_COUNT_MAX) },
   ];
   return {
     title: `Messages from SQL and transactions: ${queue.name.replace(/^(quorate\/)?[^/]*\//, '')}`,
-    blocks: [{ kind: 'stats', stats }, await jobsTable(queue, { state: 'dead', count: rejected, atMs }, params)],
+    blocks: [{ kind: 'stats', stats }, await jobsTable(queue, { state: 'dead', count: counts.dead, atMs }, params)],
   };
 }
 

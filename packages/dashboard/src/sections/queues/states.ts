@@ -1,6 +1,9 @@
 import type { QueueJobInfo, QueueJobState } from '@quorate/engines';
 import type { Tone } from '../../views.ts';
 
+/** Counting takes time in proportion to the result. It stops here in the view of one queue. */
+export const QUEUE_COUNT_MAX = 100_000;
+
 interface StateInfo {
   readonly label: string;
   readonly tone: Tone;
