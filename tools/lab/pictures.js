@@ -26,8 +26,8 @@ const BASE_PORT = 17_400;
 /**
  * @typedef {object} Picture
  * @property {string} name The file name, without `.png`.
- * @property {string} address The URL, relative to the lab.
- * @property {() => Promise<() => Promise<void>>} [start] Starts a server, and returns a function that stops it.
+ * @property {string} address The URL, relative to the lab or to the server of `start`.
+ * @property {() => Promise<{ url: string, stop(): Promise<void> }>} [start] Starts a server.
  * @property {string} [mutant] A bug to inject into the simulated cluster.
  * @property {(page: import('playwright-core').Page) => Promise<void>} ready Waits until the page can be captured.
  */
@@ -53,7 +53,7 @@ const PICTURES = [
   },
   {
     name: 'database-dashboard',
-    address: `http://127.0.0.1:${BASE_PORT}/`,
+    address: '#overview',
     start: startShop,
     async ready(page) {
       await page.getByRole('row', { name: /Workflow.* [0-9]{2} completed/ }).waitFor();
@@ -62,7 +62,7 @@ const PICTURES = [
   },
   {
     name: 'dashboard-timeline',
-    address: `http://127.0.0.1:${BASE_PORT}/#workflows?workflow=orders&state=completed`,
+    address: '#workflows?workflow=orders&state=completed',
     start: startShop,
     async ready(page) {
       await page.getByRole('region', { name: 'Completed runs' }).getByRole('link').first().click();
@@ -81,12 +81,20 @@ async function startShop() {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const exited = once(dev, 'exit');
-  for await (const line of createInterface(dev.stdout)) if (line.startsWith('Press Ctrl-C')) break;
-  return async () => {
+  const stop = async () => {
     dev.kill('SIGINT');
     await exited;
     rmSync(data, { recursive: true });
   };
+  let url;
+  for await (const line of createInterface(dev.stdout)) {
+    // The printed URL has the access token.
+    url ??= new RegExp(`http://\\S+:${BASE_PORT}/\\S*token=\\S+`).exec(line)?.[0];
+    if (line.startsWith('Press Ctrl-C')) break;
+  }
+  if (url !== undefined) return { url, stop };
+  await stop();
+  throw new Error('quorate dev has not printed the URL of its dashboard');
 }
 
 mkdirSync(FOLDER, { recursive: true });
@@ -95,8 +103,8 @@ const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-s
 try {
   const named = process.argv.slice(2);
   for (const picture of PICTURES.filter(({ name }) => named.length === 0 || named.includes(name))) {
-    const stop = await picture.start?.();
-    const image = await take(picture).finally(stop);
+    const started = await picture.start?.();
+    const image = await take(picture, started?.url ?? server.url).finally(started?.stop);
     if (image.length > BYTES_MAX) throw new Error(`${picture.name} has ${image.length} bytes, more than ${BYTES_MAX}`);
     writeFileSync(new URL(`${picture.name}.png`, FOLDER), image);
     console.log(`docs/pictures/${picture.name}.png: ${Math.ceil(image.length / 1000)} kB`);
@@ -106,8 +114,11 @@ try {
   await server[Symbol.asyncDispose]();
 }
 
-/** @param {Picture} picture */
-async function take({ address, start, mutant, ready }) {
+/**
+ * @param {Picture} picture
+ * @param {string} base
+ */
+async function take({ address, start, mutant, ready }, base) {
   const page = await browser.newPage({
     viewport: { width: 1200, height: start ? 680 : 800 },
     colorScheme: 'light',
@@ -119,7 +130,7 @@ async function take({ address, start, mutant, ready }) {
     const body = await bundleWorker(mutants.find(({ name }) => name === mutant));
     await page.route('**/worker.js', (route) => route.fulfill({ body, contentType: 'text/javascript' }));
   }
-  await page.goto(new URL(address, server.url).href);
+  await page.goto(new URL(address, base).href);
   await ready(page);
   const image = await page.screenshot({ animations: 'disabled' });
   await page.close();
