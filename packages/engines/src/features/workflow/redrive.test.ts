@@ -208,3 +208,22 @@ test('one redrive continues a paused run, whenever the start of its child is rec
       expect(await orders.get(id)).toMatchObject({ id, state: 'completed' });
     }
   }));
+
+test('a child that a redriven run cancels before it starts rejects without waiting for other steps', () =>
+  simulated(async ({ shared, pass }) => {
+    const child = shared.workflow('child', (wf) => wf.receive('never'));
+    const services = new Services('charge');
+    const parent = shared.workflow('parent', async (wf) => {
+      await services.step(wf, 'reserve', { undo: true });
+      if (services.broken.size > 0) return Promise.all([wf.child('c', child, undefined), services.step(wf, 'charge')]);
+      const loser = wf.child('c', child, undefined);
+      await wf.race([loser, async (_) => {}]);
+      return Promise.race([loser.catch(() => 'rejected'), wf.step('slow', () => pass(500).then(() => 'slow'))]);
+    });
+    for (const each of [child, parent]) each.work();
+    await parent.start('p');
+    await expect(parent.result('p')).rejects.toThrow('charge is down');
+    services.repair();
+    await parent.redrive('p');
+    expect(await parent.result('p')).toBe('rejected');
+  }));

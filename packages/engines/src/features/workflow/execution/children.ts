@@ -84,6 +84,7 @@ export class Children {
     for (const child of children) if (!isWanted.has(child)) void this.#record('abandoned', child);
     if (wanted.length === 0) return;
     const { journal } = this.#run;
+    const repeated = wanted.filter((child) => this.#mayExist(child));
     await journal.announce(wanted.map(({ call, workflow }) => ({ workflow, id: this.#idOf(call) })));
     const proof = await journal.proof();
     for (const [workflow, group] of groupByWorkflow(wanted)) {
@@ -97,6 +98,8 @@ export class Children {
         await this.#add(workflow, group.slice(first, next), jobs, proof);
       }
     }
+    // One that ended before a redrive sends nothing, and its outcome must not wait until the run is idle.
+    await this.#checkAll(repeated.filter(({ call }) => this.#addressed.has(workflowCallKey(call))));
   }
 
   /** @param child If it `isDetached`, the run does not wait for its end. */
@@ -116,10 +119,7 @@ export class Children {
    * @param all The children to check. By default, those that were started or cancelled under this claim.
    */
   async reconcile(isOpen: (call: WorkflowCallId) => boolean, all?: readonly Child[]): Promise<void> {
-    const children = all ?? [...this.#addressed.values()].filter(({ call }) => isOpen(call));
-    for (const [workflow, group] of groupByWorkflow(children))
-      for (let start = 0; start < group.length; start += CHECKED_AT_ONCE)
-        await this.#check(workflow, group.slice(start, start + CHECKED_AT_ONCE));
+    await this.#checkAll(all ?? [...this.#addressed.values()].filter(({ call }) => isOpen(call)));
   }
 
   /** The message goes first. If the run then fails to finish, its replay has the same outcome. */
@@ -210,6 +210,12 @@ export class Children {
     if (kind === 'abandoned') return this.#run.append({ kind, call, atMs });
     const epoch = this.#run.journal.epochOf(call) || undefined;
     return this.#run.append({ kind, call, workflow, epoch, isCleanup: spec?.isCleanup || undefined, atMs });
+  }
+
+  async #checkAll(children: readonly Child[]): Promise<void> {
+    for (const [workflow, group] of groupByWorkflow(children))
+      for (let start = 0; start < group.length; start += CHECKED_AT_ONCE)
+        await this.#check(workflow, group.slice(start, start + CHECKED_AT_ONCE));
   }
 
   async #check(workflow: string, children: readonly Child[]): Promise<void> {

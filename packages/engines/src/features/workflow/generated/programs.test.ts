@@ -31,6 +31,7 @@ test.each<[string, number, WayName]>([
   ['a run lists its signals in order if one has arrived during a restart', 5375, 'interrupted'],
   ['the model finds the order of a redriven run that keeps many outcomes at once', 8114, 'failover'],
   ['a restart needs no replay if a child reports while it copies a signal', 19_839, 'uninterrupted'],
+  ['a redriven run learns at once of the end of a child that it does not continue', 1619, 'replayed'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });
