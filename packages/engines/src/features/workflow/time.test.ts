@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { jobIdOf } from './storage/format.ts';
 import { DAY, simulated, untilAborted } from './workflow.fixture.ts';
 
 test('the clock and the random numbers are the same in every replay, and dates do not drift', () =>
@@ -82,6 +83,22 @@ test('the deadline of a child holds across its restarts, and its parent can catc
     expect(await parent.result('p')).toBe('AbortError');
     expect(await endless.get('parent/p/c')).toMatchObject({ state: 'cancelled', restarts: 5 });
     await expect(parent.start('q', undefined, { deadlineMs: 0 })).rejects.toThrow('deadlineMs');
+  }));
+
+test('a sample of the stored timer of a deadline cancels its run', () =>
+  simulated(async ({ shared, pass }) => {
+    const waits = shared.workflow('waits', (wf) => wf.receive('go'));
+    await waits.start('holder', undefined, { key: 'k' });
+    await waits.start('late', undefined, { key: 'k', deadlineMs: 10_000 });
+    const timers = shared.backend.queues!;
+    const [timer] = (await timers.list('quorate/deadlines/waits', 'delayed', 1)).jobs;
+    await timers.cancel('quorate/deadlines/waits', [timer!.id]);
+    const data = `{"jobId":"${jobIdOf('waits', 'late')}","atMs":${timer!.runAtMs}}`;
+    const sample = { id: 'a'.repeat(24), data, priority: 0, delayMs: 10_000, keyConcurrentMax: 1 };
+    await timers.add('quorate/deadlines/waits', [sample as never]);
+    waits.work();
+    await pass(11_000);
+    expect((await waits.get('late'))!.state).toBe('cancelled');
   }));
 
 test('a deadline cancels a run or a child that still waits for its key', () =>
