@@ -216,6 +216,6 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
   test('a visitor without access reads a sentence', async () => {
     const page = await context.newPage();
     await page.goto('/closed');
-    expect(await page.locator('body').innerText()).toBe('You are not authorised to use this dashboard.\n');
+    expect(await page.locator('body').textContent()).toBe('You are not authorised to use this dashboard.\n');
   });
 });

@@ -1,6 +1,6 @@
 /** The problems that another program causes in the same PostgreSQL database. */
 import pg from 'pg';
-import { openBackend } from 'quorate/engines';
+import { type Coordinator, openBackend } from 'quorate/engines';
 import { test } from 'vitest';
 import { Operator } from './operator.fixture.ts';
 import { WAIT } from './scenario.fixture.ts';
@@ -10,7 +10,7 @@ export function describeOtherWriters(url: () => string): void {
   test.concurrent('a schedule that cannot start is a problem, and shows its error', async ({ expect }) => {
     await using writer = await openBackend(url(), { ...QUIET, codec: { encode: btoa, decode: atob } });
     await using shared = await openBackend(url(), QUIET);
-    const operator = new Operator(shared);
+    const operator = new Operator(shared as Coordinator);
     await writer.admin.workflow('reports').schedules.put('acme', { everyMs: 1000, input: 'sales' });
     await using _ = shared.workflow('reports', async () => {}).work();
     await expect
@@ -26,7 +26,7 @@ export function describeOtherWriters(url: () => string): void {
 
   test.concurrent('rejected messages from SQL are a problem, and are redriven or deleted', async ({ expect }) => {
     await using shared = await openBackend(url(), QUIET);
-    const operator = new Operator(shared);
+    const operator = new Operator(shared as Coordinator);
     const reviews = shared.workflow('reviews', (wf) => wf.receive('verdict'));
     await reviews.start('other');
     const pool = new pg.Pool({ connectionString: url() });

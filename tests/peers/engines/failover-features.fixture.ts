@@ -66,10 +66,13 @@ const events: Feature = async (world) => {
     };
     other!.consumeBatches('ledger', (all, batch) => batch.transaction((tx) => bookAll(tx, all)), options);
   }
-  let late: unknown;
+  let hasLateGroup = false;
   const writes = load.repeat(KEYS, ({ key, id, begunIn }) => {
     // The replica may never learn of this group.
-    if (begunIn !== 'before') late ??= other!.consume('late', ({ body }) => void handledLate.push(body), options);
+    if (begunIn !== 'before' && !hasLateGroup) {
+      hasLateGroup = true;
+      other!.consume('late', ({ body }) => void handledLate.push(body), options);
+    }
     return stream!.append([{ key, body: id }]);
   });
   return async () => {

@@ -25,7 +25,7 @@ const scheduledChat = (): Promise<void> =>
       const question = await wf.request('ask');
       for (const name of ['think', 'answer']) await wf.step(name, ({ emit }) => emit(name), { rateLimit });
       await question.reply('done');
-      return wf.restart(null);
+      return wf.restart(undefined);
     });
     chats.work();
     await chats.schedules.put('minutely', { everyMs: 60_000, overlap: 'skip' });
