@@ -1,4 +1,6 @@
-/** The conformance cases for a full backend, which need a server of their own. Those of SQLite are in `tests/sqlite`. */
+/**
+ * The conformance cases for a full backend, which need a server of their own. Those of SQLite are in `tests/sqlite`.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

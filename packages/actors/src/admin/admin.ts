@@ -27,8 +27,8 @@ export interface ActorAdminOptions {
 /** Inspects and repairs the actors of one group. A type is a result of `defineActor`, or its name. */
 export interface ActorAdmin {
   /**
-   * Yields the actors of a type that have a state, an alarm, or an undelivered or deferred message. They are sorted only
-   * in chunks of about a thousand, and on Redis one may appear twice.
+   * Yields the actors of a type that have a state, an alarm, or an undelivered or deferred message. They are sorted
+   * only in chunks of about a thousand, and on Redis one may appear twice.
    *
    * @param options `prefix` selects the ids that start with it.
    */

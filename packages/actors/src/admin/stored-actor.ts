@@ -81,7 +81,9 @@ export interface ActorDetails extends ActorSummary {
   readonly state: unknown;
   /** Its alarms, the earliest first. */
   readonly alarms: readonly ActorAlarm[];
-  /** The undelivered messages that it has sent, in order, and then those that it has deferred, up to 1,000 or 16 MiB. */
+  /**
+   * The undelivered messages that it has sent, in order, and then those that it has deferred, up to 1,000 or 16 MiB.
+   */
   readonly messages: readonly ActorMessage[];
 }
 

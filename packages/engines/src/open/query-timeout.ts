@@ -1,4 +1,6 @@
-/** Limits how long a SQL client waits for a response. Otherwise the connections to a lost server would fill its pool. */
+/**
+ * Limits how long a SQL client waits for a response. Otherwise the connections to a lost server would fill its pool.
+ */
 import type { Coordinator } from '../coordinator.ts';
 import { OpenError } from './url.ts';
 

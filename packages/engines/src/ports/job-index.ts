@@ -45,6 +45,8 @@ export interface JobIndex {
   search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]>;
   /** Counts the jobs in a phase, stopping at `limit`. */
   countPhase(queue: string, phase: JobPhase, limit: number): Promise<number>;
-  /** Indexes those of the jobs that have no terms yet. It skips a job that has been cancelled since `phase` was read. */
+  /**
+   * Indexes those of the jobs that have no terms yet. It skips a job that has been cancelled since `phase` was read.
+   */
   addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void>;
 }

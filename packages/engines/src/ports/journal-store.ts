@@ -115,7 +115,8 @@ export interface JournalPage {
 
 /**
  * The methods of a `QueueStore` that workflows need. Each job has a journal and an output, which only the holder of its
- * claim can extend, and an inbox, which anyone can. They are deleted with the job. A job occurs once at most in a write.
+ * claim can extend, and an inbox, which anyone can. They are deleted with the job. A job occurs once at most in a
+ * write.
  *
  * A store with these methods must also honour the `terms` of a new job, and `follows`, `inboxSeen`, `restart`,
  * `isAbandoned` and `hasFailed` in a `QueueOutcome`.

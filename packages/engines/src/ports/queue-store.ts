@@ -287,8 +287,8 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   /** True if other programs can add jobs to the queue `quorate/intake/<name>`, which workers must then drain. */
   readonly hasIntake?: boolean;
   /**
-   * Makes later calls spread a queue over `count` shards, or reject with `mismatch` if it is stored with another number.
-   * It sends no request. Only a store with several servers has it.
+   * Makes later calls spread a queue over `count` shards, or reject with `mismatch` if it is stored with another
+   * number. It sends no request. Only a store with several servers has it.
    */
   declareShards?(queue: string, count: number): void;
   /**

@@ -160,14 +160,14 @@ export interface StreamStore<Tx = never> {
   /** Creates a stream with up to 256 partitions, unless it exists. */
   create(stream: string, partitions: number): Promise<void>;
   /**
-   * Stores all the events or none, in order. With `tx`, only if that commits. It may wait only for producers of the same
-   * unique id, or of the same key in a versioned stream.
+   * Stores all the events or none, in order. With `tx`, only if that commits. It may wait only for producers of the
+   * same unique id, or of the same key in a versioned stream.
    */
   append(stream: string, append: StreamAppend, tx?: Tx): Promise<StreamRefusal | undefined>;
   /**
    * Numbers the oldest committed events that have no position, and creates the stream for them if necessary. Returns
-   * true if any that it saw are left. Calls may overlap. A store in which `append` numbers the events does not have this
-   * method.
+   * true if any that it saw are left. Calls may overlap. A store in which `append` numbers the events does not have
+   * this method.
    */
   sequence?(stream: string): Promise<boolean>;
   /** Returns the counters and some records. It creates nothing. */
@@ -176,8 +176,8 @@ export interface StreamStore<Tx = never> {
    * Returns the events that still exist, in the order of the ranges. Takes no locks.
    *
    * @param ranges Up to 1,000 events in all, without overlaps. Either all have a partition or none has.
-   * @param sizeMax The approximate size limit of the bodies in bytes, which the first may exceed. With 0, all bodies are
-   * empty.
+   * @param sizeMax The approximate size limit of the bodies in bytes, which the first may exceed. With 0, all bodies
+   * are empty.
    */
   read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]>;
   /** Returns the positions of a key's events, nearest first. It may include other keys with the same hash. */

@@ -41,8 +41,8 @@ export interface Sandbox<Instance = Coordinator> extends AsyncDisposable {
    */
   advance(ms: number): Promise<void>;
   /**
-   * Moves the clock forward like `advance()` until the promise settles, and then settles like it. Meanwhile, the default
-   * `waitMaxMs` of `result()` and `request()` does not apply.
+   * Moves the clock forward like `advance()` until the promise settles, and then settles like it. Meanwhile, the
+   * default `waitMaxMs` of `result()` and `request()` does not apply.
    *
    * @example
    * const parcels = await box.result(orders.result('order-7'));

@@ -112,7 +112,9 @@ export class Agenda<E> {
     return attempt !== undefined && (event === undefined || attempt.atMs < event.atMs) ? attempt : event;
   }
 
-  /** A receive that nothing awaits takes no signal. It must not time out either while one that came in time is unread. */
+  /**
+   * A receive that nothing awaits takes no signal. It must not time out either while one that came in time is unread.
+   */
   #firstTimer(): Timer<E> | undefined {
     for (;;) {
       const timer = this.#timers.first;
@@ -128,7 +130,9 @@ export class Agenda<E> {
     return event.kind === 'message' ? compareLetters(event.letter, cancel) < 0 : event.atMs < cancel.message.atMs;
   }
 
-  /** A successful step needs no read while nothing else waits, because not even a cancellation would change its result. */
+  /**
+   * A successful step needs no read while nothing else waits, because not even a cancellation would change its result.
+   */
   #isCertain(event: Candidate<E>): boolean {
     // The result of a child that is being started must follow the entry of that start.
     if (event.kind === 'message') return isSignal(event) || this.inbox.addresseeOf(event.letter).phase !== 'busy';

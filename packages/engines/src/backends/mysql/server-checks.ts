@@ -31,8 +31,8 @@ const CLUSTER_MODE = `show variables where variable_name in ('wsrep_on', 'group_
 const MULTI_PRIMARY = ['wsrep_on,ON', 'group_replication_single_primary_mode,OFF'];
 
 /**
- * The members of a multi-primary cluster do not see each other's row locks. Most such clusters are used through a single
- * member, but only the application can know that.
+ * The members of a multi-primary cluster do not see each other's row locks. Most such clusters are used through a
+ * single member, but only the application can know that.
  */
 export async function refuseSeveralWriters(query: Query): Promise<void> {
   // A proxy may not support this statement.

@@ -1,4 +1,6 @@
-/** Refuses servers that speak the protocol of PostgreSQL or MySQL, but lack the locks and the order that Quorate needs. */
+/**
+ * Refuses servers that speak the protocol of PostgreSQL or MySQL, but lack the locks and the order that Quorate needs.
+ */
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 type Protocol = 'PostgreSQL' | 'MySQL';

@@ -1,4 +1,6 @@
-/** The rules for late times, which cron jobs and stored schedules share. Times are milliseconds since the Unix epoch. */
+/**
+ * The rules for late times, which cron jobs and stored schedules share. Times are milliseconds since the Unix epoch.
+ */
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { Calendar } from './calendar.ts';
 

@@ -390,8 +390,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Deletes the whole queue with its schedules, and returns the number of jobs. It cancels running jobs and waits for them to stop. The
-   * queue is not paused afterwards. Stop the producers first, because jobs that are added meanwhile may stay.
+   * Deletes the whole queue with its schedules, and returns the number of jobs. It cancels running jobs and waits for
+   * them to stop. The queue is not paused afterwards. Stop the producers first, because jobs that are added meanwhile
+   * may stay.
    */
   async deleteAll(options: QueueDeleteAllOptions = {}): Promise<number> {
     checkKnown('queue.deleteAll', options, { ...BULK_OPTIONS, waitMaxMs: true });

@@ -30,7 +30,9 @@ const READ_MIN_MS = 1000;
 const READ_MAX_MS = 60_000;
 /** The number of jobs per request. */
 const PAGE_MAX = 100;
-/** Larger values are read only once their job has completed. A job with a value beyond the second size is read alone. */
+/**
+ * Larger values are read only once their job has completed. A job with a value beyond the second size is read alone.
+ */
 const POLLED_MAX_BYTES = 512;
 const BATCHED_MAX_BYTES = 65_536;
 

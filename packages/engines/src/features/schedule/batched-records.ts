@@ -1,4 +1,6 @@
-/** Lets the concurrent requests of a worker share their statements, because thousands of schedules can be due together. */
+/**
+ * Lets the concurrent requests of a worker share their statements, because thousands of schedules can be due together.
+ */
 import { Batcher } from '@quorate/env/async';
 import type { RecordReplacement, RecordStore } from '../../ports/record-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';

@@ -11,7 +11,9 @@ export interface ScheduleDefinition<I = unknown>
   readonly input?: I;
   /** Which times to make up after a pause or a period without workers: `last`, `all` or `none`. Default `last`. */
   readonly missed?: MissedRunPolicy | undefined;
-  /** Whether to `skip` a time while the schedule's previous run or job is unfinished, or `allow` both. Default `skip`. */
+  /**
+   * Whether to `skip` a time while the schedule's previous run or job is unfinished, or `allow` both. Default `skip`.
+   */
   readonly overlap?: 'skip' | 'allow' | undefined;
   /** Up to 16 tags for each run, by which `find()` lists it. Only the schedules of a workflow can have them. */
   readonly tags?: readonly string[] | undefined;

@@ -1,6 +1,7 @@
 /**
  * Stores the schedules of one queue. Each is a record, which is changed by compare-and-set, and has a timer: a delayed
- * job in an internal queue. A timer is added before the record that names it, so no crash leaves a schedule without one.
+ * job in an internal queue. A timer is added before the record that names it, so no crash leaves a schedule without
+ * one.
  */
 
 import type { NewQueueJob, QueueStore } from '../../ports/queue-store.ts';
@@ -98,7 +99,9 @@ export class ScheduleStore<Tx> {
     }
   }
 
-  /** Like `change`, in a synchronous transaction, which has no concurrent writers. Returns whether the record existed. */
+  /**
+   * Like `change`, in a synchronous transaction, which has no concurrent writers. Returns whether the record existed.
+   */
   changeWithin(id: string, change: Change, tx: Tx): boolean {
     const { records, queues, savepoint } = syncStoresOf(this.context, tx);
     const { record: before, revision } = this.#found(id, records.get(this.#prefix + id));

@@ -1,4 +1,6 @@
-/** The simulation's versioned stream: withdrawals that race through `expectedVersion`, and are repeated by their ids. */
+/**
+ * The simulation's versioned stream: withdrawals that race through `expectedVersion`, and are repeated by their ids.
+ */
 import type { Env } from '@quorate/env';
 import type { World } from '@quorate/sim/world';
 import { expect } from 'vitest';

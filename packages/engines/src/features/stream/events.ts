@@ -17,8 +17,8 @@ export interface StreamEntry<E = unknown> {
   /** Any JSON value of up to 1 MiB. */
   readonly body: E;
   /**
-   * Up to 128 printable ASCII characters, without spaces. While the stream keeps an event that was given this id, another
-   * one is not appended. Default: a random id.
+   * Up to 128 printable ASCII characters, without spaces. While the stream keeps an event that was given this id,
+   * another one is not appended. Default: a random id.
    */
   readonly id?: string | undefined;
 }

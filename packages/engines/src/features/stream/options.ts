@@ -52,8 +52,8 @@ export interface StreamAppendOptions<Tx = never> {
   /** An open transaction of the application. The events are appended only if it commits. */
   readonly tx?: Tx | undefined;
   /**
-   * In a versioned stream: the version of the key's last event, or 0 if it has none. With any other, the call is refused
-   * with the reason `version-conflict`. All events must have the same key.
+   * In a versioned stream: the version of the key's last event, or 0 if it has none. With any other, the call is
+   * refused with the reason `version-conflict`. All events must have the same key.
    */
   readonly expectedVersion?: number | undefined;
 }

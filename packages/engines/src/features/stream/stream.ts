@@ -224,9 +224,9 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Iterates over the events, or those of one `key`, by position and without a group. It ends after those that were committed before the call,
-   * unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the next event. If an
-   * event cannot be decoded, reading its `body` throws.
+   * Iterates over the events, or those of one `key`, by position and without a group. It ends after those that were
+   * committed before the call, unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the
+   * next event. If an event cannot be decoded, reading its `body` throws.
    *
    * @example
    * for await (const event of orders.read({ after: lastSeen, follow: true })) show(event);
@@ -257,8 +257,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Returns one page of events, from a position or a time and in either direction. It is for display: unlike `read()`, it
-   * passes over events that retention deletes between two pages.
+   * Returns one page of events, from a position or a time and in either direction. It is for display: unlike `read()`,
+   * it passes over events that retention deletes between two pages.
    *
    * @example
    * const { events, next } = await orders.browse({ key: 'ann', reverse: true, limit: 20 });
@@ -269,8 +269,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /**
    * Moves a group, and creates it if necessary. With a position, that event is the next one. Batches that are running
-   * can no longer commit once this has resolved, and end before the replay starts. Moving an existing group to `earliest` or a time is refused with the
-   * reason `trimmed` if retention has deleted events that it would have read.
+   * can no longer commit once this has resolved, and end before the replay starts. Moving an existing group to
+   * `earliest` or a time is refused with the reason `trimmed` if retention has deleted events that it would have read.
    */
   async seek(group: string, to: StreamStart): Promise<StreamSeekResult> {
     return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to));
@@ -304,7 +304,9 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return skip(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions('skip', options));
   }
 
-  /** Pauses a group in all processes. Running batches finish. An unknown group is refused with the reason `not-found`. */
+  /**
+   * Pauses a group in all processes. Running batches finish. An unknown group is refused with the reason `not-found`.
+   */
   async pause(group: string): Promise<void> {
     return setPaused(this.#handle.log, checkShortName(group, 'group'), true);
   }
@@ -315,8 +317,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Deletes a group and its dead letters, so that retention no longer waits for it. Its consumers stop. Returns whether it
-   * existed.
+   * Deletes a group and its dead letters, so that retention no longer waits for it. Its consumers stop. Returns whether
+   * it existed.
    */
   async removeGroup(group: string): Promise<boolean> {
     const existed = await removeGroup(this.#handle.log, checkShortName(group, 'group'));

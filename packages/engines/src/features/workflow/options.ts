@@ -29,8 +29,8 @@ export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = Workflo
   /** The functions of earlier versions, by version number, for runs that started with them and have not finished. */
   readonly before?: Readonly<Record<number, WorkflowFunction<never, unknown, Tx>>> | undefined;
   /**
-   * A run with more journal entries than this is stuck. A warning comes at half. A run can be sent half as many signals.
-   * Default 25,000.
+   * A run with more journal entries than this is stuck. A warning comes at half. A run can be sent half as many
+   * signals. Default 25,000.
    */
   readonly entriesMax?: number | undefined;
   /** The same limits for their total size as JSON. Default 32 MiB. */

@@ -100,8 +100,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Sends a value of up to 512 KiB to a run. It is kept until `wf.receive(name)` takes it. If the run ends first, `get()`
-   * still lists it. The default value is `true`.
+   * Sends a value of up to 512 KiB to a run. It is kept until `wf.receive(name)` takes it. If the run ends first,
+   * `get()` still lists it. The default value is `true`.
    *
    * Rejects with `refused` and the reason `not-found` if there is no such run, `run-finished` once its function has
    * ended, and `too-large` if it has been sent as many signals as its limits allow.
@@ -358,8 +358,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Cancels the unfinished runs that match a filter, which must have a condition. Returns their number. It does not wait
-   * for stuck runs.
+   * Cancels the unfinished runs that match a filter, which must have a condition. Returns their number. It does not
+   * wait for stuck runs.
    */
   cancelAll(filter: WorkflowRunFilter): Promise<number> {
     return cancelRuns(this.store, filter ?? {}, async (id) => (await this.#requestCancellation(id)) !== 'ended');
@@ -390,7 +390,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return redriveRun(this.store, this.jobId(id), options);
   }
 
-  /** Lets the stuck runs that match a filter continue, or with `state: 'failed'` the failed ones. Returns their number. */
+  /**
+   * Lets the stuck runs that match a filter continue, or with `state: 'failed'` the failed ones. Returns their number.
+   */
   redriveAll(filter: WorkflowRunFilter = {}): Promise<number> {
     return redriveRuns(this.store, filter);
   }

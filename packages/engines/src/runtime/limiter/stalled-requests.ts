@@ -28,7 +28,9 @@ export class StalledRequests {
   readonly #stalledMax: number;
   /** The requests in flight that were not stalled when last looked at, oldest first. */
   readonly #recent = new Set<Request>();
-  /** The others, by kind. One that has waited counts as stalled, or all would be sent as soon as one request has ended. */
+  /**
+   * The others, by kind. One that has waited counts as stalled, or all would be sent as soon as one request has ended.
+   */
   readonly #stalled = new Map<string, Set<Request>>();
   #stalledCount = 0;
   /** By kind, each with the function that sends it. */

@@ -77,8 +77,8 @@ export class JobTable {
   }
 
   /**
-   * Returns a table for a transaction that changes one job, and reaches it by its primary key. Through the index of ids,
-   * MariaDB would also lock the gap before the job, and block other jobs from being added until the commit.
+   * Returns a table for a transaction that changes one job, and reaches it by its primary key. Through the index of
+   * ids, MariaDB would also lock the gap before the job, and block other jobs from being added until the commit.
    */
   async forJob(id: string): Promise<JobTable> {
     const sql = `select seq from ${this.tables.queueJob} force index (by_id) where id = ? limit 1`;

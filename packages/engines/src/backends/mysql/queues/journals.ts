@@ -51,7 +51,9 @@ and (inbox_length is null or ${recordAt(table, '1', 'inbox', 'inbox_length', 'lo
 
 export const isLarge = (text: string = ''): boolean => Buffer.byteLength(text) > GIVEN_MAX_BYTES;
 
-/** A large item is alone in its part. Its text is then a constant, which unlike a value of `given` may have any size. */
+/**
+ * A large item is alone in its part. Its text is then a constant, which unlike a value of `given` may have any size.
+ */
 export function inParts<T>(items: readonly T[], isAlone: (item: T) => boolean): T[][] {
   const parts = [items.filter((item) => !isAlone(item)), ...items.filter(isAlone).map((item) => [item])];
   return parts.filter((part) => part.length > 0);

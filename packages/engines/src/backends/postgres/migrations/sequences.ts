@@ -1,12 +1,12 @@
 /**
- * Sequences order jobs, events and outbox messages. Logical replication and some restores copy the rows without them, so
- * that new rows would overtake stored ones or collide with them.
+ * Sequences order jobs, events and outbox messages. Logical replication and some restores copy the rows without them,
+ * so that new rows would overtake stored ones or collide with them.
  */
 import type { Query } from '../client.ts';
 
 /**
- * A query for each sequence that numbers a column of `tables`, an SQL array of OIDs. `highest` is a query for the highest
- * stored number. An outbox takes its delivery positions from the same sequence.
+ * A query for each sequence that numbers a column of `tables`, an SQL array of OIDs. `highest` is a query for the
+ * highest stored number. An outbox takes its delivery positions from the same sequence.
  */
 const sequencesOf = (tables: string): string => `select s.oid::regclass as name, attrelid as owner,
       format('select greatest(max(%I)%s) from %s', attname,

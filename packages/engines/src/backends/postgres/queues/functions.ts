@@ -35,7 +35,9 @@ const optional = (parameter: string, statement: string): string =>
 
 const digest = (text: string): string => `encode(sha256(${utf8(text)}), 'hex')`;
 
-/** The key is the id of the run's job, as for a signal from a transaction. So all requests for one run keep their order. */
+/**
+ * The key is the id of the run's job, as for a signal from a transaction. So all requests for one run keep their order.
+ */
 const OF_RUN = `${check(`char_length(workflow) between 1 and 100 and strpos(workflow, '/') = 0`, 'workflow must have 1 to 100 characters and no "/"')}
 intake := 'workflow-signals/' || workflow;
 line := left(${digest(`${digest(`'workflow/' || workflow`)} || ',' || ${digest('id')}`)}, 24);`;

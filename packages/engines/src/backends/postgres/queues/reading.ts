@@ -81,8 +81,8 @@ export class ReadingStatements {
   }
 
   /**
-   * `$2` is the key, and `$3` the limit. The line comes first, from the turn `$4` and the `seq` `$5`. Then come the jobs
-   * with a slot, from the `seq` `$6`.
+   * `$2` is the key, and `$3` the limit. The line comes first, from the turn `$4` and the `seq` `$5`. Then come the
+   * jobs with a slot, from the `seq` `$6`.
    */
   listKey(): string {
     const ofKey = `${this.#tables.queueJob} where key = $2 and ${IN_QUEUE}`;

@@ -33,8 +33,8 @@ const APPEND_SIGNATURE = `(
   ) returns bigint`;
 
 /**
- * It reads after it has waited for a key, and undoes its ids after a conflict. It returns null, the key's version if that
- * is not the expected one, or -1 if the stream is not versioned.
+ * It reads after it has waited for a key, and undoes its ids after a conflict. It returns null, the key's version if
+ * that is not the expected one, or -1 if the stream is not versioned.
  *
  * Bodies are passed separately, because PostgreSQL cannot extract a field from JSON that contains `\u0000`.
  */

@@ -1,4 +1,6 @@
-/** Journals, inboxes and outputs. Each record is the key `list/<id>/<list>/<position>`, written together with its job. */
+/**
+ * Journals, inboxes and outputs. Each record is the key `list/<id>/<list>/<position>`, written together with its job.
+ */
 
 import type {
   InboxResult,

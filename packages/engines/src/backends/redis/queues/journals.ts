@@ -1,4 +1,7 @@
-/** The scripts of journals, inboxes and outputs. The hash `lists` has their records, and a job's record has their lengths. */
+/**
+ * The scripts of journals, inboxes and outputs. The hash `lists` has their records, and a job's record has their
+ * lengths.
+ */
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
 import { type Script, scriptOf } from '../client.ts';
 import { LIBRARY, OUTPUTS } from './library.ts';

@@ -15,7 +15,9 @@ export const FIX_COUNT: Script = scriptOf(`
 if redis.call('exists', KEYS[1]) == 0 then redis.call('hset', KEYS[1], 'format', ${SHARDED_FORMAT}, 'shards', ARGV[1]) end
 return redis.call('hget', KEYS[1], 'shards') or 1`);
 
-/** A stored record has its `shard`, its writer's `token`, when it was `written`, and `pending` until it is confirmed. */
+/**
+ * A stored record has its `shard`, its writer's `token`, when it was `written`, and `pending` until it is confirmed.
+ */
 const forwardScript = (body: string): Script =>
   scriptOf(`${LIBRARY}
 IS_HASH[FORWARDS] = true

@@ -176,7 +176,9 @@ return call('del', TAIL)`);
 /** KEYS: the list of streams. ARGV: the stream. */
 export const UNLIST: Script = scriptOf(`return redis.call('hdel', KEYS[1], ARGV[1])`);
 
-/** KEYS: the reminders, a sorted set. ARGV: the time, the stream, and 1 to add it. The deletion lets a full server add. */
+/**
+ * KEYS: the reminders, a sorted set. ARGV: the time, the stream, and 1 to add it. The deletion lets a full server add.
+ */
 export const REMIND: Script = scriptOf(`
 local member = ARGV[1] .. ' ' .. ARGV[2]
 redis.call('zrem', KEYS[1], member)

@@ -1,4 +1,6 @@
-/** Runs the stores' reads and writes on one connection: the application's if it has passed one, or else Quorate's own. */
+/**
+ * Runs the stores' reads and writes on one connection: the application's if it has passed one, or else Quorate's own.
+ */
 import { nextTurn, sleep } from '@quorate/env/async';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';

@@ -1,6 +1,6 @@
 /**
- * The cursors of a group as one consumer last saw them. A round loads only the few that it is likely to write. The others
- * may be outdated, which is safe, because every write is conditional.
+ * The cursors of a group as one consumer last saw them. A round loads only the few that it is likely to write. The
+ * others may be outdated, which is safe, because every write is conditional.
  */
 import type { StreamSelection } from '../../../ports/stream-store.ts';
 import {

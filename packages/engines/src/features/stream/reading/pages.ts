@@ -8,8 +8,8 @@ import { Feed, throughOutages } from './feed.ts';
 import { Reader } from './reader.ts';
 
 /**
- * Iterates over the results of `convert`. Its `return()` ends a pending `next()`, whereas that of a plain generator would
- * wait for it, and so for the next event.
+ * Iterates over the results of `convert`. Its `return()` ends a pending `next()`, whereas that of a plain generator
+ * would wait for it, and so for the next event.
  */
 export function readEvents<Tx, Event>(
   handle: Handle<Tx>,

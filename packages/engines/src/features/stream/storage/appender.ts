@@ -66,8 +66,9 @@ const behindFailure = (cause: unknown): EngineError =>
 const hasUnknownOutcome = (error: unknown): boolean => error instanceof EngineError && error.outcome === 'unknown';
 
 /**
- * Appends outside transactions, in the order of the calls. The calls that arrive during a request share the next one. In
- * a versioned stream a request can wait for a transaction, so each call has its own, and follows only those of its keys.
+ * Appends outside transactions, in the order of the calls. The calls that arrive during a request share the next one.
+ * In a versioned stream a request can wait for a transaction, so each call has its own, and follows only those of its
+ * keys.
  */
 export class Appender<Tx> {
   readonly #log: Log<Tx>;

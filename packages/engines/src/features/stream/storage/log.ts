@@ -153,7 +153,9 @@ export class Log<Tx> {
     return this.store.sequence !== undefined && this.request((store) => store.sequence!(this.name));
   }
 
-  /** Like `load`, but every event that was committed before the call has its position. Concurrent calls share requests. */
+  /**
+   * Like `load`, but every event that was committed before the call has its position. Concurrent calls share requests.
+   */
   loadLatest(): Promise<Snapshot> {
     const send = async (calls: readonly undefined[]): Promise<Snapshot[]> => {
       let snapshot = await this.load();

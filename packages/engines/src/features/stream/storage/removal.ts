@@ -7,7 +7,10 @@ import { oldestOf, trimWhile } from './retention.ts';
 /** A consumer that has been unreachable for longer than this takes its removed group for a lost one. */
 const REMEMBERED_MS = 7 * 86_400_000;
 const REMEMBERED_MAX = 300;
-/** After this many attempts, a deletion leaves the events of producers that keep appending, or fails if they have versions. */
+/**
+ * After this many attempts, a deletion leaves the events of producers that keep appending, or fails if they have
+ * versions.
+ */
 const DELETIONS_MAX = 5;
 
 export const removalsOf = (snapshot: Snapshot): readonly Removal[] =>
@@ -51,7 +54,9 @@ async function deleteThrough<Tx>(log: Log<Tx>, head: number): Promise<boolean> {
   return value.groups.length === 0 && log.request((store) => store.remove(log.name, value.trimmed, version));
 }
 
-/** Takes groups out of the header. They are recorded as removed first, so that their consumers do not create them again. */
+/**
+ * Takes groups out of the header. They are recorded as removed first, so that their consumers do not create them again.
+ */
 async function unlist<Tx>(log: Log<Tx>, isRemoved: (group: Group) => boolean): Promise<boolean> {
   let existed = false;
   await log.changeHeader(async ({ header: { value }, state: { nowMs } }) => {

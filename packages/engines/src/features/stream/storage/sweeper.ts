@@ -72,7 +72,9 @@ export class Sweeper<Tx> {
     context.shutdown.join({ drain: () => this.#timer?.[Symbol.dispose]() });
   }
 
-  /** The first call sweeps immediately, because the process may not run for long. Later ones do if a sweep is overdue. */
+  /**
+   * The first call sweeps immediately, because the process may not run for long. Later ones do if a sweep is overdue.
+   */
   start(): void {
     if (this.#isStarted && this.#context.env.clock.monotonic() < this.#timerAt + JITTER_MS) return this.expect(IDLE_MS);
     this.#isStarted = true;

@@ -425,8 +425,8 @@ export class Activation implements StepRun, ParentRun {
   }
 
   /**
-   * The entry tells a redrive that the run has stopped at a failure, and at which. It must be the last one, although the
-   * calls in flight may record something while it is being written.
+   * The entry tells a redrive that the run has stopped at a failure, and at which. It must be the last one, although
+   * the calls in flight may record something while it is being written.
    */
   async #paused(defect: Defect): Promise<QueueOutcome> {
     while (this.journal.lastKind !== 'paused' || this.#writes > 0)

@@ -65,7 +65,9 @@ export function checkChild(context: Context<unknown>, { workflow, options }: Chi
 
 export class Children {
   readonly #run: ParentRun;
-  /** The children that were started or cancelled under this claim. They may have ended before, and then send nothing. */
+  /**
+   * The children that were started or cancelled under this claim. They may have ended before, and then send nothing.
+   */
   readonly #addressed = new Map<string, Child>();
   /** The keys of the calls that were cancelled under this claim. */
   readonly #cancelled = new Set<string>();

@@ -5,8 +5,8 @@
  * Workflow code runs only during turns. While one lasts, promise hooks give a handler to each promise that this code
  * creates, including those of its async functions. The application's other promises are not touched.
  *
- * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections, which is cancelled for the errors that
- * calls have thrown.
+ * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections, which is cancelled for the errors
+ * that calls have thrown.
  */
 
 /** The most that one function keeps. Only the first is reported. */

@@ -1,4 +1,6 @@
-/** The steps that one limit has refused in this process. They keep their durable delays, so losing a line is harmless. */
+/**
+ * The steps that one limit has refused in this process. They keep their durable delays, so losing a line is harmless.
+ */
 import type { WorkflowCallId } from '@quorate/patterns/transactions';
 import type { RunStore } from '../storage/run-store.ts';
 

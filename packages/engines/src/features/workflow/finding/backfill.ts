@@ -1,6 +1,6 @@
 /**
- * Indexes the runs that were stored before the index existed. The first worker or query of a workflow reads all its runs
- * once, and a record then says that none is missing.
+ * Indexes the runs that were stored before the index existed. The first worker or query of a workflow reads all its
+ * runs once, and a record then says that none is missing.
  */
 import type { JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';

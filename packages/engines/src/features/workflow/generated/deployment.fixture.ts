@@ -17,7 +17,9 @@ export const POLL_MS = 1000;
 export const TTL_MS = 3000;
 const QUEUE = queueOf(WORKFLOW);
 const STREAMS: readonly unknown[] = ['wakeups', 'endings', 'outputs'];
-/** A run that writes in a loop would keep virtual time from advancing. Its workers are cut off, so it never finishes. */
+/**
+ * A run that writes in a loop would keep virtual time from advancing. Its workers are cut off, so it never finishes.
+ */
 const EVENTS_MAX = 1000;
 const NEVER = (): Promise<never> => new Promise(() => {});
 

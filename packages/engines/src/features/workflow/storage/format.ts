@@ -61,8 +61,8 @@ export interface ChildRun {
 export const childKey = ({ workflow, id }: ChildRun): string => `${workflow}/${id}`;
 
 /**
- * An item of the journal that the kernel never sees. With `starting`, a child is about to be added. A `checkpoint` makes
- * a write where there is no entry to record.
+ * An item of the journal that the kernel never sees. With `starting`, a child is about to be added. A `checkpoint`
+ * makes a write where there is no entry to record.
  */
 export type Note =
   | { readonly kind: 'starting'; readonly child: ChildRun; readonly atMs: number }

@@ -160,7 +160,9 @@ export class RunStore {
     return { isNew: false, mismatch: new EngineError('mismatch', message) };
   }
 
-  /** Returns the length of the inbox, or undefined if the claim has ended or the write does not follow what is stored. */
+  /**
+   * Returns the length of the inbox, or undefined if the claim has ended or the write does not follow what is stored.
+   */
   append(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
     return this.#appends.add({ ...write, ttlMs }, write.record.length + (write.lastRead?.record.length ?? 0));
   }

@@ -15,8 +15,8 @@ const SIGNALS_PER_READ = 16;
 const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
 
 /**
- * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its own
- * estimate only decides the rounding, which keeps the signal in order with others that it has sent just then.
+ * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its
+ * own estimate only decides the rounding, which keeps the signal in order with others that it has sent just then.
  */
 function relayed(signal: Signal, { addedAtMs }: Pick<StoredQueueJob, 'addedAtMs'>): Signal {
   const atMs = Math.min(Math.max(signal.atMs, addedAtMs - 1), addedAtMs + 1);
