@@ -293,8 +293,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Registers this instance for service discovery until it deregisters or exits. `value` is any value that can be
-   * stored.
+   * Registers this instance for service discovery until it deregisters or exits. `value` is any storable value.
    *
    * @example
    * await shared.register('api', { url: 'http://10.0.0.7:3000' });

@@ -1,7 +1,7 @@
 /** Tells the queues and leases that features use for themselves from those of the application. */
 import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import { TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
-import { DEADLINE_QUEUE_PREFIX } from '../workflow/deadline-timers.ts';
+import { DEADLINE_QUEUE_PREFIX } from '../workflow/storage/deadline-jobs.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
 
 const INTAKE_PREFIXES = [INTAKE_PREFIX, signalQueueOf('')];

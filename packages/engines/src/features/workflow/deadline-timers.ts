@@ -3,38 +3,17 @@
  * job in a queue of its own. A timer whose run has begun ends without effect.
  */
 import { reasonOf } from '@quorate/patterns/base';
-import type { NewQueueJob, QueueOutcome } from '../../ports/queue-store.ts';
-import type { Context } from '../../runtime/context.ts';
+import type { QueueOutcome } from '../../ports/queue-store.ts';
 import type { HeldJob } from '../queue/attempt.ts';
-import { type Companion, companionQueueOf } from '../queue/companions.ts';
-import { newJob } from '../queue/new-jobs.ts';
+import type { Companion } from '../queue/companions.ts';
 import { deadlineError } from './deadline.ts';
+import { deadlineQueueOf, type Timer } from './storage/deadline-jobs.ts';
 import { cancelMessage, type RunData } from './storage/format.ts';
 import type { RunStore } from './storage/run-store.ts';
-
-export const DEADLINE_QUEUE_PREFIX = 'quorate/deadlines/';
 
 const TIMERS_AT_ONCE = 100;
 const RETRY_MS = 1000;
 const DONE: QueueOutcome = { kind: 'complete', result: undefined };
-
-/** The payload of a timer. */
-interface Timer {
-  readonly jobId: string;
-  readonly atMs: number;
-}
-
-export const deadlineQueueOf = (workflow: string): string => companionQueueOf(DEADLINE_QUEUE_PREFIX, workflow);
-
-/** Returns a timer for each of the new runs that has a key and a deadline. */
-export function deadlineTimersOf({ env }: Context<unknown>, runs: readonly NewQueueJob[]): NewQueueJob[] {
-  return runs.flatMap(({ id, key, data }) => {
-    const deadline = key === undefined ? undefined : (JSON.parse(data) as RunData).deadline;
-    if (deadline === undefined) return [];
-    const timer: Timer = { jobId: id, atMs: deadline.atMs };
-    return { ...newJob(env, JSON.stringify(timer), {}), runAtMs: deadline.atMs };
-  });
-}
 
 export function deadlineCompanion(store: RunStore): Companion {
   // The health monitor reports outages.

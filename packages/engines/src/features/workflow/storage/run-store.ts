@@ -15,7 +15,7 @@ import type { Reading } from '../../../runtime/values/values.ts';
 import { Companions } from '../../queue/companions.ts';
 import { Queue } from '../../queue/queue.ts';
 import { syncStoresOf } from '../../transactions/sync-stores.ts';
-import { deadlineQueueOf, deadlineTimersOf } from '../deadline-timers.ts';
+import { deadlineQueueOf, deadlineTimersOf } from './deadline-jobs.ts';
 import {
   type Cancellation,
   DEFAULT_LIMITS,
