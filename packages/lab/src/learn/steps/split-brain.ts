@@ -18,7 +18,7 @@ export const experiment: ClusterExperiment = {
   },
   // Most leaders notice the lost time when they resume, and step down. About one seed in twenty shows two leaders, so a
   // change to the core may require another seed.
-  seed: '4',
+  seed: '6',
   nodes: 5,
   beginsMs: 2000,
   againMs: WAKES_MS,
