@@ -234,6 +234,16 @@ describe.skipIf(path === undefined)('the Raft simulation and the history checker
     await page.close();
   });
 
+  test('a history of one operation is described in the singular', async () => {
+    const page = await lab.open('histories.html');
+    const buffer = Buffer.from(
+      '{:process 0 :type :invoke :f :write :value 1}\n{:process 0 :type :ok :f :write :value 1}\n',
+    );
+    await page.locator('input[type=file]').setInputFiles({ name: 'one.edn', mimeType: 'text/plain', buffer });
+    await page.getByText(/^1 operation on /).waitFor();
+    await page.close();
+  });
+
   test('a chosen or dropped history is checked and drawn, and a malformed line is reported', async () => {
     const page = await lab.open('histories.html');
     const verdict = page.getByRole('region', { name: 'Verdict' });

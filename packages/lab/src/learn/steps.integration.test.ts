@@ -276,3 +276,8 @@ describe('every experiment', () => {
     expect([stepIn('#1')?.id, stepIn(''), stepIn('#99')]).toEqual(['1', undefined, undefined]);
   });
 });
+
+test('21: processes with equal shares are not described by a range', async () => {
+  const { summary } = await tried('21', 0);
+  expect(summary).toContain('Each process now stores 64 partitions.');
+});

@@ -207,3 +207,11 @@ test('a later write replaces the conflicting entries of a log', () => {
     [2, 2],
   ]);
 });
+
+test('a cluster of one node is described in the singular', async () => {
+  const log = new EventLog(['n1']);
+  const run = new CoreRun({ ...seedOptionsOf(readLink('nodes=1')), onObservation: (each) => log.handle(each) });
+  run.intervene({ atMs: 1000, kind: 'kill', node: 'n1' });
+  await run.advanceTo(2000);
+  expect(log.lines.map(({ text }) => text)).toContain('The only node is not running. Writes need a quorum of 1.');
+});
