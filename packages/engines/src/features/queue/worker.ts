@@ -117,6 +117,7 @@ export class Worker<Tx> implements QueueWorker {
   /** While the worker is idle, the wait loop looks for jobs and for old ones on its behalf. */
   #jobsWatch: Disposable | undefined;
   #retentionWatch: Disposable | undefined;
+  #workedAt: number | undefined;
   readonly #pause: WakeableWait;
   /** Set by `stopWhenEmpty`. */
   #emptying: (QueueEmptyOptions & { refusal?: unknown }) | undefined;
@@ -269,6 +270,7 @@ export class Worker<Tx> implements QueueWorker {
     const outdated = settlements.filter(({ id, follows }) => follows !== undefined && response.rejected.includes(id));
     if (outdated.length > 0) await this.#release(outdated);
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
+    if (jobs.length + ended.length > 0) this.#workedAt = this.#now;
     // Settlements can make jobs claimable that the same request did not see.
     const mayHaveMore =
       jobs.length + outdated.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
@@ -277,7 +279,7 @@ export class Worker<Tx> implements QueueWorker {
     else if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
     else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
     else {
-      const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt };
+      const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt, workedAt: this.#workedAt };
       this.#jobsWatch = context.waitLoop.watch(
         { kind: 'queue', name, versions: settings.versions },
         options,

@@ -38,6 +38,7 @@ function remote(env: Env, server: MemoryBackend, faults: Faults = {}) {
     ...{ name: 'remote', guarantees: server.guarantees, logs: counted(server.logs) },
     ...{ leases: counted(server.leases), records: counted(server.records) },
     ...{ queues: counted(server.queues), outboxes: counted(server.outboxes) },
+    streams: counted(server.streams),
     now: counted({ now: () => server.now() }).now,
     due: 'due' in faults ? faults.due : due,
   } as Backend;
@@ -156,6 +157,87 @@ describe('a job is started', () => {
     ['within a second if due() hangs', 1000, { isSilent: true, due: () => new Promise(() => {}) }],
   ])('%s', async (_, maxMs, faults, pollMs) => {
     expect(await latencyMs(faults, pollMs)).toBeLessThanOrEqual(maxMs);
+  });
+});
+
+describe('after work that no notification has announced', () => {
+  /** Sends an item, and three more after pauses. Returns how long each of those took to reach its handler. */
+  async function delaysMs(env: Env, send: () => Promise<unknown>, start: (handle: () => void) => void) {
+    let handle = (): void => {};
+    start(() => handle());
+    const delays: number[] = [];
+    for (const pauseMs of [1500, 20, 100, 2000]) {
+      await sleep(env, pauseMs);
+      const sentAt = env.clock.monotonic();
+      const handled = new Promise<void>((resolve) => {
+        handle = resolve;
+      });
+      await send();
+      await handled;
+      delays.push(env.clock.monotonic() - sentAt);
+    }
+    return delays.slice(1);
+  }
+
+  function expectQuick([first, second, third]: readonly number[]): void {
+    expect(first).toBeLessThanOrEqual(6);
+    expect(second).toBeLessThanOrEqual(26);
+    expect(third).toBeLessThanOrEqual(501);
+  }
+
+  test('a worker finds a job within a quarter of the pause before it', () =>
+    simulated(async (sender, env, server) => {
+      const queue = remote(env, server, { isSilent: true }).shared.queue('q');
+      const add = () => sender.queue('q').add(1);
+      expectQuick(await delaysMs(env, add, (handle) => queue.work(handle)));
+    }));
+
+  test('a consumer finds an event within a quarter of the pause before it', () =>
+    simulated(async (sender, env, server) => {
+      const stream = remote(env, server, { isSilent: true }).shared.stream('s');
+      const append = () => sender.stream('s').append([{ key: 'key', body: 1 }]);
+      expectQuick(await delaysMs(env, append, (handle) => stream.consume('group', handle)));
+    }));
+
+  /** Runs one job in the first of 20 queues. Returns the queues in each request during the next ten seconds. */
+  function pollsAfterJob(options: { isNotified?: boolean; slowMs?: number; pollMs?: number }) {
+    return simulated(async (sender, env, server) => {
+      const { isNotified = false, slowMs = 0, pollMs } = options;
+      const polls: string[][] = [];
+      const due: Backend['due'] = async (queries) => {
+        polls.push(queries.flatMap((query) => (query.kind === 'queue' ? query.name : [])));
+        if (slowMs > 0) await sleep(env, slowMs);
+        return (await server.due(queries)).map((answer) => answer && { ...answer, isNotified });
+      };
+      const { shared, requests } = remote(env, server, { isSilent: true, due });
+      const handled = new Promise((resolve) => shared.queue('busy').work(resolve, { pollMs }));
+      for (let queue = 1; queue < 20; queue++) shared.queue(`idle ${queue}`).work(() => {});
+      await sleep(env, 1500);
+      await sender.queue('busy').add(1);
+      await handled;
+      polls.length = 0;
+      await sleep(env, 10_000);
+      const soon = polls.splice(0);
+      requests.length = 0;
+      await sleep(env, 10_000);
+      return { soon, later: polls, exchanges: requests.filter((method) => method === 'exchange').length };
+    });
+  }
+
+  test('only that queue is polled more often, and for less than ten seconds', async () => {
+    const { soon, later, exchanges } = await pollsAfterJob({});
+    expect(soon.length).toBeGreaterThan(30);
+    expect(soon.length).toBeLessThanOrEqual(45);
+    expect(soon.filter((names) => names.includes('idle 1')).length).toBeLessThanOrEqual(11);
+    expect({ polls: later.length, exchanges }).toEqual({ polls: 10, exchanges: 0 });
+  });
+
+  test('a slow server is polled less often', async () => {
+    expect((await pollsAfterJob({ slowMs: 200 })).soon.length).toBeLessThanOrEqual(20);
+  });
+
+  test.each([{ isNotified: true }, { pollMs: 1000 }])('nothing is polled more often with %o', async (options) => {
+    expect((await pollsAfterJob(options)).soon.length).toBeLessThanOrEqual(11);
   });
 });
 

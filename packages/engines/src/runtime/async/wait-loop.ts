@@ -21,6 +21,11 @@ const UNWRITTEN_POLL_MS = 3_600_000;
 /** The wait before backing off. A notification can precede the commit of the transaction that it announces. */
 const QUIET_MS = 30_000;
 const EARLY_MAX_MS = 5000;
+/** After work, the interval is this fraction of the time since, from the minimum up to `pollMs`. */
+const QUICK_FRACTION = 0.25;
+const QUICK_MIN_MS = 2;
+/** The pause after a quick poll, as a multiple of its duration. It bounds their load on a slow or busy server. */
+const REST_FACTOR = 2;
 /** Long enough for a busy server, which the polls of all features would slow down further. */
 const TIMEOUT_MS = 3000;
 /** After a failure, features poll by themselves for this long. */
@@ -35,6 +40,8 @@ export interface WatchOptions {
   readonly since?: number;
   /** Whether to ask less often where notifications are known to arrive. False if the application has set `pollMs`. */
   readonly backsOff?: boolean;
+  /** When the feature last had work. With `backsOff`, the loop asks more often after it, unless notifications arrive. */
+  readonly workedAt?: number | undefined;
   /** Whether an answer ends the wait although nothing is due. A `records` query needs this. */
   isDue?(answer: DueAnswer): boolean;
 }
@@ -66,6 +73,9 @@ export class WaitLoop {
   readonly #timer: EarliestTimer;
   #isAsking = false;
   #suspendedUntil = Number.NEGATIVE_INFINITY;
+  /** The kinds of work that polls have found without a notification. Only these are polled quickly. */
+  readonly #unannounced = new Set<DueQuery['kind']>();
+  #restUntil = Number.NEGATIVE_INFINITY;
   #writes = 0;
   /** The subscription to the backend's writes, while there are watches. */
   #subscription: Disposable | undefined;
@@ -107,7 +117,7 @@ export class WaitLoop {
     }).then((answer) => isDisposed || onDue(answer));
     this.#watches.add(watch);
     this.#subscription ??= this.#backend.onWrite?.(this.#onWrite);
-    this.#timer.arm(Instant.of(askedAt + options.pollMs));
+    this.#timer.arm(Instant.of(this.#askAt(watch)));
     return {
       [Symbol.dispose]: () => {
         isDisposed = true;
@@ -154,7 +164,19 @@ export class WaitLoop {
   };
 
   /** When the watch needs the next request. */
-  #askAt({ options: { pollMs, backsOff }, startedAt, askedAt, writesSeen, isNotified }: Watch): number {
+  #askAt(watch: Watch): number {
+    const quickAt = Math.max(watch.askedAt + this.#quickMs(watch), this.#restUntil, this.#suspendedUntil);
+    return Math.min(quickAt, this.#regularAt(watch));
+  }
+
+  /** The interval after recent work, or `Infinity`. */
+  #quickMs({ query, options: { pollMs, backsOff, workedAt }, askedAt }: Watch): number {
+    if (workedAt === undefined || backsOff !== true || !this.#unannounced.has(query.kind)) return Infinity;
+    const ms = Math.max(QUICK_MIN_MS, QUICK_FRACTION * (askedAt - workedAt));
+    return ms < pollMs ? ms : Infinity;
+  }
+
+  #regularAt({ options: { pollMs, backsOff }, startedAt, askedAt, writesSeen, isNotified }: Watch): number {
     if (writesSeen === this.#writes) return askedAt + Math.max(pollMs, UNWRITTEN_POLL_MS);
     const isQuiet = backsOff === true && isNotified && askedAt - startedAt >= QUIET_MS;
     return askedAt + (isQuiet ? Math.max(pollMs, NOTIFIED_POLL_MS) : pollMs);
@@ -174,33 +196,46 @@ export class WaitLoop {
     const now = this.#env.clock.monotonic();
     const isSuspended = now < this.#suspendedUntil;
     let mustAsk = false;
+    let isQuick = true;
     for (const watch of this.#watches) {
       const isStale = this.#askAt(watch) <= now;
       if (watch.dueAt <= now || (isStale && isSuspended)) this.#wake(watch);
-      else mustAsk ||= isStale;
+      else if (isStale) {
+        mustAsk = true;
+        isQuick &&= this.#regularAt(watch) > now;
+      }
     }
-    if (mustAsk && !this.#isAsking) void this.#ask(this.#joining(now), now);
+    if (mustAsk && !this.#isAsking) void this.#ask(this.#joining(now, isQuick), now, isQuick);
     this.#arm();
   }
 
-  /** A watch joins a request a little early, so that watches that began at different times fall into step. */
-  #joining(now: number): Watch[] {
+  /**
+   * A watch joins a request a little early, so that watches that began at different times fall into step. Idle ones
+   * stay out of quick polls, which would double their rate.
+   */
+  #joining(now: number, isQuick: boolean): Watch[] {
     return [...this.#watches].filter((watch) => {
+      const quickMs = this.#quickMs(watch);
+      if (isQuick || quickMs < Infinity) return watch.askedAt + quickMs / 2 <= now;
       const { pollMs } = watch.options;
-      const at = watch.writesSeen === this.#writes ? this.#askAt(watch) : watch.askedAt + pollMs;
+      const at = watch.writesSeen === this.#writes ? this.#regularAt(watch) : watch.askedAt + pollMs;
       return at - Math.min(pollMs / 2, EARLY_MAX_MS) <= now;
     });
   }
 
-  async #ask(watches: readonly Watch[], sentAt: number): Promise<void> {
+  async #ask(watches: readonly Watch[], sentAt: number, isQuick: boolean): Promise<void> {
     const writesSeen = this.#subscription && this.#writes;
     this.#isAsking = true;
     const answers = await this.#request(watches.map(({ query }) => query));
     this.#isAsking = false;
     const now = this.#env.clock.monotonic();
+    if (isQuick) this.#restUntil = now + REST_FACTOR * (now - sentAt);
     for (const [index, watch] of watches.entries()) {
       const answer = answers[index];
+      if (answer?.isNotified === true) this.#unannounced.delete(watch.query.kind);
       if (!this.#watches.has(watch)) continue;
+      if (answer?.dueInMs === 0 && answer.isNotified !== true && writesSeen === undefined)
+        this.#unannounced.add(watch.query.kind);
       if (answer === undefined) {
         // Its own poll is due at the time at which it would have been asked about.
         watch.dueAt = Math.min(watch.dueAt, watch.askedAt + watch.options.pollMs);

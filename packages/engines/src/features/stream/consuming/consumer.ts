@@ -101,6 +101,7 @@ export class Consumer<Tx> implements StreamConsumer {
   /** While a partition is collecting events, a round is near, and wake-ups wait for it. */
   #gathersUntil: number = Number.NEGATIVE_INFINITY;
   #watch: Disposable | undefined;
+  #workedAt: number | undefined;
 
   constructor(config: ConsumerConfig<Tx>) {
     const { context, name, store } = config.log;
@@ -416,7 +417,7 @@ export class Consumer<Tx> implements StreamConsumer {
   ): void {
     const cursor = { ...planned, version };
     this.#cursors.set(cursor);
-    this.#batches.delete(cursor.slot);
+    if (this.#batches.delete(cursor.slot) || range !== undefined) this.#workedAt = this.#now;
     if (range === undefined) return;
     const claim = { cursor, sentAt, nowMs, range, events, notBeforeMs: this.#group!.notBeforeMs, turn };
     this.#batches.set(cursor.slot, new Batch(this.#config, claim, this.#draining.signal, this.#startRound));
@@ -437,7 +438,7 @@ export class Consumer<Tx> implements StreamConsumer {
       : { set: cursorsOf(group), versions: this.#cursors.versions };
     const query = { kind: 'stream', name: log.name, head: state.head, ...records } as const;
     const { pollMs, backsOff } = settings;
-    this.#watch = log.context.waitLoop.watch(query, { pollMs, backsOff, since }, this.#onDue);
+    this.#watch = log.context.waitLoop.watch(query, { pollMs, backsOff, since, workedAt: this.#workedAt }, this.#onDue);
   }
 
   #warn(text: string): void {

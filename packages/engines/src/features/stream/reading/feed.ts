@@ -35,6 +35,7 @@ export class Feed<Tx> {
   #headerVersion = 0;
   #isAdvancing = false;
   #isWoken = true;
+  #workedAt: number | undefined;
 
   constructor(log: Log<Tx>, start: Mark) {
     const { env } = log.context;
@@ -124,13 +125,15 @@ export class Feed<Tx> {
       set: STREAM_HEADER,
       versions: this.#headerVersion,
     } as const;
-    const watch = context.waitLoop.watch(query, { pollMs: IDLE_POLL_MS, backsOff: true }, this.#wake);
+    const options = { pollMs: IDLE_POLL_MS, backsOff: true, workedAt: this.#workedAt };
+    const watch = context.waitLoop.watch(query, options, this.#wake);
     await this.#pause.until(Number.POSITIVE_INFINITY);
     watch[Symbol.dispose]();
   }
 
   /** Keeps a new page, and up to a page of the events before it. */
   #keep(page: readonly StoredStreamEvent[]): void {
+    if (page.length > 0) this.#workedAt = this.#log.context.env.clock.monotonic();
     let dropped = 0;
     while (this.#events.length - dropped > STREAM_PAGE_MAX || this.#length > STREAM_READ_MAX_BYTES) {
       const { position, id, body } = this.#events[dropped++]!;
