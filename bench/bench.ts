@@ -2,6 +2,7 @@
 
 import { parseArgs } from 'node:util';
 import { benchActors } from './actors/main.ts';
+import { benchBackends } from './backends/main.ts';
 import { benchCore } from './core/main.ts';
 import { benchDashboard } from './dashboard/main.ts';
 import { benchEmbedded } from './embedded/main.ts';
@@ -27,6 +28,7 @@ const print = (text: string): void => {
 const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys N]
 
   actors             durable actors compared with PostgreSQL transactions, workerd and Effect Cluster
+  backends           workflows, queues, streams and actors on every backend, compared with Restate and other peers
   core               a three-node Raft cluster compared with etcd (default)
   dashboard          every page and search of the dashboard, with a million runs and jobs; needs PostgreSQL
   embedded           the in-process store compared with ioredis and a local Redis
@@ -36,7 +38,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   members            failure detection time and false positives among up to 1,000 simulated members
   partitioning       balance, key movement and lookup cost of the key placement methods
   patterns           each pattern compared with its npm peers
-  queue              the job queue compared with BullMQ, graphile-worker, pg-boss, plainjob and liteque; needs a database
+  queue              the job queue compared with BullMQ, bee-queue, graphile-worker, pg-boss, plainjob and liteque
   in-process         each in-process function compared with its npm peers and with the pattern it wraps
   services           the proxy, mesh.fetch, DNS and health queries compared with their peers
   shuffle-sharding   shard overlap and blast radius
@@ -50,6 +52,8 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --only a,b   run only these groups (patterns and in-process; for store: writes, reads, restart, growth;
                for queue: redis, postgres, sqlite, cluster, drain, add, latency, keys, and on request backlog, long-transaction;
                for streams: append, replay, scale, latency, redis;
+               for backends: runs, alone, signal, late-signal, jobs, job-latency, events, event-latency, actors,
+                 small, large, postgres, redis, sqlite, cluster, mariadb, restate, dbos, bee-queue, redis-streams;
                for core: writes;
                for services: proxy, fetch, dns, health;
                for workflows: throughput, alone, signal, output, chunks, children, sleeping;
@@ -105,6 +109,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
   switch (name) {
     case 'actors':
       return benchActors({ runs, short }, only, print);
+    case 'backends':
+      return benchBackends({ runs: asked ?? (short ? 1 : 3), short, only }, print);
     case 'core': {
       const size = short
         ? { seconds: 1, gapRounds: 1, watchers: 100, fillKeys: 10_000, pageKeys: [10_000], checkPerf: false }

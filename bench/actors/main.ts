@@ -7,9 +7,10 @@ import { postgres } from 'quorate/engines/postgres';
 import { pause } from '../core/processes.ts';
 import { type Figure, median, table } from '../core/report.ts';
 import { startPostgres } from '../engines/servers.ts';
+import { installPeers } from '../peers.ts';
 import { type Contender, counter, type Load } from './load.ts';
 import { poolOn, quorateActors, selectForUpdate, startHost, stopHost, storedTotal } from './on-postgres.ts';
-import { durableObjects, effectCluster, installPeers } from './peers.ts';
+import { durableObjects, effectCluster, PACKAGES } from './peers.ts';
 
 type Print = (text: string) => void;
 
@@ -81,7 +82,7 @@ async function callsPerSecond({ name, open }: Contender, size: Size, runs: numbe
 }
 
 async function throughput(port: number, size: Size, runs: number, hasPeers: boolean, print: Print): Promise<Figure[]> {
-  const peers = hasPeers ? installPeers(print) : undefined;
+  const peers = hasPeers ? installPeers(PACKAGES, print) : undefined;
   const own = [quorateActors(port, false), quorateActors(port, true)];
   const baselines: [Contender, targets: number[]][] = [[selectForUpdate(port), [10, 3]]];
   if (peers !== undefined) baselines.push([durableObjects(peers), [2, 2]], [effectCluster(peers, port), [2, 2]]);

@@ -1,6 +1,5 @@
 /** Durable Objects in workerd, and Effect Cluster. They are too large for `npm ci`, so they are installed on demand. */
-import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -10,18 +9,7 @@ import { Process, pause } from '../core/processes.ts';
 import { CALLERS, type Contender, drive, type Load } from './load.ts';
 import { POOL_SIZE, poolOn, tableTotal } from './on-postgres.ts';
 
-const PACKAGES = ['workerd@1.20261229.1', '@effect/cluster@0.60.2', '@effect/sql-pg@0.53.0'];
-
-/** Returns the directory with the peers. Set `QUORATE_BENCH_PEERS` to a directory to keep them between runs. */
-export function installPeers(print: (text: string) => void): string {
-  const directory = process.env['QUORATE_BENCH_PEERS'] ?? temporaryDirectory('quorate-bench-peers-');
-  if (existsSync(join(directory, 'node_modules/workerd'))) return directory;
-  print(`Installing ${PACKAGES.join(', ')} into ${directory}`);
-  mkdirSync(directory, { recursive: true });
-  const flags = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier'];
-  execFileSync('npm', ['install', ...flags, ...PACKAGES], { cwd: directory, stdio: ['ignore', 'ignore', 'inherit'] });
-  return directory;
-}
+export const PACKAGES = ['workerd@1.20261229.1', '@effect/cluster@0.60.2', '@effect/sql-pg@0.53.0'];
 
 /** The callers run inside workerd and use its RPC, so no HTTP request is measured. */
 const WORKER = `

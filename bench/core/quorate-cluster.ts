@@ -9,7 +9,7 @@ import { leaderByStatus, waitUntilResponsive } from './etcd-cluster.ts';
 import { freePorts } from './free-ports.ts';
 import { Process, quorateScript } from './processes.ts';
 
-/** Three processes of `quorate serve` with default settings. */
+/** Processes of `quorate serve` with default settings. */
 export class QuorateCluster implements Cluster {
   readonly name = 'quorate';
   readonly native: readonly Address[];
@@ -33,30 +33,32 @@ export class QuorateCluster implements Cluster {
   }
 
   /** Starts the cluster. With `certificates`, every connection uses mutual TLS. */
-  static async start(certificates?: Certificates): Promise<QuorateCluster> {
+  static async start(certificates?: Certificates, size = 3): Promise<QuorateCluster> {
     const directory = temporaryDirectory('quorate-bench-');
-    const ports = await freePorts(9);
+    const ports = await freePorts(3 * size);
+    const members = [...Array(size).keys()];
     const at = (index: number): Address => ({ host: '127.0.0.1', port: ports[index]! });
-    const initialCluster = Object.fromEntries([0, 1, 2].map((i) => [`n${i}`, `127.0.0.1:${ports[i]}`]));
-    const processes = [0, 1, 2].map((i) => {
+    const initialCluster = Object.fromEntries(members.map((i) => [`n${i}`, `127.0.0.1:${ports[i]}`]));
+    const processes = members.map((i) => {
       const config = join(directory, `n${i}.json`);
       const settings = {
-        ...{
-          name: `n${i}`,
-          dataDir: join(directory, `n${i}`),
-          initialCluster,
-          quotaBytes: 4 * 1024 ** 3,
-          logLevel: 'error',
-        },
-        ...{ port: ports[i], etcdPort: ports[3 + i], httpPort: ports[6 + i], tls: certificates?.nodes[i] },
+        name: `n${i}`,
+        dataDir: join(directory, `n${i}`),
+        initialCluster,
+        quotaBytes: 4 * 1024 ** 3,
+        logLevel: 'error',
+        port: ports[i],
+        etcdPort: ports[size + i],
+        httpPort: ports[2 * size + i],
+        tls: certificates?.nodes[i],
       };
       writeFileSync(config, JSON.stringify(settings));
       return new Process(process.execPath, [quorateScript, 'serve', '--config', config]);
     });
     const cluster = new QuorateCluster(
       directory,
-      [at(0), at(1), at(2)],
-      [at(3), at(4), at(5)],
+      members.map(at),
+      members.map((i) => at(size + i)),
       processes,
       certificates?.client,
     );

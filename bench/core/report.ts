@@ -44,9 +44,11 @@ export function table(figures: readonly Figure[]): string {
 }
 
 /** Puts the best peer first, because the first contender is the baseline of the ratios. */
-export function againstBestPeer(figure: Figure): Figure {
+export function againstBestOf(figure: Figure, isPeer: (name: string) => boolean): Figure {
   const sign = figure.better === 'higher' ? -1 : 1;
-  const peers = [...figure.samples].filter(([name]) => name !== 'Quorate');
+  const peers = [...figure.samples].filter(([name]) => isPeer(name));
   peers.sort(([, a], [, b]) => sign * (median(a) - median(b)));
   return { ...figure, samples: new Map([...peers, ...figure.samples]) };
 }
+
+export const againstBestPeer = (figure: Figure): Figure => againstBestOf(figure, (name) => name !== 'Quorate');

@@ -1,6 +1,7 @@
-/** A temporary PostgreSQL or Redis server. Its programs are looked up on PATH and in Debian's install location. */
+/** A temporary database server. Its programs are looked up on PATH and in Debian's install location. */
 import { execFileSync, type SpawnOptions, spawn } from 'node:child_process';
 import { chownSync, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { killOnExit, removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import { freePorts } from '../core/free-ports.ts';
@@ -11,14 +12,17 @@ export interface Server {
   stop(): Promise<void>;
 }
 
-/** Starts Redis or Valkey. Returns undefined if neither is installed. */
-export async function startRedis(): Promise<Server | undefined> {
+/**
+ * Starts Redis or Valkey. Returns undefined if neither is installed.
+ *
+ * @param sync Once per second is the usual setting when Redis is more than a cache.
+ */
+export async function startRedis(sync: 'everysec' | 'always' = 'everysec'): Promise<Server | undefined> {
   const program = findProgram('redis-server') ?? findProgram('valkey-server');
   if (program === undefined) return undefined;
   const directory = temporaryDirectory('quorate-bench-redis-');
   const [port] = await freePorts(1);
-  // Sync once per second, the usual setting when Redis is more than a cache.
-  const settings = ['--bind', '127.0.0.1', '--save', '', '--appendonly', 'yes', '--appendfsync', 'everysec'];
+  const settings = ['--bind', '127.0.0.1', '--save', '', '--appendonly', 'yes', '--appendfsync', sync];
   return started(port!, directory, program, ['--port', `${port}`, '--dir', directory, ...settings], 'SIGTERM');
 }
 
@@ -37,6 +41,23 @@ export async function startPostgres(): Promise<Server | undefined> {
   const args = ['-D', data, '-p', `${port}`, ...settings.flatMap((setting) => ['-c', setting])];
   // SIGQUIT also terminates the server's child processes.
   return started(port!, directory, join(programs, 'postgres'), args, 'SIGQUIT', owner);
+}
+
+/** Starts MariaDB with the database `test` and the passwordless user `root`. Returns undefined if it is missing. */
+export async function startMariadb(): Promise<Server | undefined> {
+  const program = findProgram('mariadbd');
+  if (program === undefined) return undefined;
+  const directory = temporaryDirectory('quorate-bench-mariadb-');
+  const flags = [
+    '--no-defaults',
+    `--user=${userInfo().username}`,
+    `--datadir=${join(directory, 'data')}`,
+    `--tmpdir=${directory}`,
+  ];
+  execFileSync('mariadb-install-db', [...flags, '--auth-root-authentication-method=normal'], { stdio: 'ignore' });
+  const [port] = await freePorts(1);
+  const address = ['--bind-address=127.0.0.1', `--port=${port}`, `--socket=${join(directory, 'socket')}`];
+  return started(port!, directory, program, [...flags, ...address], 'SIGKILL');
 }
 
 /** Starts a streaming replica of a server from `startPostgres`. */
@@ -73,7 +94,7 @@ async function started(
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
         output = (output + String(chunk)).slice(-2000);
-        if (/ready to accept (?:read.only )?connections/i.test(output)) resolve();
+        if (/ready (?:to accept (?:read.only )?|for )connections/i.test(output)) resolve();
       });
     }
     child.once('error', reject);

@@ -9,6 +9,7 @@ import type { Coordinator } from 'quorate/engines';
 import { postgres } from 'quorate/engines/postgres';
 import { quorate } from 'quorate/engines/quorate';
 import { redis } from 'quorate/engines/redis';
+import { openBeeQueue } from './bee-queue.ts';
 
 export type ServerKind = 'Redis' | 'PostgreSQL' | 'cluster';
 
@@ -201,6 +202,7 @@ export const SHARDED: Contender = {
 
 export const CONTENDERS: readonly Contender[] = [
   bullmq,
+  { name: 'bee-queue', server: 'Redis', open: ({ port }) => openBeeQueue<Payload>(port) },
   { name: 'Quorate', server: 'Redis', open: (address) => openOnRedis(address) },
   SHARDED,
   graphileWorker,

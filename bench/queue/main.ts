@@ -1,7 +1,9 @@
-/** Compares the job queue with BullMQ on Redis, graphile-worker and pg-boss on PostgreSQL, and two peers on SQLite. */
+/** Compares the job queue with two peers each on Redis, PostgreSQL and SQLite. */
 import { againstBestPeer, type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
+import { installPeers } from '../peers.ts';
 import { measureOneCaller } from './bare-driver.ts';
+import { BEE_QUEUE } from './bee-queue.ts';
 import { benchCluster } from './cluster.ts';
 import { CONTENDERS, type Contender, type ServerKind, SHARDED } from './contenders.ts';
 import { Site } from './site.ts';
@@ -65,11 +67,12 @@ async function measureRow(
   switch (row) {
     case 'drain': {
       const label = `draining ${count(jobs)} jobs`;
-      if (site.kind === 'Redis') return drain(rate(label, 2), 'BullMQ', { jobs });
+      if (site.kind === 'Redis')
+        return compare([rate(label, 2)], async (contender) => [await measureDrain(rig, contender, { jobs })]);
       // pg-boss keeps completed jobs, and graphile-worker deletes them.
       return [
         ...(await drain(rate(`${label}, keeping them`, 1.3), 'pg-boss', { jobs })),
-        ...(await drain(rate(`${label}, keepMs: 0`, 1.2), 'graphile-worker', { jobs, keepMs: 0 })),
+        ...(await drain(rate(`${label}, keepMs: 0`, 1.3), 'graphile-worker', { jobs, keepMs: 0 })),
       ];
     }
     case 'add': {
@@ -148,10 +151,11 @@ export async function benchQueue(options: QueueBenchOptions, print: (text: strin
   const rows = ROWS.filter((row) => options.only.includes(row));
   const kinds = options.only.flatMap((name) => SERVERS[name] ?? []);
   print(`Node.js ${process.versions.node}, ${WORKERS} worker processes`);
-  const workers = new Workers(WORKERS);
   const figures: Figure[] = [];
   let hasServer = false;
   const isAll = kinds.length === 0 && !options.only.includes('sqlite') && !options.only.includes('cluster');
+  if (isAll || kinds.includes('Redis')) installPeers([BEE_QUEUE], print);
+  const workers = new Workers(WORKERS);
   for (const kind of isAll ? Object.values(SERVERS) : kinds) {
     const site = await Site.start(kind);
     if (site === undefined) {

@@ -3,10 +3,10 @@
  * The peers are loaded on demand, so the types below describe only what is used here.
  */
 
-import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
+import { launchDbos, loadDbos, type Run } from './dbos.ts';
 import { type Emission, type Emitted, emitTimes } from './output.ts';
 import { type TurnCosts, turnCosts } from './restarts.ts';
 import { ScheduleLoads } from './schedules.ts';
@@ -40,25 +40,11 @@ export interface Contender {
 
 const numbers = (count: number): number[] => [...Array(count).keys()];
 
-type Run<Input> = (input: Input) => Promise<unknown>;
-
-interface Dbos {
-  setConfig(config: object): void;
-  launch(): Promise<void>;
-  registerWorkflow<Input>(run: Run<Input>, config: { name: string }): Run<Input>;
-  startWorkflow<Input>(run: Run<Input>, params?: object): (input: Input) => Promise<{ getResult(): Promise<unknown> }>;
-  runStep(step: () => Promise<unknown>, config: { name: string }): Promise<unknown>;
-  writeStream(key: string, value: unknown): Promise<void>;
-  readStream(id: string, key: string): AsyncIterable<number>;
-  recv(topic: string, timeoutSeconds: number): Promise<unknown>;
-  send(id: string, message: unknown, topic: string): Promise<void>;
-}
-
 /** Its runs start directly in the calling process, which is faster than through one of its queues. */
 const dbos: Contender = {
   name: 'DBOS',
   async open(url, isWorker, onSignal) {
-    const { DBOS } = createRequire(import.meta.url)('@dbos-inc/dbos-sdk') as { DBOS: Dbos };
+    const DBOS = loadDbos();
     const stepping = (count: number) => async (): Promise<void> => {
       for (const n of numbers(count)) await DBOS.runStep(async () => n, { name: `step ${n}` });
     };
@@ -77,10 +63,7 @@ const dbos: Contender = {
     const emitting = (emission: Emission): Promise<unknown> =>
       DBOS.runStep(() => emitTimes(emission, (atMs) => DBOS.writeStream('times', atMs)), { name: 'emit' });
     const emitter = DBOS.registerWorkflow(emitting, { name: 'emitter' });
-    const executorID = isWorker ? 'worker' : 'sender';
-    const settings = { systemDatabasePoolSize: 10, runAdminServer: false, enableOTLP: false, logLevel: 'error' };
-    DBOS.setConfig({ name: 'bench', systemDatabaseUrl: url, executorID, ...settings });
-    await DBOS.launch();
+    await launchDbos(DBOS, url, isWorker);
     const run = async <Input>(workflow: Run<Input>, workflowID: string, input: Input): Promise<unknown> =>
       (await DBOS.startWorkflow(workflow, { workflowID })(input)).getResult();
     return {

@@ -1,14 +1,12 @@
 /**
  * Compares workflows with DBOS and OpenWorkflow on one PostgreSQL. Each contender has its own database and processes.
  */
-import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
-import { killOnExit } from '../cleanup.ts';
 import { againstBestPeer, type Figure, median, table } from '../core/report.ts';
 import { startPostgres } from '../engines/servers.ts';
+import { Remote } from '../rpc.ts';
 import { CONTENDERS, IN_FLIGHT, STEPS } from './contenders.ts';
 import { benchFind } from './find.ts';
 import type { Emission } from './output.ts';
@@ -29,34 +27,12 @@ const SETTLE_MS: Readonly<Record<string, number>> = { OpenWorkflow: 1100 };
 
 const count = (value: number): string => value.toLocaleString('en-US');
 
-class Process {
-  readonly #child: ChildProcess;
-
-  constructor() {
-    const program = new URL('./workloads.js', import.meta.url);
-    this.#child = killOnExit(fork(program, { execArgv: [...process.execArgv, '--expose-gc'] })).once('exit', (code) => {
-      if (code !== 0) throw new Error(`a contender's process exited with code ${code}`);
-    });
-  }
-
-  async ask<Name extends keyof Workloads>(
-    name: Name,
-    ...parameters: Parameters<Workloads[Name]>
-  ): Promise<Awaited<ReturnType<Workloads[Name]>>> {
-    this.#child.send([name, ...parameters]);
-    return (await once(this.#child, 'message'))[0].result;
-  }
-
-  async stop(): Promise<void> {
-    this.#child.disconnect();
-    await once(this.#child, 'exit');
-  }
-}
+const startProcess = (): Remote<Workloads> => new Remote(new URL('./workloads.js', import.meta.url));
 
 interface Entrant {
   readonly name: string;
-  readonly worker: Process;
-  readonly sender: Process;
+  readonly worker: Remote<Workloads>;
+  readonly sender: Remote<Workloads>;
 }
 
 async function signalLatency({ name, worker, sender }: Entrant, forMs: number): Promise<number> {
@@ -107,7 +83,8 @@ export async function benchWorkflows(
     const admin = new pg.Client(urlOf('postgres'));
     await admin.connect();
     await admin.query(`create database ${database}`).finally(() => admin.end());
-    const [worker, sender] = [new Process(), new Process()];
+    const worker = startProcess();
+    const sender = startProcess();
     await worker.ask('open', name, urlOf(database), true);
     await sender.ask('open', name, urlOf(database), false);
     return { name, worker, sender };

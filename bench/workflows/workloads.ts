@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { median } from '../core/report.ts';
 import { perSecond } from '../engines/measure.ts';
 import { requestsSent } from '../engines/requests.ts';
+import { serve } from '../rpc.ts';
 import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
 import { type Emission, type Emitted, nowMs } from './output.ts';
 import type { TurnCosts } from './restarts.ts';
@@ -86,7 +87,4 @@ const workloads = {
 
 export type Workloads = typeof workloads;
 
-process.on('message', async ([name, ...parameters]: [keyof Workloads, ...never[]]) => {
-  process.send!({ result: await (workloads[name] as (...parameters: never[]) => unknown)(...parameters) });
-});
-process.on('disconnect', () => process.exit());
+serve(workloads);

@@ -1,0 +1,91 @@
+/** The program of a contender's caller process, which starts the worker process and runs the workloads. */
+import { randomBytes, randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { median } from '../core/report.ts';
+import { perSecond } from '../engines/measure.ts';
+import { Remote, serve } from '../rpc.ts';
+import { nowMs } from '../workflows/output.ts';
+import { ACTOR_KEYS, CALLERS, LONG_RUN_STEPS, type RowName } from './rows.ts';
+import { type Feature, IN_FLIGHT, type Library, openSystem, SIGNALS, type System } from './system.ts';
+import type { WorkerFunctions } from './worker.ts';
+
+/** The time that a worker gets to become idle before the next signal, job or event. */
+const GAP_MS = 8;
+
+const worker = new Remote<WorkerFunctions>(new URL('./worker.js', import.meta.url));
+let system: Required<System>;
+/** The jobs, events and signals that the worker must have handled. */
+let expected = 0;
+
+/** Calls `measure` back to back, and returns the median. */
+async function medianDuring(forMs: number, measure: () => Promise<number>): Promise<number> {
+  const values: number[] = [];
+  for (const endMs = nowMs() + forMs; nowMs() < endMs; ) values.push(await measure());
+  return median(values);
+}
+
+async function latency(send: () => Promise<unknown>): Promise<number> {
+  const handled = worker.ask('handled', ++expected);
+  await sleep(GAP_MS);
+  const sentAtMs = nowMs();
+  await send();
+  return (await handled) - sentAtMs;
+}
+
+async function signalLatency(steps: number, payload: string): Promise<number> {
+  const id = randomUUID();
+  await worker.ask('listen', id, steps);
+  await worker.ask('handled', ++expected);
+  const values: number[] = [];
+  for (let index = 0; index < SIGNALS; index++) values.push(await latency(() => system.signal(id, index, payload)));
+  return median(values);
+}
+
+/** Returns the items per second, from the first call until the worker has handled the last item. */
+async function handledPerSecond(forMs: number, send: (index: number) => Promise<unknown>): Promise<number> {
+  const startedAtMs = nowMs();
+  let count = 0;
+  const call = async (): Promise<void> => {
+    while (nowMs() < startedAtMs + forMs) await send(count++);
+  };
+  await Promise.all(Array.from({ length: CALLERS }, call));
+  expected += count;
+  return (1000 * count) / ((await worker.ask('handled', expected)) - startedAtMs);
+}
+
+const WORKLOADS: Record<RowName, (forMs: number, payload: string) => Promise<number>> = {
+  runs: async (forMs, payload) => (await perSecond(IN_FLIGHT, forMs, () => system.run(randomUUID(), payload)))[0],
+  alone: (forMs, payload) =>
+    medianDuring(forMs / 2, async () => {
+      const startedAtMs = nowMs();
+      await system.run(randomUUID(), payload);
+      return nowMs() - startedAtMs;
+    }),
+  signal: (forMs, payload) => medianDuring(forMs / 2, () => signalLatency(0, payload)),
+  'late-signal': (_, payload) => signalLatency(LONG_RUN_STEPS, payload),
+  jobs: (forMs, payload) => handledPerSecond(forMs / 2, () => system.add(payload)),
+  'job-latency': (forMs, payload) => medianDuring(forMs / 3, () => latency(() => system.add(payload))),
+  events: (forMs, payload) => handledPerSecond(forMs / 2, (index) => system.append(`k${index % 1024}`, payload)),
+  'event-latency': (forMs, payload) =>
+    medianDuring(forMs / 3, () => latency(() => system.append(`k${expected % 1024}`, payload))),
+  async actors(forMs, payload) {
+    let calls = 0;
+    // Each call stores another value, so that none can skip its write.
+    const call = () => system.call(`k${calls++ % ACTOR_KEYS}`, `${calls}${payload}`);
+    return (await perSecond(IN_FLIGHT, forMs / 2, call))[0];
+  },
+};
+
+const functions = {
+  async open(library: Library, url: string, features: readonly Feature[]): Promise<void> {
+    await worker.ask('open', library, url, features);
+    system = (await openSystem(library, { url, features, onHandled: undefined })) as Required<System>;
+  },
+  measure: (row: RowName, forMs: number, sizeBytes: number): Promise<number> =>
+    WORKLOADS[row](forMs, randomBytes(sizeBytes).toString('base64url').slice(0, sizeBytes)),
+  close: (): Promise<void> => worker.stop(),
+};
+
+export type CallerFunctions = typeof functions;
+
+serve(functions);

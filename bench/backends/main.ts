@@ -1,0 +1,89 @@
+/** Compares workflows, queues, streams and actors on every backend with the strongest peers, across two processes. */
+import { againstBestOf, type Figure, table } from '../core/report.ts';
+import { measureAlternating } from '../engines/measure.ts';
+import { Remote } from '../rpc.ts';
+import type { CallerFunctions } from './caller.ts';
+import { BACKENDS, type Contender, PEERS, type Site } from './contenders.ts';
+import { ROWS, type RowName } from './rows.ts';
+import type { Feature } from './system.ts';
+
+export interface BackendBenchOptions {
+  readonly runs: number;
+  readonly short: boolean;
+  /** Rows, sizes, backends and peers. If none of a kind is named, all of that kind run. */
+  readonly only: readonly string[];
+}
+
+interface Entrant {
+  readonly name: string;
+  readonly site: Site;
+  readonly caller: Remote<CallerFunctions>;
+}
+
+type Print = (text: string) => void;
+
+const SIZES = [
+  { id: 'small', label: '100 bytes', bytes: 100 },
+  { id: 'large', label: '100 kB', bytes: 100_000 },
+] as const;
+const ROW_NAMES = (Object.keys(ROWS) as RowName[]).map((id) => ({ id }));
+
+async function enter(contenders: readonly Contender[], feature: Feature, print: Print): Promise<Entrant[]> {
+  const entrants: Entrant[] = [];
+  for (const { name, library, start } of contenders.filter(({ features }) => features.includes(feature))) {
+    const site = await start(print);
+    if (site === undefined) {
+      print(`Skipping ${name}: it is not installed`);
+      continue;
+    }
+    const caller = new Remote<CallerFunctions>(new URL('./caller.js', import.meta.url));
+    await caller.ask('open', library, site.url, [feature]);
+    entrants.push({ name, site, caller });
+  }
+  return entrants;
+}
+
+async function leave({ site, caller }: Entrant): Promise<void> {
+  await caller.ask('close');
+  await caller.stop();
+  await site.stop();
+}
+
+export async function benchBackends({ runs, short, only }: BackendBenchOptions, print: Print): Promise<number> {
+  const known = [...ROW_NAMES, ...SIZES, ...BACKENDS, ...PEERS].map(({ id }) => id);
+  const unknown = only.find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    print(`bench: --only accepts ${known.join(', ')}, got ${unknown}`);
+    return 2;
+  }
+  const chosen = <T extends { readonly id: string }>(all: readonly T[]): readonly T[] =>
+    all.some(({ id }) => only.includes(id)) ? all.filter(({ id }) => only.includes(id)) : all;
+  const rows = chosen(ROW_NAMES).map(({ id }) => ({ id, ...ROWS[id] }));
+  const forMs = short ? 300 : 1500;
+  const isPeer = (name: string): boolean => PEERS.some((peer) => peer.name === name);
+  const figures: Figure[] = [];
+  print(`Node.js ${process.versions.node}`);
+  for (const feature of new Set(rows.map((row) => row.feature))) {
+    const entrants = await enter([...chosen(PEERS), ...chosen(BACKENDS)], feature, print);
+    const own = rows.filter((row) => row.feature === feature);
+    // Warm up the JIT compilers.
+    for (const { caller } of entrants) await caller.ask('measure', own[0]!.id, forMs, SIZES[0].bytes);
+    for (const size of chosen(SIZES)) {
+      for (const { id, label, unit, better, targets = {} } of own) {
+        // The length of a run and the size of a signal are independent.
+        if (id === 'late-signal' && size.id === 'large') continue;
+        const [figure] = await measureAlternating(
+          id === 'late-signal' ? 1 : runs,
+          [{ label: `${label}, ${size.label}`, unit, better }],
+          entrants,
+          async ({ caller }) => [await caller.ask('measure', id, forMs, size.bytes)],
+          print,
+        );
+        figures.push(againstBestOf({ ...figure!, targets: size.id === 'small' ? targets : {} }, isPeer));
+      }
+    }
+    await Promise.all(entrants.map(leave));
+  }
+  print(`\n${table(figures)}`);
+  return 0;
+}

@@ -1,0 +1,41 @@
+import type { Figure } from '../core/report.ts';
+import { type Feature, IN_FLIGHT, STEPS } from './system.ts';
+
+export const CALLERS = 20;
+export const ACTOR_KEYS = 1000;
+export const LONG_RUN_STEPS = 2000;
+
+export interface Row extends Pick<Figure, 'label' | 'unit' | 'better'> {
+  readonly feature: Feature;
+  /** The target ratios for small payloads, by contender. */
+  readonly targets?: Readonly<Record<string, number>>;
+}
+
+const rate = (feature: Feature, label: string, unit: string): Row => ({ feature, label, unit, better: 'higher' });
+const time = (feature: Feature, label: string): Row => ({ feature, label, unit: 'ms', better: 'lower' });
+
+export type RowName =
+  | 'runs'
+  | 'alone'
+  | 'signal'
+  | 'late-signal'
+  | 'jobs'
+  | 'job-latency'
+  | 'events'
+  | 'event-latency'
+  | 'actors';
+
+export const ROWS: Readonly<Record<RowName, Row>> = {
+  runs: {
+    ...rate('workflows', `runs of ${STEPS} steps, ${IN_FLIGHT} in flight`, 'runs/s'),
+    targets: { PostgreSQL: 3, MariaDB: 2, 'One node': 2 },
+  },
+  alone: { ...time('workflows', 'one run alone'), targets: { PostgreSQL: 1.2, MariaDB: 0.5, 'One node': 1 } },
+  signal: { ...time('workflows', 'from a signal to the next step'), targets: { PostgreSQL: 1 } },
+  'late-signal': { ...time('workflows', `from a signal, after ${LONG_RUN_STEPS} steps`), targets: { PostgreSQL: 1 } },
+  jobs: rate('jobs', `adding and handling jobs, ${CALLERS} callers`, 'jobs/s'),
+  'job-latency': time('jobs', 'from add to the handler'),
+  events: { ...rate('events', `appending and consuming, ${CALLERS} callers`, 'events/s'), targets: { Redis: 1 } },
+  'event-latency': { ...time('events', 'from append to the handler'), targets: { Redis: 0.7 } },
+  actors: rate('actors', `calls of ${ACTOR_KEYS} actors, ${IN_FLIGHT} in flight`, 'calls/s'),
+};

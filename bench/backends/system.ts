@@ -1,0 +1,47 @@
+/** What the workloads need from Quorate or a peer. Each contender is opened in a caller and in a worker process. */
+
+export const STEPS = 10;
+/** The runs in flight, and how many runs or jobs a worker may handle at a time. */
+export const IN_FLIGHT = 200;
+/** The signals that one run receives. */
+export const SIGNALS = 15;
+
+export type Feature = 'workflows' | 'jobs' | 'events' | 'actors';
+
+/** A peer has only the methods of its features. */
+export interface System {
+  /** Starts a run of `STEPS` steps, and waits for its result. */
+  run?(id: string, payload: string): Promise<unknown>;
+  /**
+   * Starts a run that takes `steps` steps, and then receives `SIGNALS` signals. It calls `onHandled` in a step before
+   * the first signal and after each. Called in the worker.
+   */
+  listen?(id: string, steps: number): Promise<unknown>;
+  signal?(id: string, index: number, payload: string): Promise<unknown>;
+  add?(payload: string): Promise<unknown>;
+  append?(key: string, payload: string): Promise<unknown>;
+  /** Stores the payload and a count in an actor. */
+  call?(key: string, payload: string): Promise<unknown>;
+}
+
+export interface Opening {
+  /** The contender's server. */
+  readonly url: string;
+  readonly features: readonly Feature[];
+  /** Set in the worker, which calls it for each job, event and signal. */
+  readonly onHandled: (() => void) | undefined;
+}
+
+/** Each module is loaded only in the processes of its contender. */
+const MODULES = {
+  quorate: () => import('./quorate.ts'),
+  restate: () => import('./restate.ts'),
+  dbos: () => import('./dbos.ts'),
+  'bee-queue': () => import('./bee-queue.ts'),
+  'redis-streams': () => import('./redis-streams.ts'),
+};
+
+export type Library = keyof typeof MODULES;
+
+export const openSystem = async (library: Library, opening: Opening): Promise<System> =>
+  (await MODULES[library]()).open(opening);

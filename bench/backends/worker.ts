@@ -1,0 +1,33 @@
+/** The program of a contender's worker process. */
+import { serve } from '../rpc.ts';
+import { nowMs } from '../workflows/output.ts';
+import { type Feature, type Library, openSystem, type System } from './system.ts';
+
+let system: System;
+let handled = 0;
+let handledAtMs = 0;
+let awaited: { readonly count: number; readonly resolve: () => void } | undefined;
+
+function onHandled(): void {
+  handledAtMs = nowMs();
+  if (++handled === awaited?.count) awaited.resolve();
+}
+
+const functions = {
+  async open(library: Library, url: string, features: readonly Feature[]): Promise<void> {
+    system = await openSystem(library, { url, features, onHandled });
+  },
+  async listen(id: string, steps: number): Promise<void> {
+    await system.listen!(id, steps);
+  },
+  /** Waits until `count` jobs, events and signals have been handled in all. Returns the time of the last. */
+  async handled(count: number): Promise<number> {
+    if (handled < count) await new Promise<void>((resolve) => (awaited = { count, resolve }));
+    if (handled > count) throw new Error(`the worker has handled ${handled} items instead of ${count}`);
+    return handledAtMs;
+  },
+};
+
+export type WorkerFunctions = typeof functions;
+
+serve(functions);
