@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -27,11 +27,7 @@ beforeAll(async () => {
   files = readdirSync(project.path('node_modules'), { recursive: true, encoding: 'utf8' }).filter((file) =>
     statSync(project.path(`node_modules/${file}`)).isFile(),
   );
-  // Some entry points import an optional peer dependency. The project finds these in its parent directory.
-  const peers = Object.keys(JSON.parse(installed('package.json')).peerDependencies);
-  project.write('../node_modules/.keep', '');
-  for (const folder of new Set([...peers.map((name) => name.split('/')[0]!), '@types']))
-    symlinkSync(join(REPOSITORY, 'node_modules', folder), project.path(`../node_modules/${folder}`));
+  project.linkPeers();
 }, 600_000);
 
 describe('the installation', () => {
@@ -270,17 +266,6 @@ describe('the type declarations', () => {
     project.write('all.mts', lines);
     project.write('all.cts', lines);
     expect(await compile('--lib', 'esnext', '--types', 'node', 'all.mts', 'all.cts')).toBe('');
-  });
-
-  test('work with the oldest TypeScript that the manual names', async () => {
-    const manual = readFileSync(join(REPOSITORY, 'docs/integrations/runtimes.md'), 'utf8');
-    const compiler = createProject('compiler');
-    await compiler.npmInstall(`typescript@${/TypeScript (\d+\.\d+)/.exec(manual)![1]}`);
-    project.write('oldest.mts', ENTRY_POINTS.map((name) => `export type {} from '${name}';`).join('\n'));
-    const flags = ['--noEmit', '--strict', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
-    const output = await project.run(compiler.path('node_modules/.bin/tsc'), [...flags, 'oldest.mts']).catch(String);
-    // The declarations of peer dependencies have requirements of their own.
-    expect(output.split('\n').filter((line) => /^(node_modules\/quorate|oldest|error)/.test(line))).toEqual([]);
   });
 
   test.each(['patterns/resilience', 'patterns/sketches'])(

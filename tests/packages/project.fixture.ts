@@ -1,5 +1,14 @@
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -48,6 +57,15 @@ export class Project {
 
   npmInstall(...args: string[]): Promise<string> {
     return this.runOnline('npm', ['install', '--prefer-offline', '--no-audit', '--no-fund', ...args]);
+  }
+
+  /** Some entry points import an optional peer dependency. This makes them available in the parent directory. */
+  linkPeers(): void {
+    const manifest = JSON.parse(readFileSync(this.path('node_modules/quorate/package.json'), 'utf8'));
+    const scopes = Object.keys(manifest.peerDependencies).map((name) => name.split('/')[0]!);
+    this.write('../node_modules/.keep', '');
+    for (const folder of new Set([...scopes, '@types']))
+      symlinkSync(join(REPOSITORY, 'node_modules', folder), this.path(`../node_modules/${folder}`));
   }
 
   /** Saves a program and runs it with Node.js. */

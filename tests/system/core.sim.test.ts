@@ -19,10 +19,13 @@ const SEEDS: readonly (readonly [string, number])[] = [
 /** Targeted plans for situations that random runs rarely reach. */
 const AIMED = { largeSnapshotsAreSent, forgetfulVoter, olderCopies, leaderSleeps, holdersSleep };
 
+/** Only all seeds together reach every coverage mark. */
+const IS_LONG = process.env['QUORATE_TEST_TIER'] === 'long';
+
 describe('a cluster under faults', () => {
   const results: SeedResult[] = [];
 
-  test.each(SEEDS)('has no violations with seed %s on %s nodes', async (seed, nodes) => {
+  test.each(IS_LONG ? SEEDS : SEEDS.slice(8, 12))('has no violations with seed %s on %s nodes', async (seed, nodes) => {
     const result = await runSeed(options(seed, nodes));
     results.push(result);
     const again = `quorate sim core --seeds 1 --seed ${seed} --nodes ${nodes} --faults all`;
@@ -30,7 +33,7 @@ describe('a cluster under faults', () => {
     expect(result.entries).toBeGreaterThan(20);
   });
 
-  test.each(['1', '2', '3'])('enforces permissions with seed %s', async (seed) => {
+  test.each(IS_LONG ? ['1', '2', '3'] : ['1'])('enforces permissions with seed %s', async (seed) => {
     const result = await runSeed({ ...options(seed, 3), scenario: { shape: { users: 3 } } });
     results.push(result);
     expect(result.violations, `quorate sim core --seeds 1 --seed ${seed} --faults all --users 3`).toEqual([]);
@@ -42,6 +45,8 @@ describe('a cluster under faults', () => {
     expect(result.violations).toEqual([]);
     expect(result.entries).toBeGreaterThan(20);
   });
+
+  if (!IS_LONG) return;
 
   test.each([
     'leader changed',

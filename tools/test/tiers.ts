@@ -31,10 +31,10 @@ export function tierOf(path: string): Tier {
   return 'unit';
 }
 
-/**
- * Whether a run of `tier` includes the file. A `*.sim.test.ts` file scales its number of seeds with the tier, so the
- * long tier runs it a second time.
- */
+/** Files that run again in the long tier, with more seeds or with every server and driver. */
+const SCALED = [/\.sim\.test\.ts$/, /^tests\/peers\/engines\/(mysql|postgres|redis)\.test\.ts$/];
+
+/** Whether a run of `tier` includes the file. */
 export function runsIn(tier: Tier, path: string): boolean {
-  return tierOf(path) === tier || (tier === 'long' && path.endsWith('.sim.test.ts'));
+  return tierOf(path) === tier || (tier === 'long' && SCALED.some((pattern) => pattern.test(path)));
 }

@@ -18,6 +18,7 @@ import { testSchema } from './mysql-schema.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
+import { variantsOfTier } from './variants.fixture.ts';
 
 const programs = mysqlPrograms();
 const PACKAGES = { MariaDB: 'Debian: mariadb-server-core', MySQL: 'conda-forge: mysql-server' };
@@ -27,7 +28,7 @@ for (const [name, from] of Object.entries(PACKAGES)) {
   test.skipIf(true)(`${name} conforms`, () => {});
 }
 
-describe.each(programs.map((program) => [program.name, program] as const))('%s', (_name, program) => {
+describe.each(variantsOfTier(programs).map((program) => [program.name, program] as const))('%s', (_name, program) => {
   const env = createNodeEnv({ log: { level: 'silent' } });
   let server: MysqlServer;
   beforeAll(async () => {

@@ -10,6 +10,7 @@ import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from '
 import { drivers, testPostgresConformance, withClient as withClientOf } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { testGrowingQuota, testUnusedLimits } from './unused-limits.fixture.ts';
+import { variantsOfTier } from './variants.fixture.ts';
 
 const RESTART_TRANSACTION = '/* unseen */ rollback and chain';
 
@@ -29,7 +30,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
 
   const withClient = (work: (client: pg.Client) => Promise<unknown>): Promise<void> => withClientOf(server, work);
 
-  describe.each(Object.entries(drivers))('with %s', (schema, driver) => {
+  describe.each(variantsOfTier(Object.entries(drivers)))('with %s', (schema, driver) => {
     testPostgresConformance({ env, driver, schema, server: () => server, endpoint: () => server });
 
     test('work that continues in another transaction does not count as done', async () => {

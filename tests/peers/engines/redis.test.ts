@@ -14,6 +14,7 @@ import { expectPollingWithinTurn } from './missed-turn.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { testQueueStorage, testQueuesWith } from './redis-queues.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { variantsOfTier } from './variants.fixture.ts';
 
 interface Opened {
   readonly client: RedisClient;
@@ -64,7 +65,7 @@ const clusterDrivers: Record<string, (port: number) => Promise<Opened>> = {
   },
 };
 
-const programs = redisPrograms();
+const programs = variantsOfTier(redisPrograms());
 if (programs.length === 0)
   console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
 
