@@ -5,8 +5,9 @@ import { median } from '../core/report.ts';
 import { perSecond } from '../engines/measure.ts';
 import { Remote, serve } from '../rpc.ts';
 import { nowMs } from '../workflows/output.ts';
+import { type Library, openSystem } from './libraries.ts';
 import { ACTOR_KEYS, CALLERS, LONG_RUN_STEPS, type RowName } from './rows.ts';
-import { type Feature, IN_FLIGHT, type Library, openSystem, SIGNALS, type System } from './system.ts';
+import { type Feature, IN_FLIGHT, SIGNALS, type System } from './system.ts';
 import type { WorkerFunctions } from './worker.ts';
 
 /** The time that a worker gets to become idle before the next signal, job or event. */

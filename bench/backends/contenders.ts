@@ -9,7 +9,8 @@ import { QuorateCluster } from '../core/quorate-cluster.ts';
 import { type Server, startMariadb, startPostgres, startRedis } from '../engines/servers.ts';
 import { installPeers } from '../peers.ts';
 import { BEE_QUEUE } from '../queue/bee-queue.ts';
-import type { Feature, Library } from './system.ts';
+import type { Library } from './libraries.ts';
+import type { Feature } from './system.ts';
 
 export interface Site {
   readonly url: string;

@@ -31,17 +31,3 @@ export interface Opening {
   /** Set in the worker, which calls it for each job, event and signal. */
   readonly onHandled: (() => void) | undefined;
 }
-
-/** Each module is loaded only in the processes of its contender. */
-const MODULES = {
-  quorate: () => import('./quorate.ts'),
-  restate: () => import('./restate.ts'),
-  dbos: () => import('./dbos.ts'),
-  'bee-queue': () => import('./bee-queue.ts'),
-  'redis-streams': () => import('./redis-streams.ts'),
-};
-
-export type Library = keyof typeof MODULES;
-
-export const openSystem = async (library: Library, opening: Opening): Promise<System> =>
-  (await MODULES[library]()).open(opening);

@@ -1,7 +1,8 @@
 /** The program of a contender's worker process. */
 import { serve } from '../rpc.ts';
 import { nowMs } from '../workflows/output.ts';
-import { type Feature, type Library, openSystem, type System } from './system.ts';
+import { type Library, openSystem } from './libraries.ts';
+import type { Feature, System } from './system.ts';
 
 let system: System;
 let handled = 0;
