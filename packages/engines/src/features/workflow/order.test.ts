@@ -1,4 +1,5 @@
 /** Reduced from generated programs that disagreed with the model. */
+
 import { expect, test } from 'vitest';
 import { cancelMessage, jobIdOf, queueOf } from './storage/format.ts';
 import { permanent, simulated } from './workflow.fixture.ts';
@@ -179,4 +180,28 @@ test('a cancellation rejects a receive that has lost a race before a later step 
     await open().shared.admin.workflow('orders').cancel('1');
     await pass(1000);
     expect(seen).toEqual(['rejected', 'shipped']);
+  }));
+
+test('a child that is reopened after a failover still waits for its delayMs, and can be cancelled meanwhile', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    const begun: string[] = [];
+    const child = shared.workflow('child', (wf) => wf.step('begin', () => begun.push(wf.id)));
+    const parent = shared.workflow('parent', (wf) => wf.child('c', child, undefined, { delayMs: 10_000 }));
+    for (const each of [parent, child]) each.work();
+    for (const id of ['1', '2']) await parent.start(id);
+    await pass(1000);
+    const queues = backend.queues!;
+    for (const { id, data } of await queues.get(
+      'workflow/child',
+      [1, 2].map((n) => jobIdOf('child', `parent/${n}/c`)),
+    )) {
+      await queues.cancel('workflow/child', [id]);
+      expect(await queues.reopen!('workflow/child', { id, before: data, data, version: 1 })).toBe(true);
+    }
+    await pass(2000);
+    await parent.cancel('2');
+    await pass(2000);
+    expect([begun, (await parent.get('2'))?.state]).toEqual([[], 'cancelled']);
+    await parent.result('1');
+    expect(begun).toEqual(['parent/1/c']);
   }));

@@ -130,6 +130,30 @@ test('a failed child and its cancelled sibling continue, and a compensated child
     expect(services.log).toEqual(['first prepare 2', 'first pay 2', 'bad pay 1', 'slow pay 1']);
   }));
 
+test('a child that a redrive has continued is not continued again when its parent replays', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    let attempts = 0;
+    const part = shared.workflow('part', async (wf, hasRestarted: boolean) => {
+      await wf.step('pay', () => (++attempts === 2 ? undefined : Promise.reject(permanent('down'))));
+      return hasRestarted ? undefined : wf.restart(true);
+    });
+    const whole = shared.workflow('whole', (wf) => wf.child('part', part, false));
+    for (const each of [part, whole]) each.work();
+    await whole.start('w');
+    await expect(whole.result('w')).rejects.toMatchObject(FAILED);
+    const queues = backend.queues!;
+    const append = queues.append!.bind(queues);
+    let refusals = 0;
+    vi.spyOn(queues, 'append').mockImplementation(async (queue, writes, ttlMs) => {
+      if (!writes[0]!.record.includes('"waiting"') || refusals++ > 0) return append(queue, writes, ttlMs);
+      await pass(1000);
+      return [undefined];
+    });
+    await whole.redrive('w');
+    await expect(whole.result('w')).rejects.toMatchObject(FAILED);
+    expect([refusals > 0, attempts]).toEqual([true, 3]);
+  }));
+
 test('fromStep rewinds a finished run with new keys, and refuses a name that is unknown or ambiguous', () =>
   simulated(async ({ shared }) => {
     const services = new Services();

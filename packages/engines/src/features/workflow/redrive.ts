@@ -39,24 +39,15 @@ export async function redriveRun(store: RunStore, jobId: string, options: Workfl
 }
 
 /**
- * Continues a child that has failed or was cancelled, for the redrive of its parent. It can be repeated.
+ * Continues a child that has ended, for the redrive of its parent.
  *
  * @param wanted The payload with which the parent would start it now. Its input may have changed.
+ * @param epoch That of a redrive which the child has not recorded, and which this one replaces.
  */
-export async function redriveChild(
-  store: RunStore,
-  job: StoredQueueJob,
-  wanted: string,
-  parent: RunData,
-): Promise<void> {
-  const parentEpoch = parent.redrive!.epoch;
-  const { token, redrive } = JSON.parse(job.data) as RunData;
-  const { token: expected, input, $input } = JSON.parse(wanted) as RunData & { $input?: unknown };
-  // A run without a token gives its children random ones.
-  const isOwn = token === expected || parent.token === undefined;
-  if (job.state !== 'cancelled' || !isOwn || redrive?.parentEpoch === parentEpoch) return;
+export function redriveChild(store: RunStore, job: StoredQueueJob, wanted: string, epoch?: number): Promise<boolean> {
+  const { parent, input, $input } = JSON.parse(wanted) as RunData & { $input?: unknown };
   const hasRestarted = listStartsOf(job).journal > 0;
-  await reopen(store, job, { parentEpoch }, hasRestarted ? {} : { input, $input });
+  return reopen(store, job, { epoch }, hasRestarted ? { parent } : { parent, input, $input });
 }
 
 /** Returns the entry for the run's latest redrive, unless the journal has it already. */
@@ -121,17 +112,19 @@ function rewoundCall(store: RunStore, job: StoredQueueJob, stored: readonly Entr
 async function reopen(
   store: RunStore,
   job: StoredQueueJob,
-  terms: Pick<Redrive, 'rewound' | 'parentEpoch'>,
-  input: object = {},
+  terms: { readonly rewound?: WorkflowCallId; readonly epoch?: number | undefined },
+  changes: object = {},
 ): Promise<boolean> {
   const { serverClock } = store.context;
   const before = JSON.parse(job.data) as RunData;
   let messages = 0;
   for await (const _ of store.items(job.id, 'inbox', listStartsOf(job).inbox)) messages++;
   await serverClock.refresh();
-  const redrive: Redrive = { ...terms, epoch: nextEpochOf(before), messages };
+  const redrive: Redrive = { ...terms, epoch: terms.epoch ?? nextEpochOf(before), messages };
   const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });
-  const data = JSON.stringify({ ...before, ...input, deadline, redrive });
+  // Unless the parent has asked for it, the redrive does not depend on the parent's journal.
+  const parent = before.parent && { ...before.parent, proof: undefined };
+  const data = JSON.stringify({ ...before, parent, ...changes, deadline, redrive });
   return store.send(async (isRepeat) => {
     const reopening = { id: job.id, before: job.data, data, version: before.version || undefined };
     if (await store.call(() => store.port.reopen(store.queue, reopening))) return true;

@@ -26,7 +26,7 @@ import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children, checkChild, KeyDeadlock, type ParentRun } from './children.ts';
 import { finishedOutcome, reportDefect, stuckOutcome, warnOfLeftovers } from './endings.ts';
-import { isOrphan, orphanOutcome } from './family-writes.ts';
+import { checkParent, earlyRelease, Orphaned, orphanOutcome } from './family-writes.ts';
 import {
   cancellationOf,
   type Defect,
@@ -153,13 +153,18 @@ export class Activation implements StepRun, ParentRun {
       const isResumed = await this.#resume();
       if (!isResumed) await this.#load();
       if (this.journal.usage > 1) return this.#oversized();
-      if (await isOrphan(this)) return orphanOutcome(this);
+      if (this.data.parent !== undefined) {
+        if (this.journal.follows.journal === 0) await checkParent(this);
+        const release = await earlyRelease(this);
+        if (release !== undefined) return release;
+      }
       this.#host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
       if (isResumed) this.kernel.unblock();
       if (!isResumed) await startFunction(this, this.#host, run);
       return await this.#loop();
     } catch (error) {
+      if (error instanceof Orphaned) return orphanOutcome(this);
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
       // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
       if (this.#claim.interruption === 'cancelled') return RELEASE;
@@ -235,7 +240,7 @@ export class Activation implements StepRun, ParentRun {
     // Otherwise a cancellation could still change the outcome that the parent has been told.
     this.#host.kernel.recordsReturn = this.data.parent !== undefined;
     this.journal = new Journal(this, this.#host.kernel);
-    return this.journal.load();
+    return this.journal.load(() => checkParent(this));
   }
 
   /** @param isGraceful Whether the steps that still succeed are recorded. */

@@ -4,7 +4,6 @@ import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts'
 import type { Context } from '../../../runtime/context.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { deadlineOf } from '../deadline.ts';
-import { redriveChild } from '../redrive.ts';
 import {
   cancelMessage,
   childTokenOf,
@@ -141,14 +140,17 @@ export class Children {
 
   #jobOf({ call, spec, isCancelled }: NewChild, proof: Proof | undefined): NewQueueJob {
     const { definition, id, data, journal } = this.#run;
-    const epoch = this.#run.journal.epochOf(call);
-    const parent = {
+    const epoch = journal.epochOf(call);
+    const options = isCancelled ? { delayMs: HELD_MS, tags: spec.options.tags } : spec.options;
+    const parent: Parent = {
       workflow: definition.name,
       id,
       call,
       ...(epoch > 0 && { epoch }),
       proof,
       seen: proof && journal.seen,
+      redrive: data.redrive?.epoch,
+      dueMs: proof && options.delayMs ? this.#nowMs + options.delayMs : undefined,
     };
     const deadline = deadlineOf(this.#nowMs, spec.options);
     const { version, limits, input } = spec;
@@ -161,12 +163,7 @@ export class Children {
       deadline,
       token: childTokenOf(data, call, epoch),
     };
-    return runJob(
-      definition.context,
-      spec.workflow,
-      child,
-      isCancelled ? { delayMs: HELD_MS, tags: spec.options.tags } : spec.options,
-    );
+    return runJob(definition.context, spec.workflow, child, options);
   }
 
   async #add(
@@ -176,8 +173,8 @@ export class Children {
     proof: Proof | undefined,
   ): Promise<void> {
     if (this.#run.isOver) return;
-    await this.#redrive(workflow, children, jobs);
-    const starts = await add(this.#run, this.#storeOf(workflow), jobs, proof);
+    const retried = new Set(jobs.filter((_, index) => this.#isRetried(children[index]!)));
+    const starts = await add(this.#run, this.#storeOf(workflow), { jobs, retried, proof });
     const refusals = children.map(({ call }, index) => {
       const { mismatch } = starts[index]!;
       return mismatch && this.#postResult(call, { kind: 'failed', error: errorDetailsOf(mismatch) });
@@ -188,23 +185,9 @@ export class Children {
     await Promise.all(children.map((child) => this.#record('waiting', child)));
   }
 
-  /** Continues the children that had failed or were cancelled when this run was redriven. */
-  async #redrive(workflow: string, children: readonly NewChild[], jobs: readonly NewQueueJob[]): Promise<void> {
-    const { journal, data } = this.#run;
-    const store = this.#storeOf(workflow);
-    for (const [index, { call, isCancelled }] of children.entries()) {
-      if (isCancelled || journal.continued?.retried.has(workflowCallKey(call)) !== true) continue;
-      const { id, data: wanted } = jobs[index]!;
-      await journal.persist(async () => {
-        let job = await store.job(id);
-        if (job?.state === 'running' && JSON.parse(job.data).redrive?.parentEpoch !== data.redrive!.epoch) {
-          // A child reports its end before its job finishes.
-          await store.jobQueue.result(id, { waitMaxMs: store.timeoutMs }).catch(() => {});
-          job = await store.job(id);
-        }
-        if (job !== undefined) await redriveChild(store, job, wanted, data);
-      });
-    }
+  /** Whether the child had failed or was cancelled when this run was redriven, and must continue. */
+  #isRetried({ call, isCancelled }: NewChild): boolean {
+    return !isCancelled && this.#run.journal.continued?.retried.has(workflowCallKey(call)) === true;
   }
 
   #record(kind: 'waiting' | 'abandoned', { call, workflow, spec }: Child & Partial<NewChild>): Promise<void> {

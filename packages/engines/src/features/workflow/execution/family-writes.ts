@@ -6,6 +6,8 @@
  */
 import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { clampDuration } from '../../../runtime/validation/arguments.ts';
+import { redriveChild } from '../redrive.ts';
 import {
   abortError,
   cancelMessage,
@@ -48,10 +50,20 @@ export interface Added {
   readonly isRunning?: boolean;
 }
 
-/** Adds children until they are safe. One that a lost history has started is replaced. */
-export async function add(run: Run, store: RunStore, jobs: readonly NewQueueJob[], proof?: Proof): Promise<Added[]> {
+interface Additions {
+  readonly jobs: readonly NewQueueJob[];
+  /** Those that a redrive of this run continues. */
+  readonly retried: ReadonlySet<NewQueueJob>;
+  readonly proof: Proof | undefined;
+}
+
+/** Adds or continues children until that is safe. One that a lost history has started or continued is replaced. */
+export async function add(run: Run, store: RunStore, { jobs, retried, proof }: Additions): Promise<Added[]> {
   const { journal } = run;
-  if (proof === undefined) return journal.persist(() => store.start(jobs));
+  if (proof === undefined) {
+    for (const job of retried) await journal.persist(async () => retry(run, store, await store.job(job.id), job));
+    return journal.persist(() => store.start(jobs));
+  }
   const { seen } = journal;
   const added = new Map<NewQueueJob, Added>();
   for (let left = jobs; left.length > 0; left = left.filter((job) => !added.has(job))) {
@@ -65,11 +77,14 @@ export async function add(run: Run, store: RunStore, jobs: readonly NewQueueJob[
         return (await deleted).has(job.id);
       }
       const theirs = (JSON.parse(stored.data) as RunData).parent?.proof;
-      if (theirs === undefined || !isOwn(stored, job)) return true;
-      if (!checks.has(theirs.digest)) checks.set(theirs.digest, verify(run, theirs));
-      if (await checks.get(theirs.digest)) return true;
-      await journal.persist(() => replace(store, stored, job, theirs));
-      return false;
+      if (theirs !== undefined && isOwn(run, stored, job)) {
+        if (!checks.has(theirs.digest)) checks.set(theirs.digest, verify(run, theirs));
+        if (!(await checks.get(theirs.digest))) {
+          await journal.persist(() => replace(store, stored, job, theirs));
+          return false;
+        }
+      }
+      return !(retried.has(job) && (await journal.persist(() => retry(run, store, stored, job))));
     };
     for (let first = 0; first < left.length; first += CHECKED_AT_ONCE) {
       const some = left.slice(first, first + CHECKED_AT_ONCE);
@@ -77,7 +92,7 @@ export async function add(run: Run, store: RunStore, jobs: readonly NewQueueJob[
       const checkOne = async (job: NewQueueJob, index: number): Promise<void> => {
         const stored = found.get(job.id);
         if (!(await confirm(job, stored))) return;
-        const isRunning = stored !== undefined && isOwn(stored, job) && !hasEnded(stored);
+        const isRunning = stored !== undefined && isOwn(run, stored, job) && !hasEnded(stored);
         added.set(job, { mismatch: starts[first + index]!.mismatch, isRunning });
       };
       await Promise.all(some.map(checkOne));
@@ -86,13 +101,24 @@ export async function add(run: Run, store: RunStore, jobs: readonly NewQueueJob[
   return jobs.map((job) => added.get(job)!);
 }
 
-/** Whether a lost history of its parent has started this run. It must not begin then. */
-export async function isOrphan(run: Run): Promise<boolean> {
-  const { journal, definition, data } = run;
-  const proof = data.parent?.proof;
-  if (proof === undefined || journal.follows.journal > 0) return false;
+/** A lost history of its parent has started or continued this run. */
+export class Orphaned extends Error {}
+
+/** Call this before the first write after a start or a redrive. That write then vouches for the parent's record. */
+export async function checkParent({ journal, definition, data }: Run): Promise<void> {
+  if (data.parent?.proof === undefined) return;
   // The failover may have lost the parent itself.
-  return journal.persist(() => isLost(definition.context, { ...proof, keptUntilMs: Number.POSITIVE_INFINITY }));
+  const proof = { ...data.parent.proof, keptUntilMs: Number.POSITIVE_INFINITY };
+  if (await journal.persist(() => isLost(definition.context, proof))) throw new Orphaned();
+}
+
+/** Returns the release of a child that was reopened during its `delayMs`, and so has been claimed too early. */
+export async function earlyRelease({ journal, definition, data }: Run): Promise<QueueOutcome | undefined> {
+  const dueMs = data.parent?.dueMs;
+  if (dueMs === undefined || data.redrive !== undefined || journal.messages.cancellation !== undefined) return;
+  const delayMs = clampDuration(Math.ceil(dueMs - definition.context.serverClock.now()));
+  if (delayMs <= 0) return;
+  return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows: await journal.suspend() };
 }
 
 /** The parent reopens the run if it makes the call again. */
@@ -112,8 +138,31 @@ export async function revive({ journal }: Run, store: RunStore, job: StoredQueue
 
 const hasEnded = ({ state }: StoredQueueJob): boolean => state === 'completed' || state === 'cancelled';
 
-const isOwn = (stored: StoredQueueJob, job: NewQueueJob): boolean =>
-  stored.data === job.data || (JSON.parse(stored.data) as RunData).token === (JSON.parse(job.data) as RunData).token;
+function isOwn(run: Run, stored: StoredQueueJob, job: NewQueueJob): boolean {
+  if (stored.data === job.data) return true;
+  const { token, parent } = JSON.parse(stored.data) as RunData;
+  // A run without a token gives its children random ones.
+  return run.data.token === undefined ? parent !== undefined : token === (JSON.parse(job.data) as RunData).token;
+}
+
+/** Continues a child that has failed or was cancelled, once for each redrive. Returns whether its state has changed. */
+async function retry(
+  run: Run,
+  store: RunStore,
+  stored: StoredQueueJob | undefined,
+  job: NewQueueJob,
+): Promise<boolean> {
+  if (stored === undefined || !isOwn(run, stored, job)) return false;
+  if (((JSON.parse(stored.data) as RunData).parent?.redrive ?? 0) >= run.data.redrive!.epoch) return false;
+  if (stored.state === 'cancelled') return redriveChild(store, stored, job.data).then(() => true);
+  if (stored.state !== 'running') return false;
+  // A child reports its end before its job finishes.
+  await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
+  const ended = await store.job(job.id);
+  if (ended === undefined || !hasEnded(ended)) return false;
+  await retry(run, store, ended, job);
+  return true;
+}
 
 const verify = ({ journal, definition }: Run, proof: Proof): Promise<boolean> =>
   journal.persist(() => isProven(definition.context, proof));
@@ -121,15 +170,18 @@ const verify = ({ journal, definition }: Run, proof: Proof): Promise<boolean> =>
 const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: string): Promise<boolean> =>
   store.request(() => store.port.reopen(store.queue, { id, before, data, version: JSON.parse(data).version }));
 
-/** Such a child never begins. It ends here, or else as soon as a worker has claimed it. */
+/** Such a child records nothing. It ends here, or else as soon as a worker has claimed it. */
 async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<void> {
+  const { id, redrive } = JSON.parse(stored.data) as RunData;
   if (!hasEnded(stored)) {
     // With the lost proof, this cannot cancel a replacement that another worker has made meanwhile.
-    const { id } = JSON.parse(stored.data) as RunData;
     await store.cancel(job.id, { ...cancelMessage(store.workflow, id, stored.addedAtMs), proof: lost });
     await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
   }
-  await reopen(store, stored, job.data);
+  // One that the lost history has continued has a journal from before. Its epoch stays, because its steps may have
+  // run under those keys in another lost history.
+  if (redrive === undefined) await reopen(store, stored, job.data);
+  else await redriveChild(store, stored, job.data, redrive.epoch);
 }
 
 /** Returns the ids of the children that have sent a result since `from`, and may have been deleted for their age. */

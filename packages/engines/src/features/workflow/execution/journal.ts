@@ -172,13 +172,13 @@ export class Journal {
   }
 
   /** Reads the journal and the inbox. A run that has exceeded its limits is read only in part. */
-  async load(): Promise<void> {
+  async load(beforeRedrive: () => Promise<void>): Promise<void> {
     if (this.#run.data.redrive === undefined)
       return void (await Promise.all([this.#readJournal(false), this.refresh()]));
     this.#stored = [];
     if (!(await this.#readJournal(false))) return;
     const redrive = pendingRedrive(this.#run.data, this.#stored, this.#nowMs);
-    if (redrive !== undefined) await this.append(redrive);
+    if (redrive !== undefined) await beforeRedrive().then(() => this.append(redrive));
     this.continued = continuedJournal(this.#stored);
     this.#stored = undefined;
     this.#apply(this.continued.entries.splice(0));

@@ -32,6 +32,7 @@ test.each<[string, number, WayName]>([
   ['the model finds the order of a redriven run that keeps many outcomes at once', 8114, 'failover'],
   ['a restart needs no replay if a child reports while it copies a signal', 19_839, 'uninterrupted'],
   ['a redriven run learns at once of the end of a child that it does not continue', 1619, 'replayed'],
+  ['a redrive replaces a child that a lost history has started', 6643, 'failover'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });

@@ -103,6 +103,10 @@ export interface Parent extends Partial<Epoch> {
   /** The record that has announced the child, and the length of the parent's inbox then. */
   readonly proof?: Proof | undefined;
   readonly seen?: number | undefined;
+  /** The epoch of the parent's latest redrive when it started or continued the child. */
+  readonly redrive?: number | undefined;
+  /** When the child's `delayMs` ends. A job that is reopened has lost its delay. */
+  readonly dueMs?: number | undefined;
 }
 
 export interface Restart extends Epoch {
@@ -123,8 +127,6 @@ export interface Redrive extends Epoch {
   readonly messages: number;
   /** The call that `fromStep` has named. */
   readonly rewound?: WorkflowCallId | undefined;
-  /** The epoch of the parent's redrive, if that has caused this one. */
-  readonly parentEpoch?: number | undefined;
 }
 
 export interface RunData {
