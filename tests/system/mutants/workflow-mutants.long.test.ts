@@ -16,8 +16,8 @@ console.log(JSON.stringify((await findDisagreement(seedsFrom(input.first, input.
 const MUTANTS = [
   {
     name: 'a receive that has lost a race takes a signal',
-    file: 'engines/dist/features/workflow/execution/call-promises.js',
-    find: 'this.#origin?.setAwaited?.(!wasAwaited);',
+    file: 'engines/dist/features/workflow/execution/promise-link.js',
+    find: 'link.#origin?.setAwaited?.(!wasAwaited);',
     replace: '',
     way: 'uninterrupted',
   },

@@ -166,3 +166,20 @@ test('an input must be declared as it is once stored', () =>
     await mistaken.start('1', { at: () => new Date(0) });
     expect(await mistaken.result('1')).toBe('undefined');
   }));
+
+test('a function that recurses endlessly is stuck, and affects neither the process nor other runs', () =>
+  simulated(async ({ shared }) => {
+    const walk = async (): Promise<unknown> => await Promise.all([0].map(walk));
+    const trees = shared.workflow('trees', async (wf, isCyclic: boolean) => {
+      await wf.step('read', () => {});
+      if (isCyclic) await walk();
+      await Promise.race([(async () => await wf.receive('go'))(), wf.sleep('wait', 10)]);
+      await wf.step('ask', () => trees.signal(wf.id, 'go'));
+      return wf.receive('go');
+    });
+    await trees.start('cyclic', true);
+    await trees.start('finite', false);
+    trees.work();
+    await expect(trees.result('cyclic')).rejects.toThrow('is stuck: the function recurses so deeply');
+    expect(await trees.result('finite')).toBe(true);
+  }));

@@ -13,8 +13,34 @@ const paidLater = async (wf: WorkflowScope): Promise<boolean> => {
   await wf.sleep('ask', 2000);
   return await paid(wf);
 };
+/** It begins to wait before it asks, and awaits the answer only afterwards. */
+async function asking(wf: WorkflowScope, listen: (wf: WorkflowScope) => Promise<unknown>, afterMs?: number) {
+  if (afterMs !== undefined) await wf.sleep('prepare', afterMs);
+  const answer = listen(wf);
+  if (afterMs === undefined) await undefined;
+  await wf.sleep('ask', 6000);
+  return await answer;
+}
+const payment = (wf: WorkflowScope): Promise<unknown> => wf.receive('payment');
 
 test.each<[string, (wf: WorkflowScope) => Promise<unknown>]>([
+  ['a race before it was awaited', (wf) => Promise.race([asking(wf, payment), slowly(wf)])],
+  ['a race before it was called or awaited', (wf) => Promise.race([asking(wf, payment, 2000), slowly(wf)])],
+  ['a race before its async function was awaited', (wf) => Promise.race([asking(wf, paid, 10), slowly(wf)])],
+  [
+    'a race before its then() was awaited',
+    (wf) => Promise.race([asking(wf, () => payment(wf).then(String)), slowly(wf)]),
+  ],
+  [
+    'a race of a generator',
+    (wf) => {
+      function* members(): Generator<Promise<unknown>> {
+        yield payment(wf);
+        yield slowly(wf);
+      }
+      return Promise.race(members());
+    },
+  ],
   ['a race in an async function', (wf) => Promise.race([paid(wf), slowly(wf)])],
   ['a race in deeply nested async functions', (wf) => Promise.race([paidWithin(wf, 10_000), slowly(wf)])],
   ['a race before its async function has called it', (wf) => Promise.race([paidLater(wf), slowly(wf)])],
@@ -146,6 +172,23 @@ test('an async function beside a race, and a loser of wf.race() that cleans up, 
     await pass(5000);
     for (const name of ['note', 'stopped']) await orders.signal('1', name, name);
     expect(await orders.result('1')).toEqual(['note', 'stopped']);
+  }));
+
+test('a receive that is not awaited yet keeps its place, unless its own function has lost a race', () =>
+  simulated(async ({ shared, pass }) => {
+    const votes = shared.workflow('votes', async (wf) => {
+      const first = payment(wf);
+      const loser = asking(wf, payment);
+      const second = payment(wf);
+      await Promise.race([loser, slowly(wf)]);
+      const third = await payment(wf);
+      return [await first, await second, third, await loser];
+    });
+    votes.work();
+    await votes.start('1');
+    await pass(3000);
+    for (const value of [1, 2, 3, 4]) await votes.signal('1', 'payment', value);
+    expect(await votes.result('1')).toEqual([1, 2, 3, 4]);
   }));
 
 test('await and then() continue in the order in which they were used', () =>

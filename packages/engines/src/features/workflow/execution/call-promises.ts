@@ -105,13 +105,27 @@ export function trace(promise: Promise<unknown>, parent: Promise<unknown> | unde
   const awaited = beingWrapped;
   beingWrapped = undefined;
   if (parent === undefined) {
-    if (isPlainPromise(promise)) Object.setPrototypeOf(promise, PROTOTYPE);
+    if (isPlainPromise(promise)) adopt(promise);
     return false;
   }
-  if (awaited === undefined || isNative || awaited === parent) return false;
-  relays.add(promise);
-  linkOf(parent).waitFor(linkOf(awaited));
+  if (isNative || awaited === parent || !isFollowed(parent)) return false;
+  const link = linkOf(parent);
+  if (awaited !== undefined) {
+    relays.add(promise);
+    link.waitFor(linkOf(awaited));
+  }
+  // The promise of an async function precedes what the function makes, unless an earlier microtask has called it.
+  const { made } = PromiseOwner.current!;
+  for (const each of made.splice(made.lastIndexOf(parent) + 1)) {
+    const held = links.get(each);
+    if (held !== undefined) link.hold(held);
+  }
   return true;
+}
+
+function adopt<T>(promise: Promise<T>): Promise<T> {
+  if (PromiseOwner.current?.isTraced) PromiseOwner.current.made.push(promise);
+  return Object.setPrototypeOf(promise, PROTOTYPE);
 }
 
 function register(promise: Promise<unknown>, link: Link): Link {
@@ -122,7 +136,7 @@ function register(promise: Promise<unknown>, link: Link): Link {
 
 function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
   register(promise, link);
-  return Object.setPrototypeOf(promise, PROTOTYPE);
+  return adopt(promise);
 }
 
 /** Follows the promise of a call. Its rejection never counts as unhandled for the process. */
@@ -185,7 +199,13 @@ export function watchCombinators(): () => void {
   const restorers = (['race', 'any', 'all', 'allSettled'] as const).map((name) => {
     const original = Promise[name] as Combinator;
     const wrapper: Combinator = function (iterable) {
-      const members = isCollection(iterable) ? [...iterable] : iterable;
+      let members = iterable;
+      try {
+        if (!Array.isArray(iterable) && (PromiseOwner.current?.isTraced || isCollection(iterable)))
+          members = [...iterable];
+      } catch (error) {
+        return Promise.reject(error);
+      }
       if (isNative || !Array.isArray(members)) return original.call(this, members);
       const combined = combine(() => original.call(this, members), members);
       // Without promise hooks, only a call among the members shows whose race it is.

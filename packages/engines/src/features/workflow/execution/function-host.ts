@@ -134,6 +134,7 @@ export class FunctionHost implements ScopeTarget {
   constructor(env: EngineEnv, check: (task: Task) => void = ignore) {
     this.#env = env;
     this.#check = check;
+    this.#owner.onOverflow = () => this.#break('the function recurses so deeply that it would overflow the stack');
   }
 
   /** The errors of the function's rejected promises that nothing has handled, apart from cancellations. */

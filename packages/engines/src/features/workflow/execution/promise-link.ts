@@ -8,6 +8,9 @@ export interface Origin {
   cancel(): void;
 }
 
+/** A change in the users of a link, or else in whether its holder has lost. */
+type Change = { readonly link: Link } & ({ readonly by: number } | { readonly hasHolderLost: boolean });
+
 /** The place of one promise among the others. */
 export class Link {
   /** Whether it may depend on calls that {@link cancel} does not reach, as the promise of an async function does. */
@@ -21,6 +24,10 @@ export class Link {
   /** The number of `await`s, and of derived promises that are awaited. Undefined until there has been one. */
   #users: number | undefined;
   #isSettled = false;
+  /** The promises that its async function has made and not used yet. They lose a race together with it. */
+  #held: Set<Link> | undefined;
+  #holder: Link | undefined;
+  #hasHolderLost = false;
 
   constructor(sources: readonly Link[], origin?: Origin) {
     this.#sources = sources;
@@ -30,25 +37,26 @@ export class Link {
     for (const source of sources) source.addUsers(1);
   }
 
-  /** A promise that has not been used yet counts as awaited, because that may come later. */
+  /** A promise that has not been used yet counts as awaited while its holder does, because that may come later. */
   get #isAwaited(): boolean {
-    return !this.#isSettled && this.#users !== 0;
+    return !this.#isSettled && (this.#users === undefined ? !this.#hasHolderLost : this.#users !== 0);
   }
 
   get #dependencies(): readonly Link[] {
     return this.#next === undefined ? this.#sources : [...this.#sources, this.#next];
   }
 
-  /** It uses no recursion, because a recursive async function makes a chain of any length. */
   addUsers(count: number): void {
-    const changes: { readonly link: Link; readonly by: number }[] = [{ link: this, by: count }];
-    for (const { link, by } of changes) {
-      const wasAwaited = link.#isAwaited;
-      link.#users = (link.#users ?? 0) + by;
-      if (link.#isAwaited === wasAwaited) continue;
-      link.#origin?.setAwaited?.(!wasAwaited);
-      for (const dependency of link.#dependencies) changes.push({ link: dependency, by: wasAwaited ? -1 : 1 });
-    }
+    this.#leaveHolder();
+    Link.#apply({ link: this, by: count });
+  }
+
+  hold(link: Link): void {
+    if (link.#isSettled || link.#users !== undefined || link.#holder !== undefined) return;
+    link.#holder = this;
+    this.#held ??= new Set();
+    this.#held.add(link);
+    if (!this.#isAwaited) Link.#apply({ link, hasHolderLost: true });
   }
 
   waitFor(next: Link): void {
@@ -61,6 +69,8 @@ export class Link {
     this.#isSettled = true;
     this.#sources = [];
     this.#next = undefined;
+    this.#held = undefined;
+    this.#leaveHolder();
   };
 
   cancel(): void {
@@ -68,5 +78,25 @@ export class Link {
     if (this.#origin !== undefined) this.#next?.addUsers(1);
     this.#origin?.cancel();
     for (const source of this.#sources) source.cancel();
+  }
+
+  #leaveHolder(): void {
+    if (this.#holder !== undefined) this.#holder.#held?.delete(this);
+    this.#holder = undefined;
+  }
+
+  /** It uses no recursion, because a recursive async function makes a chain of any length. */
+  static #apply(first: Change): void {
+    const changes = [first];
+    for (const change of changes) {
+      const { link } = change;
+      const wasAwaited = link.#isAwaited;
+      if ('by' in change) link.#users = (link.#users ?? 0) + change.by;
+      else link.#hasHolderLost = change.hasHolderLost;
+      if (link.#isAwaited === wasAwaited) continue;
+      link.#origin?.setAwaited?.(!wasAwaited);
+      for (const dependency of link.#dependencies) changes.push({ link: dependency, by: wasAwaited ? -1 : 1 });
+      for (const held of link.#held ?? []) changes.push({ link: held, hasHolderLost: wasAwaited });
+    }
   }
 }

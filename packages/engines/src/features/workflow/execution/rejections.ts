@@ -12,6 +12,11 @@
 /** The most that one function keeps. Only the first is reported. */
 const REJECTIONS_MAX = 100;
 
+/** A microtask checks its stack whenever it has made this many promises. */
+const PROMISES_PER_CHECK = 32;
+/** As arguments, these take 128 KiB of the stack. */
+const STACK_RESERVE: readonly undefined[] = /* @__PURE__ */ Array.from({ length: 16_384 });
+
 export interface PromiseJob {
   readonly promise: Promise<unknown>;
 }
@@ -24,6 +29,10 @@ export class PromiseOwner {
   losers = 0;
   /** Whether the awaits of its async functions are followed. That needs promise hooks. */
   isTraced = false;
+  /** If so, the promises that the running microtask has made, until an async function is found to hold them. */
+  made: Promise<unknown>[] = [];
+  /** Called if it is about to overflow the stack. The promises that it then makes are not seen. */
+  onOverflow: (() => void) | undefined;
   readonly #isExpected: (error: unknown) => boolean;
 
   /** @param isExpected Whether an error is not worth reporting. */
@@ -50,6 +59,7 @@ export class PromiseOwner {
       code();
     } finally {
       current = undefined;
+      this.made = [];
     }
   }
 
@@ -64,6 +74,9 @@ const handled = new WeakSet<Promise<unknown>>();
 let current: PromiseOwner | undefined;
 let job: PromiseJob | undefined;
 let isObserving = false;
+/** The number of promises that workflow code has made in this microtask. */
+let created = 0;
+let trace: Tracer;
 let stopHooks: (() => void) | undefined;
 const thrownByCalls = new WeakSet<object>();
 
@@ -95,13 +108,26 @@ export function observe(
 /** Learns of a new promise of a traced function. Returns true if its `parent` is waiting for it, not the reverse. */
 type Tracer = (promise: Promise<unknown>, parent: Promise<unknown> | undefined) => boolean;
 
-const hooksOf = (trace: Tracer): object => ({
+function hasStackLeft(): boolean {
+  try {
+    Reflect.apply(Function.prototype as () => void, undefined, STACK_RESERVE);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** An exception in a hook would end the process, and so would a stack overflow. */
+const HOOKS = {
   init(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
     const owner = current;
     if (owner === undefined || isObserving) return;
     owners.set(promise, owner);
-    // An exception in a hook would end the process.
     if (isPlainPromise(promise)) observe(promise, undefined, (error) => owner.rejected(promise, error));
+    if (++created % PROMISES_PER_CHECK === 0 && !hasStackLeft()) {
+      enable(UNTIL_NEXT_JOB);
+      owner.onOverflow?.();
+    }
     if ((owner.isTraced && trace(promise, parent)) || parent === undefined) return;
     handled.add(parent);
     owner.unhandled.delete(parent);
@@ -109,18 +135,35 @@ const hooksOf = (trace: Tracer): object => ({
   before(promise: Promise<unknown>): void {
     current = owners.get(promise);
     job = current && { promise };
+    created = 0;
   },
   after(): void {
+    if (current?.made.length) current.made = [];
     current = undefined;
     job = undefined;
   },
-});
+};
+
+/** Lets workflow code overflow its stack without a hook on top. */
+const UNTIL_NEXT_JOB = {
+  before(promise: Promise<unknown>): void {
+    enable(HOOKS);
+    HOOKS.before(promise);
+  },
+  after: (): void => HOOKS.after(),
+};
+
+function enable(hooks: object): void {
+  stopHooks?.();
+  const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
+  stopHooks = v8?.promiseHooks?.createHook(hooks) as (() => void) | undefined;
+}
 
 /** Enables the hooks, and returns a function that disables them. They slow down every promise of the process. */
-export function watchPromises(trace: Tracer): () => void {
+export function watchPromises(tracer: Tracer): () => void {
+  trace = tracer;
   try {
-    const v8 = globalThis.process?.getBuiltinModule?.('node:v8');
-    stopHooks = v8?.promiseHooks?.createHook(hooksOf(trace)) as (() => void) | undefined;
+    enable(HOOKS);
   } catch {
     // Bun only declares this API.
   }
