@@ -63,6 +63,33 @@ test('a run does not receive an invalid signal from a sender that lacks the sche
     expect(warnings[0]).toContain('will not receive a signal');
   }));
 
+test.each([
+  ['waits for it', false],
+  ['restarts', true],
+])('an invalid signal stays listed and is reported, and its key stays used, if the run %s', (_, restarts) =>
+  simulated(async ({ shared, warnings, pass }) => {
+    const bills = shared.workflow(
+      'bills',
+      async (wf, isFirst: boolean) => {
+        if (isFirst) return wf.sleep('wait', 2000).then(() => wf.restart(false));
+        return wf.receive('payment', { timeoutMs: 2000 });
+      },
+      { signals: { payment: amount } },
+    );
+    bills.work();
+    await bills.start('b', restarts);
+    await pass(1000);
+    for (const value of ['ten', 10])
+      await shared.admin.workflow('bills').signal('b', 'payment', value, { dedupeKey: 'k' });
+    expect(await bills.result('b')).toBeUndefined();
+    expect((await bills.get('b'))!.signals).toMatchObject([{ name: 'payment', value: 'ten' }]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/will not receive a signal: .*expected a number/),
+      expect.stringContaining("has ended without receiving 1 signal ('payment')"),
+    ]);
+  }),
+);
+
 test('the output of a schema is the same in every replay, and an invalid input of a child makes it stuck', () =>
   simulated(async ({ shared }) => {
     let count = 0;

@@ -91,10 +91,12 @@ export class Messages {
       isObsolete(data, message, position) ||
       isLost(message) ||
       (message.kind === 'result' && (message.epoch ?? 0) !== epochOf(message.call));
-    if (message.kind === 'signal' && !isIgnored && !this.unread.has(message))
+    // The kernel cannot recognise the repeat of a signal that its schema has rejected.
+    const isRepeat = message.kind === 'signal' && this.unread.has(message);
+    if (message.kind === 'signal' && !isIgnored && !isRepeat)
       this.signals.set(position, { ...message, value: undefined });
     this.unread.addMessage(message, isIgnored);
-    if (isIgnored || checked === undefined) return { kind: 'ignored', id: '', atMs: message.atMs };
+    if (isIgnored || isRepeat || checked === undefined) return { kind: 'ignored', id: '', atMs: message.atMs };
     if (checked.kind === 'terminate') throw new Terminated();
     if (checked.kind === 'cancel') {
       this.cancellation ??= checked;
