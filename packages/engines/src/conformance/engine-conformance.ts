@@ -31,6 +31,7 @@ import { workflowFindingCases } from './workflow-finding.ts';
 import { workflowListCases } from './workflow-lists.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
 import { workflowStepCases } from './workflow-steps.ts';
+import { workflowStoppingCases } from './workflow-stopping.ts';
 import { workflowStorageCases } from './workflow-storage.ts';
 import { workflowWithoutCodeCases } from './workflow-without-code.ts';
 import { workflowCases } from './workflows.ts';
@@ -74,6 +75,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
   workflows: [
     ...workflowCases,
     ...workflowRuleCases,
+    ...workflowStoppingCases,
     ...workflowStorageCases,
     ...workflowListCases,
     ...workflowFindingCases,

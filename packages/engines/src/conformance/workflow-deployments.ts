@@ -2,6 +2,7 @@
 import { newJob } from '../features/queue/new-jobs.ts';
 import type { WorkflowScope } from '../features/workflow/scope.ts';
 import { jobIdOf, queueOf } from '../features/workflow/storage/format.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectEqual } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 import { workflowCase } from './workflow-case.ts';
@@ -31,6 +32,27 @@ export const workflowDeploymentCases: readonly EngineCase[] = [
         expectEqual([await next.result('new'), await next.result('earlier')], ['new', 'new'], 'the results');
       }),
   ),
+
+  workflowCase('a run whose version no worker has says so', ({ client, queue, subject, until }) =>
+    withClients(subject, 1, async (other) => {
+      client.shared.workflow(queue.name, async () => {}).work();
+      const next = other.shared.workflow(queue.name, async () => {}, { version: 2 });
+      await next.start('1');
+      // A younger run may only be waiting for a worker that is not listed yet.
+      await sleep(subject.env, 2000);
+      await until('the error', async () => (await next.get('1'))?.error?.includes('no worker has version 2') === true);
+    }),
+  ),
+
+  workflowCase('a queued run of the first format keeps its keys', async ({ client, queue, subject }) => {
+    const job = newJob(subject.env, JSON.stringify({ format: 1, id: '7', version: 1 }), {});
+    await client.shared.backend.queues!.add(queueOf(queue.name), [
+      { ...job, id: jobIdOf(queue.name, '7'), isNamed: true },
+    ]);
+    const orders = client.shared.workflow(queue.name, (wf) => wf.step('charge', ({ key }) => key));
+    orders.work(QUICK);
+    expectEqual(await orders.result('7'), `${queue.name}/7/charge`, 'the key');
+  }),
 
   workflowCase('a stuck run keeps its ordered key', ({ client, queue, subject, until }) =>
     withClients(subject, 1, async (other) => {

@@ -170,6 +170,18 @@ const defectCases: readonly EngineCase[] = [
     await reach(world, reviews, '1', 'stuck');
   }),
 
+  workflowCase('replay() compares how a run has ended', async ({ client, queue }) => {
+    let end = (total: number): unknown => total;
+    const orders = client.shared.workflow(queue.name, async (wf) => end(await wf.step('quote', () => 20)));
+    orders.work(QUICK);
+    await orders.start('1');
+    await orders.result('1');
+    const mismatches = [];
+    for (end of [end, (total: number) => total + 1, () => Promise.reject(new Error('no price'))])
+      mismatches.push((await orders.replay(['1'])).mismatches.length);
+    expectEqual(mismatches, [0, 1, 1], 'the mismatches of the same code, another result and an error');
+  }),
+
   workflowCase('a wait for the key of a grandparent is refused', async (world) => {
     const { client, queue } = world;
     const nest = (wf: WorkflowScope<unknown>, depth: number): Promise<unknown> =>
@@ -212,6 +224,22 @@ const stepCases: readonly EngineCase[] = [
       await client.shared.queue(`workflow/${queue.name}`).purge('completed');
     }
     expectThat(keys.size === 2 && [...keys].every((key) => /^[\da-f]{32}$/.test(key)), `the keys are ${[...keys]}`);
+  }),
+
+  workflowCase('a step runs in the async context of its call', async ({ client, queue }) => {
+    const hooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+    if (hooks === undefined) return;
+    const tenant = new hooks.AsyncLocalStorage<string>();
+    const reports = client.shared.workflow(queue.name, (wf) =>
+      Promise.all(['a', 'b'].map((name) => tenant.run(name, () => wf.step(name, () => tenant.getStore())))),
+    );
+    try {
+      reports.work(QUICK);
+      await reports.start('1');
+      expectEqual(await reports.result('1'), ['a', 'b'], 'the contexts');
+    } finally {
+      tenant.disable();
+    }
   }),
 
   workflowCase('a waiting run frees its slot, and wakes without a replay', async (world) => {

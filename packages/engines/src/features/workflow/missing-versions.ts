@@ -23,7 +23,9 @@ export class MissingVersions {
   /** Sets the `error` of a queued run whose version no worker has. It never rejects. */
   async explain<Run extends WorkflowRunSummary>(workflow: string, run: Run): Promise<Run> {
     const { state, version, startedAt } = run;
-    if (state !== 'queued' || this.#context.serverClock.now() - startedAt.getTime() < AGE_MIN_MS) return run;
+    if (state !== 'queued') return run;
+    await this.#context.serverClock.refresh();
+    if (this.#context.serverClock.now() - startedAt.getTime() < AGE_MIN_MS) return run;
     const workers = await this.#workers();
     const canRun = ({ queue, versions }: QueueWorkerInfo): boolean =>
       queue === queueOf(workflow) && (version === 0 || versions?.includes(version) === true);
