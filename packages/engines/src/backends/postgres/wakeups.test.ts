@@ -4,8 +4,11 @@ import { sleep } from '../../runtime/async/time.ts';
 import { tablesIn } from './schema.ts';
 import { type WakeupOptions, Wakeups } from './wakeups.ts';
 
-/** Returns the times of the notifications for transactions at the given times. */
-const notified = (times: readonly number[]): Promise<number[]> =>
+/** Returns the times of the notifications for calls at the given times. */
+const notified = (
+  times: readonly number[],
+  method: 'notify' | 'notifyAfterTransaction' = 'notifyAfterTransaction',
+): Promise<number[]> =>
   simulated(async (_shared, env) => {
     const [startedAt, sent] = [env.clock.monotonic(), [] as number[]];
     const query = async (): Promise<[]> => {
@@ -13,7 +16,7 @@ const notified = (times: readonly number[]): Promise<number[]> =>
       return [];
     };
     const wakeups = new Wakeups({ env, query, tables: tablesIn(undefined), isPool: true } as unknown as WakeupOptions);
-    await Promise.all(times.map((at) => sleep(env, at).then(() => wakeups.notifyAfterTransaction('topic'))));
+    await Promise.all(times.map((at) => sleep(env, at).then(() => wakeups[method]('topic'))));
     await sleep(env, 1000);
     return sent;
   });
@@ -21,6 +24,16 @@ const notified = (times: readonly number[]): Promise<number[]> =>
 test('a transaction does not wait for the last delay of an earlier one', async () => {
   const later = (await notified([0, 100])).filter((at) => at > 100);
   expect({ count: later.length, isPrompt: later[0]! < 110 }).toEqual({ count: 3, isPrompt: true });
+});
+
+test('calls that are a few milliseconds apart are not delayed, also after a burst', async () => {
+  const times = [...Array.from({ length: 50 }, () => 0), 10, 13, 16, 19];
+  expect((await notified(times, 'notify')).slice(-3)).toEqual([13, 16, 19]);
+});
+
+test('a stream of calls is merged into few notifications', async () => {
+  const times = Array.from({ length: 600 }, (_, index) => index / 2);
+  expect((await notified(times, 'notify')).length).toBeLessThan(40);
 });
 
 test('a steady flow of transactions neither starves nor floods the notifications', async () => {

@@ -18,8 +18,12 @@ import type { Tables } from './schema.ts';
 /** One statement renews all registrations at this interval, and sends an echo. They last three times as long. */
 const REGISTER_MS = ECHO_MS;
 const RETRY_MS = 1000;
-/** The minimum time between two notifications from this process to one topic. */
-const THROTTLE_MS = 10;
+/**
+ * The pause after a notification grows with the number of calls that it has merged. So a caller that waits for each
+ * result is not delayed, and a stream of calls costs few statements.
+ */
+const PAUSE_PER_CALL_MS = 1;
+const PAUSE_MAX_MS = 10;
 /** The commit of the application's transaction cannot be observed, so workers are woken after each of these delays. */
 const AFTER_TRANSACTION_MS: readonly number[] = [5, 40, 200];
 
@@ -39,8 +43,8 @@ const payloadOf = (topic: string): string => `queue/${topic}`;
 
 export class Wakeups {
   readonly #options: WakeupOptions;
-  /** The delays before the notifications that are still to be sent, by their cause and topic. */
-  readonly #pending = new Map<string, number[]>();
+  /** By cause and topic: the delays before the notifications still to be sent, and the calls since the last one. */
+  readonly #pending = new Map<string, { delays: number[]; calls: number }>();
   /** By the same ids: the delay that is running. A new transaction must not wait for the long last one of another. */
   readonly #delays = new Map<string, { readonly until: number; readonly skip: AbortController }>();
   #connected = new AbortController();
@@ -87,7 +91,10 @@ export class Wakeups {
 
   async #send(id: string, topic: string, delays: number[]): Promise<void> {
     const isSending = this.#pending.has(id);
-    this.#pending.set(id, delays);
+    const pending = this.#pending.get(id) ?? { delays, calls: 0 };
+    this.#pending.set(id, pending);
+    pending.delays = delays;
+    pending.calls++;
     const { env, tables } = this.#options;
     const running = this.#delays.get(id);
     if (running !== undefined && running.until > env.clock.monotonic() + delays[0]!) running.skip.abort();
@@ -95,13 +102,15 @@ export class Wakeups {
     const { signal } = this.#connected;
     const statement = `select pg_notify(channel, $2)::text as sent, ${tables.asyncCommit} as durable
 from ${tables.queueListener} where queue = $1 and until > now()`;
-    for (let delayMs = delays.shift(); delayMs !== undefined; delayMs = this.#pending.get(id)!.shift()) {
+    for (let delayMs = delays.shift(); delayMs !== undefined; delayMs = pending.delays.shift()) {
       const isSkipped = delayMs > 0 && !(await this.#delay(id, delayMs, signal));
       if (signal.aborted) break;
       if (isSkipped) continue;
+      const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_PER_CALL_MS * pending.calls);
+      pending.calls = 0;
       // Workers find the jobs by polling if this fails.
       await this.#query(statement, [topic, payloadOf(topic)]).catch(() => {});
-      await sleepUnlessAborted(env, THROTTLE_MS, signal);
+      await sleepUnlessAborted(env, pauseMs, signal);
     }
     this.#pending.delete(id);
   }
