@@ -5,7 +5,7 @@ import { createNodeEnv } from '@quorate/env/node';
 import { Instant } from '@quorate/patterns/base';
 import pg from 'pg';
 import postgresJs3 from 'postgres-3';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PgBouncer, pgbouncerProgram } from './pgbouncer.fixture.ts';
 import { drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresInstallations } from './postgres-server.fixture.ts';
@@ -130,6 +130,27 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
       expect(await planAfter(10)).toContain('Seq Scan');
       stepMs = 600;
       expect(await planAfter(3)).toContain('Index Scan');
+    });
+
+    test('only a batch discards plans because of their age', async () => {
+      const pool = poolOn(server, 1);
+      let now = 0;
+      const clock = { monotonic: () => Instant.of(now), wall: () => env.clock.wall() };
+      const shared = postgres(pool, { schema: 'aging', env: { clock, timers: env.timers, random: env.random } });
+      await shared.prepare();
+      const connection = await pool.connect();
+      const sent = vi.spyOn(connection, 'query');
+      connection.release();
+      const discardsAfter = async (count: number): Promise<number> => {
+        await shared.backend.queues!.get(
+          'q',
+          Array.from({ length: count }, (_, id) => String(id)),
+        );
+        return sent.mock.calls.filter(([text]) => text === 'discard plans').length;
+      };
+      expect(await discardsAfter(50)).toBe(0);
+      now += 1500;
+      expect([await discardsAfter(10), await discardsAfter(50), await discardsAfter(50)]).toEqual([0, 1, 1]);
     });
   });
 

@@ -76,6 +76,29 @@ const failoverCases: readonly EngineCase[] = [
     expectEqual(await lists.read(job!.id, 'journal'), [0, 1], 'the journal');
   }),
 
+  listCase('a read never overlooks an unfinished job of its key', async (worker, lists, { client, queue }) => {
+    if (lists.store.jobsOfKey === undefined) return;
+    const [a, b] = await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    await lists.post([a, b], 1);
+    const other = client.shared.queue(`${queue.name} signals`);
+    const expectOnlyB = async (what: string): Promise<void> => {
+      const reads = [a!, b!].map((id) => ({ id, list: 'inbox', from: 0, keyQueue: other.name }) as const);
+      const { records, withoutKeyJobs = [false, true] } = await lists.store.load(queue.name, reads);
+      expectEqual(
+        [records, withoutKeyJobs],
+        [
+          [['1'], ['1']],
+          [false, true],
+        ],
+        what,
+      );
+    };
+    await other.add('signal', { key: a! });
+    await expectOnlyB('the page while the job waits for its key');
+    await worker.store.maintain(other.name, { keepMs: HOUR_MS, keepDeadMs: HOUR_MS });
+    await expectOnlyB('the page once the job has a slot');
+  }),
+
   listCase('a settlement must follow the journal and the inbox', async (worker, lists, { queue }) => {
     await queue.add('a');
     const [job] = await worker.claim();

@@ -16,6 +16,8 @@ export interface JournalWrite {
    * may be in its place. A store that never loses an acknowledged write need not check it.
    */
   readonly lastRead?: { readonly position: number; readonly record: string } | undefined;
+  /** How many records of the inbox the writer has read. It is a hint: a store may be quicker if there are no more. */
+  readonly inboxSeen?: number | undefined;
   /** Whether the inbox refuses signals from now on. Never set for `appendWithin`. */
   readonly closesInbox?: boolean | undefined;
 }
@@ -103,6 +105,8 @@ export interface JournalRead {
   readonly from: number;
   /** The read is complete after this many records. A store that never loses a write may ignore it. */
   readonly limit?: number | undefined;
+  /** Asks whether this queue has an unfinished job whose ordered key is `id`. See `withoutKeyJobs`. */
+  readonly keyQueue?: string | undefined;
 }
 
 /** The result of {@link JournalStore.load}. */
@@ -111,6 +115,11 @@ export interface JournalPage {
   readonly records: readonly (readonly string[])[];
   /** How many of the first reads have reached the end of their list. If that is not all, the page has a record. */
   readonly complete: number;
+  /**
+   * True for each read whose `keyQueue` had no such job in the snapshot that the records come from. A store with
+   * `jobsOfKey` saves its callers two requests by setting it.
+   */
+  readonly withoutKeyJobs?: readonly boolean[] | undefined;
 }
 
 /**
@@ -153,6 +162,8 @@ export interface JournalStore<Tx = never> extends JobIndex {
   appendOutput(queue: string, writes: readonly OutputWrite[], ttlMs: number): Promise<readonly boolean[]>;
   /** Like `endings`, but yields when the output of a job may have grown. */
   outputs?(queue: string, signal: AbortSignal): AsyncIterable<void>;
+  /** Makes `outputs` yield in every process, because a run has stored a reply. Without it, replies are polled for. */
+  announceReply?(queue: string): Promise<void>;
   /**
    * Makes a completed, cancelled or dead job wait again as `redrive` does, unless its payload has changed. It loses its
    * result and its error, keeps its lists, and its inbox accepts signals again. Returns whether it was changed.

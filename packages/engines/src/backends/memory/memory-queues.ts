@@ -35,6 +35,10 @@ export class MemoryQueues extends ModelQueues {
     return this.transact(query.name, 'read', (model) => model.answer(query));
   }
 
+  async announceReply(queue: string): Promise<void> {
+    this.notifyOutputs(queue);
+  }
+
   async names(): Promise<readonly string[]> {
     return [...this.#tables.keys()];
   }

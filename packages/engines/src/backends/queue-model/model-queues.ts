@@ -145,8 +145,12 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
 
   async appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
     const accepted = await this.write(queue, (model) => writes.map((write) => journals.appendOutput(model, write)));
-    this.#emitted.notify(queue);
+    this.notifyOutputs(queue);
     return accepted;
+  }
+
+  protected notifyOutputs(queue: string): void {
+    this.#emitted.notify(queue);
   }
 
   reopen(queue: string, reopening: JobReopening): Promise<boolean> {

@@ -5,26 +5,20 @@
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { Coalescer } from '../../runtime/async/coalescer.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
-import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
-import { followWakeups } from '../../runtime/async/wakeups.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import type { Values } from '../../runtime/values/values.ts';
+import { Announcements, ReadPacer } from './announcements.ts';
 import { historyIn } from './new-jobs.ts';
 
-/** The polling interval is this fraction of the time waited so far, within the following bounds. */
-const POLL_FRACTION = 0.1;
-const POLL_MIN_MS = 10;
-const POLL_MAX_MS = 500;
-/** A shorter wait is cheaper to poll than to subscribe for. */
-const LISTEN_AFTER_MS = 50;
-/** Announcements are hints that can be lost, so polling continues, this many times slower. */
-const LISTENING_SLOWDOWN = 10;
-const LISTENING_POLL_MIN_MS = 1000;
-/** A busy queue announces all the time. So reads are this far apart for each caller, up to `POLL_MAX_MS`. */
-const ANNOUNCED_GAP_MS = 0.1;
+/** A busy queue announces all the time. So a caller's reads are up to this far apart, and further for each caller. */
+const GAP_MAX_MS = 10;
+const GAP_PER_CALLER_MS = 0.15;
+/** A sandbox loses no announcement. */
+const SKIPPING_FRACTION = 0.1;
 /** A read may take this long even if `waitMaxMs` ends sooner, so that a result that exists is always returned. */
 const READ_MIN_MS = 1000;
 const READ_MAX_MS = 60_000;
@@ -52,19 +46,9 @@ export interface ResultRequest {
 export type Status = Pick<StoredQueueJob, 'state'> & Partial<Pick<StoredQueueJob, 'result' | 'error' | 'options'>>;
 
 interface Waiter {
-  /** Aborting it ends the current pause. */
-  waker: AbortController;
+  readonly pacer: ReadPacer;
   /** Set by a worker of this coordinator. */
   status?: Status | undefined;
-}
-
-/** The callers that wait on one queue. */
-interface Audience {
-  readonly waiters: Set<Waiter>;
-  /** Set once they have subscribed to the store's announcements. */
-  subscription?: AbortController;
-  isListening: boolean;
-  isWaking: boolean;
 }
 
 export const cancellation = (queue: string, id: string): EngineError =>
@@ -83,7 +67,7 @@ export class Results {
   /** The ids for the next read of each queue. */
   readonly #wanted = new Map<string, Set<string>>();
   readonly #byJob = new Map<string, Set<Waiter>>();
-  readonly #byQueue = new Map<string, Audience>();
+  readonly #byQueue = new Map<string, Announcements>();
 
   constructor(context: Context<unknown>) {
     this.#context = context;
@@ -94,24 +78,21 @@ export class Results {
     if (this.#byJob.size === 0) return;
     for (const waiter of this.#byJob.get(id) ?? []) {
       waiter.status = status;
-      waiter.waker.abort();
+      waiter.pacer.wake();
     }
   }
 
   /** Returns the result as JSON text. */
   async wait(request: ResultRequest): Promise<string | undefined> {
-    const { env, shutdown } = this.#context;
     const { queue, id, storedIds = [id], waitMaxMs, signal } = request;
-    const startedAt = env.clock.monotonic();
-    const waitedMs = (): number => env.clock.monotonic() - startedAt;
     const job = `job ${id} of queue ${queue}`;
-    const waiter: Waiter = { waker: new AbortController() };
-    using _ = this.#register(queue, storedIds, waiter);
+    const pacing = { signal, gapMaxMs: GAP_MAX_MS, skippingFraction: SKIPPING_FRACTION };
+    using pacer = new ReadPacer(this.#context, this.#endingsOf(queue), pacing);
+    const waiter: Waiter = { pacer };
+    using _ = this.#register(storedIds, waiter);
     for (;;) {
-      // Renewed before the read, which may miss a completion that happens meanwhile.
-      if (waiter.waker.signal.aborted) waiter.waker = new AbortController();
       let status: Status | 'unknown' | undefined = waiter.status?.state === 'completed' ? waiter.status : undefined;
-      for (const storedId of storedIds) status ??= await this.#read(request, storedId, waitMaxMs - waitedMs());
+      for (const storedId of storedIds) status ??= await this.#read(request, storedId, waitMaxMs - pacer.waitedMs);
       status ??= waiter.status;
       if (status === undefined) throw new EngineError('refused', `${job} does not exist`, { reason: 'not-found' });
       if (status !== 'unknown') {
@@ -120,64 +101,33 @@ export class Results {
         if (status.state === 'dead') throw failure(this.#context.values, job, status);
       }
       const isSkipping = this.#context.sandbox?.isSkipping === true;
-      const leftMs = isSkipping && request.isDefaultWait === true ? Infinity : waitMaxMs - waitedMs();
+      const leftMs = isSkipping && request.isDefaultWait === true ? Infinity : waitMaxMs - pacer.waitedMs;
       if (leftMs <= 0) throw new EngineError('timed-out', `${job} has not finished within ${waitMaxMs} ms`);
-      let pollMs = Math.min(POLL_MAX_MS, Math.max(POLL_MIN_MS, POLL_FRACTION * waitedMs()));
-      if (waitedMs() >= LISTEN_AFTER_MS && this.#listen(queue) && status !== 'unknown')
-        pollMs = Math.max(LISTENING_POLL_MIN_MS, LISTENING_SLOWDOWN * pollMs);
-      // A sandbox loses no announcement, and may be skipping months.
-      if (isSkipping) pollMs = Math.max(pollMs, POLL_FRACTION * waitedMs());
-      await sleepUnlessAborted(env, Math.min(Math.ceil(leftMs), pollMs), waiter.waker.signal, signal, shutdown.closing);
-      if (waiter.status?.state !== 'completed') shutdown.closing.throwIfAborted();
+      await pacer.pause(status !== 'unknown', leftMs);
+      if (waiter.status?.state !== 'completed') this.#context.shutdown.closing.throwIfAborted();
     }
   }
 
-  #register(queue: string, ids: readonly string[], waiter: Waiter): Disposable {
-    const audience = this.#byQueue.get(queue) ?? { waiters: new Set(), isListening: false, isWaking: false };
-    this.#byQueue.set(queue, audience);
-    audience.waiters.add(waiter);
+  #register(ids: readonly string[], waiter: Waiter): Disposable {
     for (const id of ids) this.#byJob.set(id, (this.#byJob.get(id) ?? new Set<Waiter>()).add(waiter));
     return {
       [Symbol.dispose]: () => {
         for (const id of ids)
           if (this.#byJob.get(id)!.delete(waiter) && this.#byJob.get(id)!.size === 0) this.#byJob.delete(id);
-        audience.waiters.delete(waiter);
-        if (audience.waiters.size > 0) return;
-        audience.subscription?.abort();
-        this.#byQueue.delete(queue);
       },
     };
   }
 
-  /** Subscribes for as long as a caller waits on the queue. Returns whether announcements arrive. */
-  #listen(queue: string): boolean {
-    const { env, backend } = this.#context;
-    const audience = this.#byQueue.get(queue)!;
-    if (audience.subscription !== undefined) return audience.isListening;
-    audience.subscription = new AbortController();
-    const { signal } = audience.subscription;
-    const open = (): AsyncIterable<void> | undefined => {
-      audience.isListening = false;
-      return backend.queues?.endings?.(queue, signal);
-    };
-    void followWakeups(env, {
-      open,
-      onWakeup: () => void this.#wakeAll(audience, signal),
-      retryMs: LISTENING_POLL_MIN_MS,
-      signal,
-    });
-    return false;
-  }
-
-  /** Wakes the callers after a short gap, in which further announcements are merged. */
-  async #wakeAll(audience: Audience, signal: AbortSignal): Promise<void> {
-    audience.isListening = true;
-    if (audience.isWaking) return;
-    audience.isWaking = true;
-    const gapMs = Math.min(POLL_MAX_MS, POLL_MIN_MS + ANNOUNCED_GAP_MS * audience.waiters.size);
-    await sleepUnlessAborted(this.#context.env, gapMs, signal);
-    audience.isWaking = false;
-    for (const { waker } of audience.waiters) waker.abort();
+  #endingsOf(queue: string): Announcements {
+    const endings =
+      this.#byQueue.get(queue) ??
+      new Announcements(this.#context, {
+        open: (signal) => this.#context.backend.queues?.endings?.(queue, signal),
+        gapPerListenerMs: GAP_PER_CALLER_MS,
+        onUnused: () => this.#byQueue.delete(queue),
+      });
+    this.#byQueue.set(queue, endings);
+    return endings;
   }
 
   /** Returns `unknown` during an outage. */

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { WorkflowScope } from './scope.ts';
 import { DAY, simulated } from './workflow.fixture.ts';
 
@@ -23,6 +23,26 @@ test('callers in another process get their replies, however often the run restar
     expect(await counters.get('c')).toMatchObject({ restarts: 20, input: 20, signals: [] });
     expect(await backend.records.list('workflow-replies/')).toEqual([]);
   }));
+
+test.each([
+  ['announced', 1, 30],
+  ['lost', 5001, 30],
+])('a caller in another process gets a reply whose hint is %s, with few reads', (hint, delayMaxMs, readsMax) =>
+  simulated(async ({ shared, open, backend, env, pass }) => {
+    if (hint === 'lost') vi.spyOn(backend.queues, 'announceReply').mockRejectedValue(new Error('lost'));
+    const slow = shared.workflow('slow', async (wf) => {
+      const request = await wf.request('ask');
+      await request.reply(await wf.step('think', () => pass(12_345).then(() => env.clock.monotonic())));
+      await wf.sleep('rest', DAY);
+    });
+    slow.work();
+    await slow.start('s');
+    const reads = vi.spyOn(backend.records, 'get');
+    const repliedAt = await open().shared.admin.workflow('slow').request<number>('s', 'ask');
+    expect(env.clock.monotonic() - repliedAt).toBeLessThan(delayMaxMs);
+    expect(reads.mock.calls.filter(([key]) => key.startsWith('workflow-replies/')).length).toBeLessThan(readsMax);
+  }),
+);
 
 test('a repeated dedupeKey gets the first reply, also after restarts, and a clear error once that has expired', () =>
   simulated(async ({ shared, backend, pass }) => {

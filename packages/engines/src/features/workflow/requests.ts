@@ -1,11 +1,11 @@
 /** The caller's side of a request: it sends a signal, and waits for the reply or for the end of the run. */
-import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError, isEngineError, shown } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFrom, checkSignal } from '../../runtime/validation/arguments.ts';
 import type { Reading } from '../../runtime/values/values.ts';
+import { ReadPacer } from '../queue/announcements.ts';
 import type { QueueResultOptions } from '../queue/options.ts';
 import type { WorkflowRequestOptions } from './options.ts';
 import { jobIdOf, type RunData, type Signal } from './storage/format.ts';
@@ -15,11 +15,8 @@ import type { RunStore } from './storage/run-store.ts';
 
 const REQUEST = new Operation('workflow.request');
 
-/** The polling interval is this fraction of the time waited so far, within the following bounds. */
-const POLL_FRACTION = 0.1;
-const POLL_MIN_MS = 10;
-const POLL_MAX_MS = 500;
-/** Replaces that bound while a sandbox skips time, which may be months. */
+/** Each caller reads by itself. So on a busy workflow, announcements cause no more reads than polling would. */
+const GAP_MAX_MS = 500;
 const SKIPPING_FRACTION = 0.01;
 /** Most replies come sooner, so their callers never read the run. */
 const WATCH_AFTER_MS = 50;
@@ -85,38 +82,39 @@ export class Request {
   }
 
   async #wait(replyTo: string): Promise<Reply> {
-    const { env, shutdown } = this.#target.store.context;
+    const { context, replyHints } = this.#target.store;
     const { signal } = this.#options;
-    const startedAt = env.clock.monotonic();
     const done = new AbortController();
-    let waker = new AbortController();
+    using pacer = new ReadPacer(context, replyHints, {
+      signal,
+      gapMaxMs: GAP_MAX_MS,
+      skippingFraction: SKIPPING_FRACTION,
+    });
     let isWatching = false;
     let end: unknown;
-    using _ = this.#replies.listen(this.#jobId, replyTo, () => waker.abort());
+    using _ = this.#replies.listen(this.#jobId, replyTo, () => pacer.wake());
     try {
       for (;;) {
-        if (waker.signal.aborted) waker = new AbortController();
         // The run may reply and end during the read, so only a read that begins after its end is the last.
         const endBefore = end;
         const reply = await this.#read(replyTo).catch((error: unknown) => {
           if (!isTransient(error) || endBefore !== undefined) throw error;
-          return undefined;
+          return 'unknown' as const;
         });
-        if (reply !== undefined) return reply;
+        if (reply !== undefined && reply !== 'unknown') return reply;
         if (endBefore !== undefined) throw endBefore;
-        const waitedMs = env.clock.monotonic() - startedAt;
-        if (!isWatching && waitedMs >= Math.min(WATCH_AFTER_MS, this.#waitMaxMs)) {
+        const { waitedMs } = pacer;
+        const watchInMs = Math.min(WATCH_AFTER_MS, this.#waitMaxMs) - waitedMs;
+        if (!isWatching && watchInMs <= 0) {
           isWatching = true;
           void this.#end(Math.max(0, this.#waitMaxMs - waitedMs), done.signal).then((error) => {
             end = error;
-            waker.abort();
+            pacer.wake();
           });
         }
-        const pollMaxMs = this.#isSkipping ? Math.max(POLL_MAX_MS, SKIPPING_FRACTION * waitedMs) : POLL_MAX_MS;
-        const pollMs = Math.min(pollMaxMs, Math.max(POLL_MIN_MS, POLL_FRACTION * waitedMs));
-        await sleepUnlessAborted(env, pollMs, waker.signal, signal, shutdown.closing);
+        await pacer.pause(reply !== 'unknown', isWatching ? undefined : watchInMs);
         signal?.throwIfAborted();
-        shutdown.closing.throwIfAborted();
+        context.shutdown.closing.throwIfAborted();
       }
     } finally {
       done.abort();

@@ -17,6 +17,13 @@ import { adaptPgPool, leadsToServer, PgSession } from './pg-pool-adapter.ts';
  * an empty table scans all of it, and the server would keep that plan until it next analyses the table.
  */
 const REPLAN_AFTER_MS = 1000;
+/**
+ * Such a plan would scan the table once for each item of a batch. So a batch beyond the first size uses only plans that
+ * are younger than this. Beyond the second size, planning is a small part of the work.
+ */
+const BATCH_PLAN_AGE_MAX_MS = 1000;
+const SMALL_BATCH_MAX = 10;
+const PREPARED_BATCH_MAX = 200;
 
 export interface PreparedQueryOptions {
   readonly env: EngineEnv;
@@ -29,17 +36,34 @@ export interface PreparedQueryOptions {
 type Send<T> = (connection: PostgresClient) => Promise<T>;
 
 /** Returns the query function for frequent statements. Each text stays in the session, so there must be few of them. */
-export function preparedQuery(options: PreparedQueryOptions, route?: Route<PostgresClient>): Query {
+export function preparedQuery(
+  options: PreparedQueryOptions,
+  route?: Route<PostgresClient>,
+  planAgeMaxMs: number = Number.POSITIVE_INFINITY,
+): Query {
   const { env, warnings, client, prepares } = options;
   const pool = prepares === undefined || prepares ? adaptPgPool(client) : undefined;
-  if (pool === undefined)
-    return queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares), ...(route && { route }) });
-  const sessions = new PreparingSessions(env, client, pool, prepares === undefined);
+  if (pool === undefined) {
+    // These plans never expire.
+    const isPrepared = prepares === true && planAgeMaxMs === Number.POSITIVE_INFINITY;
+    return queryOf(client, 'client', { warnings, prepares: () => isPrepared, ...(route && { route }) });
+  }
+  const sessions = new PreparingSessions(env, client, pool, prepares === undefined, planAgeMaxMs);
   return queryOf(client, 'client', {
     warnings,
     prepares: (connection) => sessions.prepares(connection),
     route: (send) => route?.((connection) => sessions.run(connection, send)) ?? sessions.run(client, send),
   });
+}
+
+/** Returns the query function for a frequent statement that looks something up for each of `size` items. */
+export type BatchQuery = (size: number) => Query;
+
+export function batchQuery(options: PreparedQueryOptions, route?: Route<PostgresClient>): BatchQuery {
+  const small = preparedQuery(options, route);
+  const medium = preparedQuery(options, route, BATCH_PLAN_AGE_MAX_MS);
+  const large = queryOf(options.client, 'client', { warnings: options.warnings, ...(route && { route }) });
+  return (size) => (size <= SMALL_BATCH_MAX ? small : size <= PREPARED_BATCH_MAX ? medium : large);
 }
 
 /** Set when a pool has a pooler, or its sessions lose their statements because the application runs `discard all`. */
@@ -53,8 +77,16 @@ class PreparingSessions {
   readonly #pool: PoolAdapter<PostgresClient>;
   /** Undefined if the application has asked for prepared statements, and so vouches for its pooler. */
   readonly #automatic: PoolPrepares | undefined;
+  readonly #planAgeMaxMs: number;
 
-  constructor(env: EngineEnv, client: PostgresClient, pool: PoolAdapter<PostgresClient>, isAutomatic: boolean) {
+  constructor(
+    env: EngineEnv,
+    client: PostgresClient,
+    pool: PoolAdapter<PostgresClient>,
+    isAutomatic: boolean,
+    planAgeMaxMs: number,
+  ) {
+    this.#planAgeMaxMs = planAgeMaxMs;
     this.#env = env;
     this.#client = client;
     this.#pool = pool;
@@ -91,8 +123,10 @@ class PreparingSessions {
     if (automatic !== undefined && !(session.isDirect ?? (await leadsToServer(connection))))
       automatic.isDisabled = true;
     if (!this.prepares(connection)) return send(connection);
-    if (session.plansUsedMs >= REPLAN_AFTER_MS) {
+    session.plansSince ??= clock.monotonic();
+    if (session.plansUsedMs >= REPLAN_AFTER_MS || clock.monotonic() - session.plansSince > this.#planAgeMaxMs) {
       session.plansUsedMs = 0;
+      session.plansSince = clock.monotonic();
       // Some compatible servers lack this command. A broken connection fails the statement too.
       await connection.query('discard plans').catch(() => {});
     }

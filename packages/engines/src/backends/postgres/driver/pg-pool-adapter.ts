@@ -24,6 +24,8 @@ export class PgSession {
   isDirect: boolean | undefined;
   /** How long prepared statements have taken since the session's plans were last discarded. */
   plansUsedMs = 0;
+  /** The monotonic time before which none of its plans was made. */
+  plansSince: number | undefined;
   /** Set while the session listens. `stop` runs before the connection returns to the pool, and returns a statement. */
   listening: { stop(): string } | undefined;
 }

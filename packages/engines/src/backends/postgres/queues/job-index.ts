@@ -12,10 +12,14 @@ const hex = (value: string, digits: number): string => `lpad(to_hex(${value}), $
 
 export const INDEX_POSITION: string = `${hex(`${ADDED_US} / 1000`, 14)} || ${hex(`${ADDED_US} % 1000`, 3)} || ${hex('seq', 14)} || id`;
 
-/** Inserts the terms of the jobs in `source`, which has their `id`, `seq`, `added_at` and `terms`. */
-export const termInsertion = ({ queueList }: Tables, queue: string, source: string): string =>
+/**
+ * Inserts the terms of the jobs in `source`, which has their `id`, `seq`, `added_at` and `terms`.
+ *
+ * @param prefix An expression for the result of `termPrefixOf`.
+ */
+export const termInsertion = ({ queueList }: Tables, prefix: string, source: string): string =>
   `insert into ${queueList} (id, list, position, record)
-  select id, 'term', n, '${termPrefixOf(queue)}' || term || '/' || ${INDEX_POSITION}
+  select id, 'term', n, ${prefix} || term || '/' || ${INDEX_POSITION}
   from ${source}, unnest(string_to_array(terms, ' ')) with ordinality as listed (term, n)`;
 
 function beyond(operator: '<' | '>', position: string | undefined): string {
@@ -56,8 +60,8 @@ export class PostgresJobIndex {
   where id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE} and terms is null and state <> 'expired'
     and (state = 'cancelled') = ${field('isCancelled')}::boolean
   returning id, seq, added_at, terms
-) ${termInsertion(this.#tables, queue, 'indexed')}`;
-    await this.#query(statement, [queue, JSON.stringify(Object.fromEntries(given))]);
+) ${termInsertion(this.#tables, '$3::text', 'indexed')}`;
+    await this.#query(statement, [queue, JSON.stringify(Object.fromEntries(given)), termPrefixOf(queue)]);
   }
 
   /** `$2` is the phase, and `$3` the limit. */

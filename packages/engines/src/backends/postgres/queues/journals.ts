@@ -15,51 +15,62 @@ import type {
 } from '../../../ports/journal-store.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
 import type { Query } from '../client.ts';
+import type { BatchQuery } from '../driver/automatic-prepares.ts';
 import type { Tables } from '../schema.ts';
 import { after, ascii, FENCED, GIVEN, hasRecords, IN_QUEUE, idIn, idleTimeout, limit, NOW } from './fragments.ts';
-import { HAS_SLOT, TURN } from './tables.ts';
+import { listIn } from './rows.ts';
+import { HAS_SLOT, QUEUE_NAME, TURN } from './tables.ts';
 
-const NEEDS_RENEWAL = `crashes > 0 or due_at < ${after('$2')} as renews`;
-const HELD = 'select (select json_object_agg(id, json_build_array(inbox, renews)) from held)::text as held';
+/** JSON text cannot contain this character, so records are passed in one parameter without being escaped. */
+const SEPARATOR = '\u0001';
 
 /** With the name of a queue, the topic on which new records of its outputs are announced. */
 export const OUTPUTS = '\u0001emitted ';
 
 export interface JournalQueries {
-  /** For the application's calls, and for workers. */
-  readonly application: Query;
+  /** For a worker's rare statements. */
   readonly worker: Query;
-  /**
-   * For a worker's statements about one job. A run alone would otherwise spend most of its time waiting for plans. They
-   * use only primary keys, so a plan suits a table of any size once the table has been analysed.
-   */
-  readonly prepared: Query;
+  /** For frequent statements. A run alone would otherwise spend most of its time waiting for plans. */
+  readonly workerBatch: BatchQuery;
+  readonly applicationBatch: BatchQuery;
 }
 
 export class PostgresJournals {
   readonly #tables: Tables;
   readonly #queries: JournalQueries;
+  /** The frequent statements. */
+  readonly #sql: Readonly<Record<'append' | 'appendClosing' | 'post' | 'load', string>>;
 
   constructor(tables: Tables, queries: JournalQueries) {
     this.#tables = tables;
     this.#queries = queries;
+    const held = `select json_agg(json_build_array(id, inbox, renews))::text as held from held`;
+    const closed = `closed as (update ${tables.queueJob} set inbox_closed = true where ${idIn('held where closes')})`;
+    this.#sql = {
+      append: `with ${this.#appending()} ${held}`,
+      appendClosing: `with ${this.#appending()}, ${closed} ${held}`,
+      post: this.#posting(),
+      load: this.#loading(),
+    };
   }
 
   /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
   async append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<(number | undefined)[]> {
-    const { worker, prepared } = this.#queries;
-    const [first] = writes;
-    const [row] = await (writes.length === 1 && !first!.closesInbox
-      ? prepared(`with ${this.#appendingOne(this.#follows(first!))} ${HELD}`, [
-          queue,
-          ttlMs / 2,
-          ...parametersOf(first!),
-        ])
-      : worker(`with ${this.#appendingMany(writes)} ${HELD}`, [queue, ttlMs / 2, checksOf(writes), recordsOf(writes)]));
-    const held: Record<string, [inbox: number, renews: boolean]> = JSON.parse((row?.['held'] as string | null) ?? '{}');
-    const due = writes.filter(({ id }) => held[id]?.[1] === true);
-    if (due.length > 0) await worker(this.#renewing(), [queue, claimsOf(due), ttlMs]);
-    return writes.map(({ id }) => held[id]?.[0]);
+    const statement = writes.some(({ closesInbox }) => closesInbox) ? this.#sql.appendClosing : this.#sql.append;
+    const [row] = await this.#queries.workerBatch(writes.length)(statement, [
+      queue,
+      ttlMs / 2,
+      ...parametersOf(writes),
+    ]);
+    const lengths = new Map<string, number>();
+    const due = new Set<string>();
+    for (const [id, inbox, renews] of listIn<[string, number, boolean]>(row?.['held'])) {
+      lengths.set(id, inbox);
+      if (renews) due.add(id);
+    }
+    if (due.size > 0)
+      await this.#queries.worker(this.#renewing(), [queue, claimsOf(writes.filter(({ id }) => due.has(id))), ttlMs]);
+    return writes.map(({ id }) => lengths.get(id));
   }
 
   /**
@@ -68,13 +79,12 @@ export class PostgresJournals {
    */
   async appendWithin(query: Query, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
     const { queueJob } = this.#tables;
-    const store = async (given: JournalWrite, conditions: readonly string[]): Promise<boolean> => {
-      const statement = `with ${this.#appendingOne(conditions)}, progressed as (
+    const statement = `with ${this.#appending()}, progressed as (
   update ${queueJob} set crashes = 0 where ${idIn('held where renews')}
 ) select id, ${idleTimeout(idleMaxMs)} as timeout from stored`;
-      return (await query(statement, [queue, 0, ...parametersOf(given)])).length > 0;
-    };
-    if (await store(write, this.#follows(write))) return true;
+    const store = async (checksLists: boolean): Promise<boolean> =>
+      (await query(statement, [queue, 0, ...parametersOf([write], checksLists)])).length > 0;
+    if (await store(true)) return true;
     const { id, claimId, position, lastRead } = write;
     const hasSnapshot = `select id from ${queueJob} where id = $1 and claim_id = $2 and state = 'running'
   and current_setting('transaction_isolation') <> 'read committed'`;
@@ -82,49 +92,29 @@ export class PostgresJournals {
     const follows = `select id from ${queueJob} job where id = $1 and ${hasRecords(this.#tables, '$2::int')}
   and ($3::int < 0 or ${this.#hasMessage('$3::int', '$4::text')})`;
     const rows = await this.#queries.worker(follows, [id, position, lastRead?.position ?? -1, lastRead?.record ?? '']);
-    return rows.length > 0 && store({ ...write, lastRead: undefined }, []);
+    return rows.length > 0 && store(false);
   }
 
-  /** The lock keeps the claim from passing to a worker that would read the journal before this commits. */
-  #appending(claims: string, rows: string): string {
+  /**
+   * `$2` is the time within which a claim needs renewal, and `parametersOf` returns the others. The lock keeps the claim
+   * from passing to a worker that would read the journal before this commits.
+   */
+  #appending(): string {
     const { queueJob, queueList } = this.#tables;
     return `held as materialized (
-  select id, inbox, ${NEEDS_RENEWAL} from ${queueJob} job
-  where ${claims} and ${IN_QUEUE} and state = 'running' and not cancelling for no key update
+  select given.id, position, record, closes, inbox, renews from rows from (
+    json_to_recordset($3::text::json) as (id text, claim text, position int, follows int, read_at int, closes boolean),
+    unnest(string_to_array($4::text, chr(1))),
+    unnest(string_to_array($5::text, chr(1)))
+  ) as given (id, claim, position, follows, read_at, closes, record, last_read), lateral (
+    select inbox, crashes > 0 or due_at < ${after('$2')} as renews from ${queueJob} job
+    where job.id = given.id and claim_id = claim and ${IN_QUEUE} and state || '' = 'running' and not cancelling
+      and ${hasRecords(this.#tables, 'follows')} and (read_at is null or ${this.#hasMessage('read_at', 'last_read')})
+    for no key update
+  ) locked
 ), stored as (
-  insert into ${queueList} (id, list, position, record) ${rows} on conflict do nothing returning id
-)`;
-  }
-
-  /** The conditions for the parameters of `parametersOf`. */
-  #follows({ lastRead }: JournalWrite): string[] {
-    const conditions = [hasRecords(this.#tables, '$5::int')];
-    if (lastRead !== undefined) conditions.push(this.#hasMessage('$7::int', '$8::text'));
-    return conditions;
-  }
-
-  #appendingOne(conditions: readonly string[]): string {
-    const claim = ['id = $3 and claim_id = $4', ...conditions].join(' and ');
-    return this.#appending(claim, `select id, 'journal', $5::int, $6::text from held`);
-  }
-
-  #appendingMany(writes: readonly JournalWrite[]): string {
-    const checks = '(select $3::text::jsonb)';
-    const field = (name: string): string => `(${checks} -> job.id ->> '${name}')`;
-    const conditions = [
-      `id = any (array(select jsonb_object_keys(${checks}))) and claim_id = ${field('claimId')}`,
-      hasRecords(this.#tables, `${field('position')}::int`),
-    ];
-    if (writes.some(({ lastRead }) => lastRead !== undefined))
-      conditions.push(`(${field('readAt')} is null or ${this.#hasMessage(`${field('readAt')}::int`, field('read'))})`);
-    const appending = this.#appending(
-      conditions.join(' and '),
-      `select id, 'journal', position, record
-  from json_to_recordset($4::text::json) as given (id text, position int, record text) where id in (select id from held)`,
-    );
-    if (!writes.some(({ closesInbox }) => closesInbox)) return appending;
-    return `${appending}, closed as (
-  update ${this.#tables.queueJob} job set inbox_closed = true where ${idIn('held')} and ${field('closes')}::boolean
+  insert into ${queueList} (id, list, position, record) select id, 'journal', position, record from held
+  on conflict do nothing returning id
 )`;
   }
 
@@ -155,7 +145,7 @@ export class PostgresJournals {
     lateral (select ctid from ${queueList} where id = held.id and list = 'output' and position < first offset 0) old where next = length))
 ) select id, exists (select from ${queueListener} where queue = '${OUTPUTS}' || $1) as awaited from held where next <= length`;
     const checks = writes.map(({ id, claimId, position, dropBefore }) => [id, { claimId, position, dropBefore }]);
-    const rows = await this.#queries.worker(statement, [
+    const rows = await this.#queries.workerBatch(writes.length)(statement, [
       queue,
       JSON.stringify(Object.fromEntries(checks)),
       recordsOf(writes),
@@ -172,11 +162,8 @@ export class PostgresJournals {
   async post(queue: string, writes: readonly InboxWrite[], onWake: () => void): Promise<InboxResult[]> {
     const terms = Object.fromEntries(writes.map(({ id, isUrgent, signals }) => [id, { isUrgent, ...signals }]));
     const records = writes.map(({ id, record }) => ({ id, record: ascii(record) }));
-    const rows = await this.#queries.application(this.#posting(), [
-      queue,
-      JSON.stringify(terms),
-      JSON.stringify(records),
-    ]);
+    const query = this.#queries.applicationBatch(writes.length);
+    const rows = await query(this.#sql.post, [queue, JSON.stringify(terms), JSON.stringify(records)]);
     if (rows.some((row) => row['woken'] === true)) onWake();
     const results = new Map(rows.map((row) => [row['id'], row['result'] as InboxResult]));
     return writes.map(({ id }) => results.get(id) ?? 'ended');
@@ -226,43 +213,62 @@ select id, 'locked', false from ${queueJob} where ${ids} and id not in (select i
   }
 
   async load(reads: readonly JournalRead[]): Promise<JournalPage> {
-    const first = reads.some(({ from }) => from < 0)
-      ? `case when first < 0 then (${this.#lastPosition('wanted.id', 'wanted.list')}) else first end`
-      : 'first';
-    const statement = `select n::text, case when before < ${PAGE_MAX_BYTES} then record end as record from (
-  select n, position, record, sum(octet_length(record)) over (order by n, position) - octet_length(record) as before
-  from rows from (json_to_recordset($1::text::json) as (id text, list text, "from" int, "limit" int)) with ordinality as wanted (id, list, first, most, n),
-    lateral (select position, record from ${this.#tables.queueList}
-      where id = wanted.id and list = wanted.list and position >= ${first} order by position limit (select least(most, ${PAGE_RECORDS_MAX + 1}))) found
-  order by n, position limit ${PAGE_RECORDS_MAX + 1}
+    const rows = await this.#queries.workerBatch(reads.length)(this.#sql.load, [JSON.stringify(reads)]);
+    const withoutKeyJobs = reads.map(() => false);
+    const records: [number, string | undefined][] = [];
+    for (const row of rows) {
+      const n = Number(row['n']);
+      if (n < 0) withoutKeyJobs[-n - 1] = true;
+      else records.push([n - 1, (row['record'] as string | null) ?? undefined]);
+    }
+    return { withoutKeyJobs, ...pageOf(reads, records) };
+  }
+
+  /** Each row has the number of its read. A negative one says that the read's `keyQueue` has no job of that key. */
+  #loading(): string {
+    const { queueJob, queueList } = this.#tables;
+    const keyJobs = (condition: string): string =>
+      `(select true from ${queueJob} where key = wanted.id and ${QUEUE_NAME} = key_queue and ${condition} limit 1)`;
+    return `with wanted as materialized (
+  select * from rows from (json_to_recordset($1::text::json) as (id text, list text, "from" int, "limit" int, "keyQueue" text))
+    with ordinality as given (id, list, first, most, key_queue, n)
+) select n::text, record from (
+  (select n, position, case when sum(octet_length(record)) over (order by n, position) - octet_length(record) < ${PAGE_MAX_BYTES} then record end as record
+  from wanted, lateral (
+    select position, record from ${queueList} where id = wanted.id and list = wanted.list
+      and position >= case when first < 0 then (${this.#lastPosition('wanted.id', 'wanted.list')}) else first end
+    order by position limit (select least(most, ${PAGE_RECORDS_MAX + 1}))) found
+  order by n, position limit ${PAGE_RECORDS_MAX + 1})
+  union all select -n, 0, null from wanted
+  where case when key_queue is not null then coalesce(${keyJobs(HAS_SLOT)}, ${keyJobs(`state = 'waiting-key'`)}) is null end
 ) page order by page.n, position`;
-    const isOneJob = reads.every(({ id }) => id === reads[0]!.id);
-    const rows = await this.#queries[isOneJob ? 'prepared' : 'worker'](statement, [JSON.stringify(reads)]);
-    return pageOf(
-      reads,
-      rows.map((row) => [Number(row['n']) - 1, (row['record'] as string | null) ?? undefined]),
-    );
   }
 }
 
-const parametersOf = ({ id, claimId, position, record, lastRead }: JournalWrite): unknown[] => [
-  id,
-  claimId,
-  position,
-  ascii(record),
-  ...(lastRead === undefined ? [] : [lastRead.position, lastRead.record]),
-];
-
-function checksOf(writes: readonly JournalWrite[]): string {
-  const checks = writes.map(({ id, claimId, position, lastRead, closesInbox }) => [
+/**
+ * Jobs are locked in the order of their ids, as by other statements.
+ *
+ * @param checksLists False if the lists are known to have what the writes follow.
+ */
+function parametersOf(writes: readonly JournalWrite[], checksLists: boolean = true): string[] {
+  const sorted = writes.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const checks = sorted.map(({ id, claimId, position, lastRead, closesInbox }) => ({
     id,
-    { claimId, position, readAt: lastRead?.position, read: lastRead?.record, closes: closesInbox },
-  ]);
-  return JSON.stringify(Object.fromEntries(checks));
+    claim: claimId,
+    position,
+    follows: checksLists ? position : 0,
+    read_at: checksLists ? lastRead?.position : undefined,
+    closes: closesInbox,
+  }));
+  return [
+    JSON.stringify(checks),
+    sorted.map(({ record }) => ascii(record)).join(SEPARATOR),
+    sorted.map(({ lastRead }) => lastRead?.record ?? '').join(SEPARATOR),
+  ];
 }
 
 const claimsOf = (writes: readonly JournalWrite[]): string =>
   `{${writes.map(({ id, claimId }) => `"${id}":{"claimId":"${claimId}"}`)}}`;
 
-const recordsOf = (writes: readonly (JournalWrite | OutputWrite)[]): string =>
+const recordsOf = (writes: readonly OutputWrite[]): string =>
   JSON.stringify(writes.map(({ id, position, record }) => ({ id, position, record: ascii(record) })));

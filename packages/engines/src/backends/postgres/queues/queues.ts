@@ -33,13 +33,14 @@ import type {
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
+import { termPrefixOf } from '../../sql/job-index.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { termsText } from '../../support/job-index.ts';
 import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
-import { preparedQuery } from '../driver/automatic-prepares.ts';
+import { type BatchQuery, batchQuery } from '../driver/automatic-prepares.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
@@ -68,11 +69,6 @@ export interface PostgresQueueOptions {
 /** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
-/**
- * An exchange with more settlements is planned for the table's current size. A plan that was cached for a small table
- * would scan the whole table for each key.
- */
-const PREPARED_SETTLEMENTS_MAX = 10;
 const KEYED_QUEUES_MAX = 1000;
 
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
@@ -95,9 +91,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #query: Query;
   /** For workers. These can use the reserved connection. */
   readonly #workerQuery: Query;
-  /** Like these two, for short statements, which take longer to plan than to run. */
-  readonly #preparedQuery: Query;
-  readonly #preparedWorkerQuery: Query;
+  /** Like these two, for frequent statements, which take as long to plan as to run. */
+  readonly #batchQuery: BatchQuery;
+  readonly #workerBatchQuery: BatchQuery;
   readonly #renewalQuery: Query;
   /** The queues from which this process has claimed a job with a key. The others get a simpler statement. */
   readonly #keyed = new LruMap<true>(KEYED_QUEUES_MAX);
@@ -115,11 +111,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
-    const prepared = preparedQuery({ env, warnings, client, prepares }, connection.route('other'));
-    this.#journals = new PostgresJournals(tables, { application: this.#query, worker: this.#workerQuery, prepared });
+    this.#batchQuery = batchQuery({ env, warnings, client, prepares });
+    this.#workerBatchQuery = batchQuery({ env, warnings, client, prepares }, connection.route('other'));
     this.#index = new PostgresJobIndex(tables, this.#query);
-    this.#preparedWorkerQuery = prepared;
-    this.#preparedQuery = preparedQuery({ env, warnings, client, prepares });
+    this.#journals = new PostgresJournals(tables, {
+      worker: this.#workerQuery,
+      workerBatch: this.#workerBatchQuery,
+      applicationBatch: this.#batchQuery,
+    });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
     this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = queryOf(client, 'client', { warnings, route: connection.route('renewal') });
@@ -148,7 +147,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   #insert(jobs: readonly NewQueueJob[], insertion: Parameters<Query>): ReturnType<Query> {
     // Without duplicates to look for, the statement reads no table, so its plan suits any size.
-    const query = jobs.some(mayCollide) ? this.#query : this.#preparedQuery;
+    const query = this.#batchQuery(jobs.some(mayCollide) ? jobs.length : 0);
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
       query(...insertion).catch((error: unknown) => (isLockTimeout(error) ? 'locked' : Promise.reject(error))),
     );
@@ -176,13 +175,15 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       terms: termsText(job.terms),
     }));
     const timeoutMs = jobs.length === 1 ? LOCK_TIMEOUT_MS : BATCH_LOCK_TIMEOUT_MS;
+    const isIndexed = jobs.some(({ terms }) => terms !== undefined);
     const statement = this.#sql.add({
       mayCollide: jobs.some(mayCollide),
       replacesCancelled: jobs.some((job) => job.replacesCancelled),
       lockTimeoutMs: isWithin ? undefined : timeoutMs,
-      indexedQueue: jobs.some(({ terms }) => terms !== undefined) ? queue : undefined,
+      isIndexed,
     });
-    return [statement, [queue, JSON.stringify(rows), `[${sorted.map(({ job }) => job.data)}]`]];
+    const payloads = `[${sorted.map(({ job }) => job.data)}]`;
+    return [statement, [queue, JSON.stringify(rows), payloads, ...(isIndexed ? [termPrefixOf(queue)] : [])]];
   }
 
   async exchange(
@@ -212,13 +213,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       passesSlots: settling !== 'none' && claim !== undefined && this.#keyed.get(queue) === true,
       floors,
     });
-    const isShort = floors === undefined && settlements.length <= PREPARED_SETTLEMENTS_MAX;
+    const query = floors === undefined ? this.#workerBatchQuery(settlements.length) : this.#workerQuery;
     const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
-    const [row = {}] = await (isShort ? this.#preparedWorkerQuery : this.#workerQuery)(statement, [
-      queue,
-      given,
-      ...(wanted ?? []),
-    ]);
+    const [row = {}] = await query(statement, [queue, given, ...(wanted ?? [])]);
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
     if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
@@ -295,6 +292,10 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
     return this.#journals.appendOutput(queue, writes, () => this.#wakeups.notify(OUTPUTS + queue));
+  }
+
+  async announceReply(queue: string): Promise<void> {
+    this.#wakeups.notify(OUTPUTS + queue);
   }
 
   async reopen(queue: string, { id, before, data, version }: JobReopening): Promise<boolean> {
@@ -376,7 +377,11 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   async get(queue: string, ids: readonly string[], valueMaxBytes?: number): Promise<readonly StoredQueueJob[]> {
-    const [row] = await this.#query(this.#reading.get(valueMaxBytes), [queue, JSON.stringify(ids)]);
+    const [row] = await this.#batchQuery(ids.length)(this.#reading.get(), [
+      queue,
+      JSON.stringify(ids),
+      valueMaxBytes ?? null,
+    ]);
     return listIn<StoredRow>(row?.['jobs']).map(storedOf);
   }
 

@@ -7,7 +7,7 @@ import { asJson, epochMs, IDS, IN_QUEUE, inState, lengthOf, limit, NOW } from '.
 import { INDEX_POSITION } from './job-index.ts';
 import { HAS_SLOT, PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
 
-const exceeds = (valueMaxBytes: number | undefined): string =>
+const exceeds = (valueMaxBytes: number | string | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
 
 /** Needs the column `abridged`. */
@@ -43,8 +43,10 @@ export class ReadingStatements {
     this.#tables = tables;
   }
 
-  get(valueMaxBytes: number | undefined): string {
-    const found = `select *, ${exceeds(valueMaxBytes)} as abridged from ${this.#tables.queueJob} where ${IDS} and state <> 'expired' offset 0`;
+  /** `$2` lists the ids, and `$3` is the size beyond which values are left out, or null. */
+  get(): string {
+    const found = `select *, $3::bigint is not null and ${exceeds('$3::bigint')} as abridged
+  from ${this.#tables.queueJob} where ${IDS} and state <> 'expired' offset 0`;
     return `select ${asJson(`(select ${STORED} from (${found}) found)`)} as jobs`;
   }
 

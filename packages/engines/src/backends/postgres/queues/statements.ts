@@ -52,8 +52,8 @@ export interface AddShape {
   readonly replacesCancelled: boolean;
   /** How long to wait for a row lock. Undefined in a transaction of the application. */
   readonly lockTimeoutMs: number | undefined;
-  /** The name of the queue, if a job has terms. */
-  readonly indexedQueue: string | undefined;
+  /** Whether a job has terms. `$4` is then their prefix. */
+  readonly isIndexed: boolean;
 }
 
 export class QueueStatements {
@@ -77,7 +77,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. The lock of a plain
    * duplicate is shared, and blocks no other `add`.
    */
-  add({ mayCollide, replacesCancelled, lockTimeoutMs, indexedQueue }: AddShape): string {
+  add({ mayCollide, replacesCancelled, lockTimeoutMs, isIndexed }: AddShape): string {
     const job = this.#tables.queueJob;
     const ifReplaced = (column: string, value: string): string =>
       `${column} = case when excluded.id in (select id from given where replaces) then ${value} else twin.${column} end`;
@@ -110,7 +110,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true, terms
   from given ${onConflict}
   ${CHANGED}, dedupe_key, named, seq, added_at, terms
-), ${indexedQueue === undefined ? '' : `indexed as (${termInsertion(this.#tables, indexedQueue, 'added')}),`} ${hintsFor(this.#tables, 'added')}
+), ${isIndexed ? `indexed as (${termInsertion(this.#tables, '$4::text', 'added')}),` : ''} ${hintsFor(this.#tables, 'added')}
 select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept,
   ${mayCollide ? '(select json_agg(id) from added where named)::text' : 'null'} as named,
   ${replacesCancelled ? IS_STOPPING : 'false'} as stopping`;

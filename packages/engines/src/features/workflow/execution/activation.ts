@@ -426,7 +426,7 @@ export class Activation implements StepRun, ParentRun {
     const { parent } = this.data;
     if (parent !== undefined) await this.#children.report(parent, finished.outcome, this.#worker.keepMs);
     warnOfLeftovers(this, this.#host);
-    return { ...finishedOutcome(this, finished), follows: { ...follows, ...this.journal.follows } };
+    return { follows: { ...follows, ...this.journal.follows }, ...finishedOutcome(this, finished) };
   }
 
   /**

@@ -33,7 +33,7 @@ import {
 } from '../storage/format.ts';
 import { digestOf, isLost } from '../storage/proofs.ts';
 import { itemsIn, itemText, RECORD_LENGTH } from '../storage/records.ts';
-import { Replies, type Reply } from '../storage/replies.ts';
+import type { Reply } from '../storage/replies.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { relayCommitted } from '../storage/signal-relay.ts';
 import { ListState } from './list-state.ts';
@@ -119,6 +119,8 @@ export class Journal {
   #proven: number;
   /** Whether this worker has closed the inbox to signals. */
   #isClosed = false;
+  /** Whether no signal of a transaction was on its way when the inbox was last read. */
+  #wasAllRelayed = false;
   #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
   #reading: Promise<boolean> | undefined;
   /** Settles when all writes so far have. After a failure, all later ones fail too. */
@@ -193,7 +195,7 @@ export class Journal {
   /** Stores the reply to a request, unless it has one. */
   reply(replyTo: string, reply: Reply): Promise<void> {
     const { store, jobId } = this.#run;
-    return this.persist(() => store.request(() => store.context.state(Replies).put(jobId, replyTo, reply)));
+    return this.persist(() => store.reply(jobId, replyTo, reply));
   }
 
   /** Names the last record, for a write to a parent or a child. Undefined if the backend loses no writes. */
@@ -235,7 +237,7 @@ export class Journal {
     };
     let isComplete = await this.#read('inbox', this.seen > this.#proven, take);
     // A signal that was committed before these messages were sent may still be on its way.
-    if (isComplete && latestMs > Number.NEGATIVE_INFINITY && this.#run.store.acceptsTransactions) {
+    if (isComplete && latestMs > Number.NEGATIVE_INFINITY && !this.#wasAllRelayed) {
       await this.#relayCommitted(latestMs);
       this.isStale = false;
       isComplete = await this.#read('inbox', true, take);
@@ -356,7 +358,7 @@ export class Journal {
     if (this.#open?.record === record) this.#open = undefined;
     const { store, ttlMs } = this.#run;
     if (record.timeout !== undefined && store.acceptsTransactions) await this.#checkTimeout(record.timeout);
-    const write = { ...this.#writeOf(`[${record.texts}]`), closesInbox: record.closesInbox || undefined };
+    const write = this.#writeOf(`[${record.texts}]`, record.closesInbox || undefined);
     await this.#send(() => store.append(write, ttlMs), write);
     this.#written(write);
   }
@@ -388,10 +390,10 @@ export class Journal {
     await this.#readJournal(false);
   }
 
-  #writeOf(record: string): JournalWrite {
+  #writeOf(record: string, closesInbox?: true): JournalWrite {
     const { jobId: id, claimId } = this.#run;
     const lastRead = this.seen > this.#proven ? { position: this.seen - 1, record: this.#inbox.last! } : undefined;
-    return { id, claimId, position: this.#journal.length, record, lastRead };
+    return { id, claimId, position: this.#journal.length, record, lastRead, inboxSeen: this.seen, closesInbox };
   }
 
   async #send(append: () => Promise<number | undefined>, { record }: JournalWrite): Promise<void> {
@@ -459,11 +461,15 @@ export class Journal {
   async #read(list: JournalRead['list'], isChecked: boolean, take: (record: string) => unknown): Promise<boolean> {
     const { store, jobId: id } = this.#run;
     const state = list === 'journal' ? this.#journal : this.#inbox;
+    const keyQueue = list === 'inbox' && store.acceptsTransactions ? store.signalQueue.name : undefined;
     // A failover between two pages would otherwise join two different lists.
     for (let checks = isChecked; ; checks = true) {
       const overlap = checks && state.last !== undefined ? 1 : 0;
       const from = state.length - overlap;
-      const { records, isComplete } = await this.persist(() => store.read({ id, list, from }));
+      const { records, isComplete, isWithoutKeyJobs } = await this.persist(() =>
+        store.read({ id, list, from, keyQueue }),
+      );
+      if (list === 'inbox') this.#wasAllRelayed = keyQueue === undefined || isWithoutKeyJobs;
       if (overlap > 0 && !state.endsWith(records[0])) throw new Diverged();
       if (list === 'inbox') await this.lostSenders.check(records.slice(overlap), this.#reading);
       for (const record of records.slice(overlap)) await take(record);

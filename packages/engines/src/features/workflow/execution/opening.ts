@@ -4,7 +4,6 @@ import { validated } from '../../queue/schema.ts';
 import { deadlineError } from '../deadline.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { storable } from '../storage/format.ts';
-import { Replies } from '../storage/replies.ts';
 import type { FunctionHost } from './function-host.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
 import { seedOf } from './random.ts';
@@ -18,7 +17,7 @@ export async function startFunction(
   const { format, id, deadline } = data;
   if (deadline !== undefined) host.kernel.setDeadline(deadline.atMs, deadlineError(name, id, deadline.ms));
   host.nowMs = () => Math.floor(context.serverClock.now());
-  host.sendReply = (replyTo, reply) => store.request(() => context.state(Replies).put(jobId, replyTo, reply));
+  host.sendReply = (replyTo, reply) => store.reply(jobId, replyTo, reply);
   host.pauses = whenFailed === 'stuck';
   let { input } = context.values.unpack(data, ['input']);
   // The schema belongs to the current version. Its output is recorded, so that it need not be the same twice.

@@ -222,10 +222,15 @@ export class StepAttempt implements HandlerRun {
     const { call, attempt, result } = this.#request;
     const { data } = this.#run;
     const signal = (): AbortSignal => this.#signal;
-    const key = stepKeyOf(this.name, data, call, this.#epoch);
+    const epoch = this.#epoch;
+    // A hash costs more than a trivial step, and most steps never read their key.
+    let hashed: string | undefined;
+    const key = (): string => (hashed ??= stepKeyOf(this.name, data, call, epoch));
     return {
       attempt,
-      key,
+      get key() {
+        return key();
+      },
       emit: call.type === 'step' ? this.#emitter(key) : undefined,
       ...(this.#isCompensation && { undoes: this.#undone, result: storable('the result', result) }),
       get signal() {
@@ -234,12 +239,12 @@ export class StepAttempt implements HandlerRun {
     };
   }
 
-  #emitter(key: string): (value: unknown) => void {
+  #emitter(key: () => string): (value: unknown) => void {
     let emit: ((value: unknown) => void) | undefined;
     return (value) => {
       if (this.#hasEnded || this.#run.isOver) return;
       this.#hasEmitted = true;
-      emit ??= this.#run.output.open({ call: this.#request.call, key, attempt: this.#request.attempt });
+      emit ??= this.#run.output.open({ call: this.#request.call, key: key(), attempt: this.#request.attempt });
       emit(value);
     };
   }
@@ -331,10 +336,10 @@ export class StepAttempt implements HandlerRun {
     const { env, serverClock } = this.#run.definition.context;
     const tookMs = Math.round(env.clock.monotonic() - this.#startedAt);
     const entry = {
-      ...event,
       call: this.#request.call,
       atMs: Math.floor(serverClock.now()),
       tookMs,
+      ...event,
       ...(this.#task.isCleanup && { isCleanup: true as const }),
     };
     return this.#run.progress.stepReports > this.#reportsBefore ? { ...entry, hasReported: true } : entry;

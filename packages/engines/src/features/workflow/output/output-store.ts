@@ -3,15 +3,12 @@ import { Batcher } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { OutputWrite } from '../../../ports/journal-store.ts';
 import type { QueueJobState } from '../../../ports/queue-store.ts';
-import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
-import { followWakeups } from '../../../runtime/async/wakeups.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
+import { Announcements } from '../../queue/announcements.ts';
 import { BATCH } from '../storage/records.ts';
 import type { Records, RunStore } from '../storage/run-store.ts';
 
 const JOBS_PER_READ = 100;
-const RESUBSCRIBE_MS = 1000;
-/** An announcement does not name its run, so all readers read. Each adds this much to the pause between two rounds. */
 const GAP_PER_READER_MS = 0.05;
 
 type TimedWrite = OutputWrite & { readonly ttlMs: number };
@@ -34,13 +31,20 @@ export class OutputStore {
   readonly #readers = new Map<() => void, string>();
   /** By their time. With a timer each, the readers would not poll in the same tick. */
   readonly #alarms = new Map<number, { readonly callbacks: Set<() => void>; readonly timer: Disposable }>();
-  #subscription: AbortController | undefined;
-  #isListening = false;
-  #isAnnounced = false;
-  #isWaking = false;
+  readonly #outputs: Announcements;
+  readonly #endings: Announcements;
 
   constructor(runs: RunStore) {
     this.#runs = runs;
+    const { context, port, queue } = runs;
+    this.#outputs = new Announcements(context, {
+      open: (signal) => port.outputs?.(queue, signal),
+      gapPerListenerMs: GAP_PER_READER_MS,
+    });
+    this.#endings = new Announcements(context, {
+      open: (signal) => (context.backend.isInProcess === true ? port.endings?.(queue, signal) : undefined),
+      gapPerListenerMs: GAP_PER_READER_MS,
+    });
     const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
     this.#states = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readStates(ids) });
@@ -50,7 +54,7 @@ export class OutputStore {
 
   /** Whether the store announces new output. Readers poll less often then. */
   get isListening(): boolean {
-    return this.#isListening;
+    return this.#outputs.isListening;
   }
 
   /** Returns false if the claim has ended, or the record before it is missing. */
@@ -71,13 +75,18 @@ export class OutputStore {
   /** Calls `onChange` when the output of a job may have grown. */
   watch(id: string, onChange: () => void): Disposable {
     this.#readers.set(onChange, id);
-    this.#subscription ??= this.#subscribe();
+    const outputs = this.#outputs.watch(onChange);
+    const endings = this.#endings.watch(() => {
+      this.endings++;
+      onChange();
+    });
+    this.#outputs.subscribe();
+    this.#endings.subscribe();
     return {
       [Symbol.dispose]: () => {
-        if (!this.#readers.delete(onChange) || this.#readers.size > 0) return;
-        this.#subscription?.abort();
-        this.#subscription = undefined;
-        this.#isListening = false;
+        this.#readers.delete(onChange);
+        outputs[Symbol.dispose]();
+        endings[Symbol.dispose]();
       },
     };
   }
@@ -102,45 +111,6 @@ export class OutputStore {
     };
   }
 
-  #subscribe(): AbortController {
-    const { context, port, queue } = this.#runs;
-    const subscription = new AbortController();
-    const { signal } = subscription;
-    const open = (): AsyncIterable<void> | undefined => {
-      this.#isListening = false;
-      return port.outputs?.(queue, signal);
-    };
-    void followWakeups(context.env, { open, onWakeup: () => void this.#wakeAll(), retryMs: RESUBSCRIBE_MS, signal });
-    if (context.backend.isInProcess === true) {
-      const onWakeup = (): void => {
-        this.endings++;
-        void this.#wakeAll();
-      };
-      void followWakeups(context.env, {
-        open: () => port.endings?.(queue, signal),
-        onWakeup,
-        retryMs: RESUBSCRIBE_MS,
-        signal,
-      });
-    }
-    return subscription;
-  }
-
-  async #wakeAll(): Promise<void> {
-    const { env, shutdown } = this.#runs.context;
-    this.#isListening = this.#readers.size > 0;
-    this.#isAnnounced = true;
-    if (this.#isWaking) return;
-    this.#isWaking = true;
-    while (this.#isAnnounced) {
-      this.#isAnnounced = false;
-      for (const onChange of this.#readers.keys()) onChange();
-      const gapMs = Math.floor(GAP_PER_READER_MS * this.#readers.size);
-      if (gapMs > 0) await sleepUnlessAborted(env, gapMs, shutdown.closing);
-    }
-    this.#isWaking = false;
-  }
-
   async #append(writes: readonly TimedWrite[]): Promise<boolean[]> {
     const runs = this.#runs;
     // A run that this process has lost and claimed again may have two writes here, which must not share a request.
@@ -149,7 +119,7 @@ export class OutputStore {
     const first = count < 0 ? writes : writes.slice(0, count);
     const ttlMs = Math.max(...first.map((write) => write.ttlMs));
     const results = await runs.request(() => runs.port.appendOutput(runs.queue, first, ttlMs));
-    if (!this.#isListening) for (const [onChange, id] of this.#readers) if (ids.has(id)) onChange();
+    if (!this.isListening) for (const [onChange, id] of this.#readers) if (ids.has(id)) onChange();
     return count < 0 ? [...results] : [...results, ...(await this.#append(writes.slice(count)))];
   }
 

@@ -181,14 +181,12 @@ export function runJob(
     ...(isOrdered && { isOrdered }),
   };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
-  const job = newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax });
-  return {
-    ...job,
+  return Object.assign(newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax }), {
     id: jobIdOf(workflow, run.id),
     isNamed: true,
     version: run.version || undefined,
     terms: termsOf(data, key),
-  };
+  });
 }
 
 /**

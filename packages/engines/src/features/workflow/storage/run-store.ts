@@ -12,6 +12,7 @@ import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
+import { Announcements } from '../../queue/announcements.ts';
 import { Companions } from '../../queue/companions.ts';
 import { Queue } from '../../queue/queue.ts';
 import { syncStoresOf } from '../../transactions/sync-stores.ts';
@@ -40,6 +41,7 @@ import { isObsolete, isStrayCopy, listStartsOf, wasReceived } from './generation
 import { InboxWriter, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
 import { BATCH, itemsIn, itemText } from './records.ts';
+import { Replies, type Reply } from './replies.ts';
 import { UnreadSignals } from './unread-signals.ts';
 
 const JOBS_PER_READ = 100;
@@ -47,6 +49,7 @@ const JOBS_PER_READ = 100;
 const BATCHED_VALUE_MAX_BYTES = 2 ** 16;
 const SEND_ATTEMPTS = 3;
 const STORES_MAX = 1000;
+const GAP_PER_REQUEST_MS = 0.05;
 
 export type Port = QueueStore<unknown> & JournalStore<unknown>;
 
@@ -60,6 +63,8 @@ function portOf({ backend }: Context<unknown>): Port {
 export interface Records {
   readonly records: readonly string[];
   readonly isComplete: boolean;
+  /** Whether the read's `keyQueue` is known to have had no job of this run. */
+  readonly isWithoutKeyJobs: boolean;
 }
 
 /** The payload of a job of the signal queue. `id` is that of the run. */
@@ -92,6 +97,8 @@ export class RunStore {
   readonly jobQueue: Queue<unknown, unknown, unknown>;
   readonly signalQueue: Queue<RelayedSignal, void, unknown>;
   readonly receipts: Receipts = new Receipts((id, from) => this.records(id, 'inbox', from));
+  /** Calls its listeners when a run may have replied to a request. */
+  readonly replyHints: Announcements;
   readonly #deadlineQueue: Queue<unknown, unknown, unknown>;
   readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
   readonly #reads: Batcher<JournalRead, Records>;
@@ -107,6 +114,10 @@ export class RunStore {
     this.jobQueue = new Queue(context, this.queue, { timeoutMs });
     this.signalQueue = new Queue(context, signalQueueOf(workflow), { timeoutMs });
     this.#deadlineQueue = new Queue(context, deadlineQueueOf(workflow), { timeoutMs });
+    this.replyHints = new Announcements(context, {
+      open: (signal) => this.port.announceReply && this.port.outputs?.(this.queue, signal),
+      gapPerListenerMs: GAP_PER_REQUEST_MS,
+    });
     // With two in flight, the server commits one batch while this process prepares the next.
     const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
@@ -164,12 +175,19 @@ export class RunStore {
    * Returns the length of the inbox, or undefined if the claim has ended or the write does not follow what is stored.
    */
   append(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
-    return this.#appends.add({ ...write, ttlMs }, write.record.length + (write.lastRead?.record.length ?? 0));
+    return this.#appends.add({ ttlMs, ...write }, write.record.length + (write.lastRead?.record.length ?? 0));
   }
 
   /** Like `append`, for a write that may have to wait for a transaction. No other run waits with it. */
   async appendAlone(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
-    return (await this.#append([{ ...write, ttlMs }]))[0];
+    return (await this.#append([{ ttlMs, ...write }]))[0];
+  }
+
+  /** Stores the reply to a request, unless it has one. */
+  async reply(id: string, replyTo: string, reply: Reply): Promise<void> {
+    await this.request(() => this.context.state(Replies).put(id, replyTo, reply));
+    // The caller also polls.
+    this.port.announceReply?.(this.queue).catch(() => {});
   }
 
   read(read: JournalRead): Promise<Records> {
@@ -352,12 +370,12 @@ export class RunStore {
   }
 
   async #load(reads: readonly JournalRead[]): Promise<(Records | Promise<Records>)[]> {
-    const { records, complete } = await this.request(() => this.port.load(this.queue, reads));
+    const { records, complete, withoutKeyJobs } = await this.request(() => this.port.load(this.queue, reads));
     return reads.map((read, index) => {
       const found = records[index] ?? [];
       // A long list has filled the page. The reads behind it go ahead of its next page.
       if (index >= complete && found.length === 0) return this.read(read);
-      return { records: found, isComplete: index < complete };
+      return { records: found, isComplete: index < complete, isWithoutKeyJobs: withoutKeyJobs?.[index] === true };
     });
   }
 

@@ -1,0 +1,213 @@
+/** Lets the callers of one coordinator wait for changes that a store announces, such as the end of a job. */
+import { WakeableWait } from '@quorate/env/async';
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { followWakeups } from '../../runtime/async/wakeups.ts';
+import type { Context } from '../../runtime/context.ts';
+
+/** A subscription outlasts its last listener by this time, so that consecutive calls share it. */
+const LINGER_MS = 100;
+const RESUBSCRIBE_MS = 1000;
+const ROUND_GAP_MAX_MS = 500;
+
+/** The polling interval is this fraction of the time waited so far, within the following bounds. */
+const POLL_FRACTION = 0.1;
+const POLL_MIN_MS = 2;
+const POLL_MAX_MS = 500;
+/** The lower bound for at least this many callers. Polls fall on its multiples, so that the callers share them. */
+const CROWDED_POLLS: readonly { readonly callers: number; readonly ms: number }[] = [
+  { callers: 256, ms: 64 },
+  { callers: 128, ms: 32 },
+  { callers: 64, ms: 16 },
+  { callers: 8, ms: 8 },
+];
+/** Announcements are hints that can be lost, so polling continues, this many times slower. */
+const LISTENING_SLOWDOWN = 10;
+const LISTENING_POLL_MIN_MS = 1000;
+/** A write that began before the subscription may not be announced. So the first intervals double, from this one. */
+const SUBSCRIBED_POLL_MS = 16;
+
+export interface AnnouncementOptions {
+  /** Opens the store's stream, which yields once it is listening. Returns undefined if the store has none. */
+  open(signal: AbortSignal): AsyncIterable<void> | undefined;
+  /** An announcement does not name its job, so all listeners read. Each adds this to the pause between two rounds. */
+  readonly gapPerListenerMs: number;
+  /** Called when it has neither a listener nor a subscription. */
+  onUnused?(): void;
+}
+
+/** One subscription to a store's announcements, which all listeners share. */
+export class Announcements {
+  readonly #context: Context<unknown>;
+  readonly #options: AnnouncementOptions;
+  readonly #listeners = new Set<() => void>();
+  #subscription: AbortController | undefined;
+  #isListening = false;
+  #lastLeftAt = 0;
+  #isLingering = false;
+  #isAnnounced = false;
+  #isWaking = false;
+
+  constructor(context: Context<unknown>, options: AnnouncementOptions) {
+    this.#context = context;
+    this.#options = options;
+  }
+
+  get listenerCount(): number {
+    return this.#listeners.size;
+  }
+
+  /** Whether announcements arrive. */
+  get isListening(): boolean {
+    return this.#isListening;
+  }
+
+  /** Adds a listener. It is called only while there is a subscription. */
+  watch(listener: () => void): Disposable {
+    this.#listeners.add(listener);
+    return {
+      [Symbol.dispose]: () => {
+        if (this.#listeners.delete(listener) && this.#listeners.size === 0) void this.#linger();
+      },
+    };
+  }
+
+  /** Subscribes for as long as there are listeners. They are called once the store is listening. */
+  subscribe(): void {
+    if (this.#subscription !== undefined) return;
+    this.#subscription = new AbortController();
+    const { signal } = this.#subscription;
+    const open = (): AsyncIterable<void> | undefined => {
+      this.#isListening = false;
+      return this.#options.open(signal);
+    };
+    const onWakeup = (): void => {
+      if (!signal.aborted) void this.#wakeAll();
+    };
+    void followWakeups(this.#context.env, { open, onWakeup, retryMs: RESUBSCRIBE_MS, signal });
+  }
+
+  async #wakeAll(): Promise<void> {
+    const { env, shutdown } = this.#context;
+    this.#isListening = true;
+    this.#isAnnounced = true;
+    if (this.#isWaking) return;
+    this.#isWaking = true;
+    while (this.#isAnnounced) {
+      this.#isAnnounced = false;
+      for (const listener of this.#listeners) listener();
+      const gapMs = Math.min(ROUND_GAP_MAX_MS, Math.floor(this.#options.gapPerListenerMs * this.#listeners.size));
+      if (gapMs > 0) await sleepUnlessAborted(env, gapMs, shutdown.closing);
+    }
+    this.#isWaking = false;
+  }
+
+  async #linger(): Promise<void> {
+    const { env, shutdown, backend } = this.#context;
+    this.#lastLeftAt = env.clock.monotonic();
+    if (this.#isLingering) return;
+    // Subscribing within this process costs nothing, and a timer would outlast the application's test.
+    this.#isLingering = this.#isListening && backend.isInProcess !== true;
+    while (this.#isLingering && this.#listeners.size === 0 && !shutdown.closing.aborted) {
+      const leftMs = this.#lastLeftAt + LINGER_MS - env.clock.monotonic();
+      if (leftMs <= 0) break;
+      await sleepUnlessAborted(env, Math.ceil(leftMs), shutdown.closing);
+    }
+    this.#isLingering = false;
+    if (this.#listeners.size > 0) return;
+    this.#subscription?.abort();
+    this.#subscription = undefined;
+    this.#isListening = false;
+    this.#options.onUnused?.();
+  }
+}
+
+export interface ReadPacerOptions {
+  readonly signal: AbortSignal | undefined;
+  /** An announcement ends a pause only after the polling interval or this time, whichever is shorter. */
+  readonly gapMaxMs: number;
+  /** While a sandbox skips time, which may be months, a pause lasts at least this fraction of the time waited. */
+  readonly skippingFraction: number;
+}
+
+/** The pauses between the reads of one caller. Create it before the first read, so that it misses no announcement. */
+export class ReadPacer implements Disposable {
+  readonly #context: Context<unknown>;
+  readonly #announcements: Announcements;
+  readonly #options: ReadPacerOptions;
+  readonly #wait: WakeableWait;
+  readonly #watch: Disposable;
+  readonly #startedAt: number;
+  readonly #onAbort = { handleEvent: (): void => this.wake() };
+  #readAt: number;
+  #isAnnounced = false;
+  #isWoken = false;
+
+  constructor(context: Context<unknown>, announcements: Announcements, options: ReadPacerOptions) {
+    this.#context = context;
+    this.#announcements = announcements;
+    this.#options = options;
+    this.#wait = new WakeableWait(context.env);
+    this.#startedAt = this.#readAt = this.#now;
+    this.#watch = announcements.watch(() => {
+      this.#isAnnounced = true;
+      this.#wait.wake();
+    });
+    onAbort(options.signal, this.#onAbort);
+    onAbort(context.shutdown.closing, this.#onAbort);
+  }
+
+  get waitedMs(): number {
+    return this.#now - this.#startedAt;
+  }
+
+  /** Ends the current pause, or else the next one. */
+  wake(): void {
+    this.#isWoken = true;
+    this.#wait.wake();
+  }
+
+  /**
+   * Resolves when it is time for the next read, when the signal aborts, or when the coordinator closes.
+   *
+   * @param hasRead False if the last read has failed. It may have been the one that an announcement had asked for.
+   */
+  async pause(hasRead: boolean, limitMs: number = Number.POSITIVE_INFINITY): Promise<void> {
+    const { signal, gapMaxMs } = this.#options;
+    if (signal?.aborted === true || this.#context.shutdown.closing.aborted) return;
+    this.#announcements.subscribe();
+    const pollAt = Math.min(this.#now + Math.ceil(limitMs), this.#nextPollAt(hasRead));
+    const allowedAt = Math.min(pollAt, this.#readAt + Math.min(gapMaxMs, Math.floor(POLL_FRACTION * this.waitedMs)));
+    while (!this.#isWoken) {
+      const at = this.#isAnnounced ? allowedAt : pollAt;
+      if (this.#now >= at) break;
+      await this.#wait.until(at);
+    }
+    this.#isWoken = false;
+    this.#isAnnounced = false;
+    this.#readAt = this.#now;
+  }
+
+  [Symbol.dispose](): void {
+    this.#watch[Symbol.dispose]();
+    offAbort(this.#options.signal, this.#onAbort);
+    offAbort(this.#context.shutdown.closing, this.#onAbort);
+  }
+
+  get #now(): number {
+    return this.#context.env.clock.monotonic();
+  }
+
+  #nextPollAt(hasRead: boolean): number {
+    const { isListening, listenerCount } = this.#announcements;
+    const minMs = CROWDED_POLLS.find(({ callers }) => listenerCount >= callers)?.ms ?? POLL_MIN_MS;
+    let pollMs = Math.min(POLL_MAX_MS, Math.max(minMs, POLL_FRACTION * this.waitedMs));
+    if (isListening && hasRead) {
+      const slowMs = Math.max(LISTENING_POLL_MIN_MS, LISTENING_SLOWDOWN * pollMs);
+      pollMs = Math.min(slowMs, Math.max(SUBSCRIBED_POLL_MS, pollMs, this.waitedMs));
+    }
+    if (this.#context.sandbox?.isSkipping === true)
+      pollMs = Math.max(pollMs, this.#options.skippingFraction * this.waitedMs);
+    return Math.floor((this.#now + pollMs) / minMs) * minMs;
+  }
+}
