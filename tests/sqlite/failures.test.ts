@@ -112,7 +112,7 @@ describe.skipIf(LACKS_SQLITE)('SQLite and other writers', () => {
 
   test('a write that fails halfway leaves nothing behind, and does not fail the others of its commit', async () => {
     const { db, shared } = await openApplication();
-    db.exec(`create trigger refuse before insert on quorate_job_data when new.data = '"bad"'
+    db.exec(`create trigger refuse before insert on quorate_job when instr(new.record, '"bad')
       begin select raise(abort, 'refused'); end`);
     const queue = shared.queue('a');
     const calls = [queue.add('first'), queue.addMany([{ data: 'half' }, { data: 'bad' }]), queue.add('last')];

@@ -7,7 +7,7 @@ import {
   expectWakeUps,
   testQueueStore,
 } from '../peers/engines/queue-store.fixture.ts';
-import { connect, LACKS_SQLITE, newPath, openApplication } from './database.fixture.ts';
+import { column, connect, LACKS_SQLITE, newPath, openApplication } from './database.fixture.ts';
 
 describe.skipIf(LACKS_SQLITE)('the SQLite queue store', () => {
   const path = newPath();
@@ -20,6 +20,19 @@ describe.skipIf(LACKS_SQLITE)('the SQLite queue store', () => {
   test('follows the model in queues that share the table', async () => {
     const { queues } = (await openApplication(newPath(), { synchronous: 'normal' })).shared.backend;
     await Promise.all([2, 3, 4].map((seed) => compareWithModel(queues!, seed)));
+  });
+
+  test('stores only a long payload apart from its job, also when the payload is replaced', async () => {
+    const { db, shared } = await openApplication();
+    const queue = shared.queue<string>('a');
+    const countApart = () => column(db, 'select count(*) from quorate_job_data')[0];
+    for (const data of ['short', 'long'.repeat(200), 'é"🎈', '', 'long again'.repeat(200)]) {
+      const id = await queue.add(data, { dedupeKey: 'same', debounce: true });
+      await queue.update(id, { priority: 1 });
+      expect([(await queue.get(id))?.data, countApart()]).toEqual([data, data.startsWith('long') ? 1 : 0]);
+    }
+    await queue.work(() => {}).stopWhenEmpty();
+    expect([await queue.purge('completed'), countApart()]).toEqual([1, 0]);
   });
 });
 

@@ -143,7 +143,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
   /** Creates the file and any missing tables, and switches the database to WAL mode. */
   async prepare(): Promise<void> {
     const { application, warnings } = this.#database.options;
-    if (application?.get<{ timeout: number }>('pragma busy_timeout')?.timeout === 0) {
+    if (application?.setting('busy_timeout') === 0) {
       const message = `your SQLite connection has no busy timeout, so its writes fail whenever another process is writing: run "pragma busy_timeout = 5000" on it`;
       warnings.once('QUORATE_SQLITE', message, { scope: application.db });
     }

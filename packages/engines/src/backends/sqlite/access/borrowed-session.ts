@@ -66,7 +66,7 @@ export class BorrowedSession implements Session {
     const connection = this.#connection;
     // Even a read has to wait: it would see writes that may be rolled back.
     if (connection.isInTransaction) throw new OpenTransactionError(this.#path);
-    const timeoutMs = this.#setting('busy_timeout');
+    const timeoutMs = connection.setting('busy_timeout');
     connection.exec('pragma busy_timeout = 0');
     try {
       this.#expectNoOpenStatement();
@@ -83,7 +83,7 @@ export class BorrowedSession implements Session {
    */
   #expectNoOpenStatement(): void {
     try {
-      this.#connection.get('pragma main.wal_checkpoint(noop)');
+      this.#connection.setting('main.wal_checkpoint(noop)');
     } catch (error) {
       const isLocked = error instanceof BusyError && error.message.includes('table is locked');
       throw isLocked ? new OpenReadError(this.#path, error.cause) : error;
@@ -94,20 +94,17 @@ export class BorrowedSession implements Session {
   #configure(): DatabaseFiles {
     const files = enterWalMode(this.#connection, this.#path);
     if (this.#synchronous === 'full') this.#connection.exec('pragma fullfsync = 1');
-    if (this.#setting('journal_size_limit') < 0) this.#connection.exec(`pragma journal_size_limit = ${WAL_KEPT_BYTES}`);
+    if (this.#connection.setting('journal_size_limit') < 0)
+      this.#connection.exec(`pragma journal_size_limit = ${WAL_KEPT_BYTES}`);
     return files;
   }
 
   /** The option applies, except that the application's own writes never get a lower level than it has chosen. */
   #setSynchronous(runsCallback: boolean): void {
-    const level = this.#setting('synchronous');
+    const level = this.#connection.setting('synchronous');
     const needed = SYNCHRONOUS_LEVELS[this.#synchronous];
     if (level === needed || (level > needed && runsCallback)) return;
     this.#connection.exec(`pragma synchronous = ${needed}`);
     this.#levelToRestore = level;
-  }
-
-  #setting(name: string): number {
-    return Object.values(this.#connection.get<object>(`pragma ${name}`)!)[0];
   }
 }

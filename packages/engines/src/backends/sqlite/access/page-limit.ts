@@ -11,12 +11,11 @@ const UNLIMITED = 1_073_741_823;
 const RESERVE_SHARE = 0.5;
 const RESERVE_MIN_PAGES = 4096;
 
-const setting = (sql: Connection, name: string): number => Object.values(sql.get<object>(`pragma main.${name}`)!)[0];
-const usedPages = (sql: Connection): number => setting(sql, 'page_count') - setting(sql, 'freelist_count');
+const usedPages = (sql: Connection): number => sql.setting('main.page_count') - sql.setting('main.freelist_count');
 
 function setLimit(sql: Connection, pages: number): number {
   sql.exec(`pragma main.max_page_count = ${pages}`);
-  return setting(sql, 'max_page_count');
+  return sql.setting('main.max_page_count');
 }
 
 /** `if-growing` counts as new work only if it needs a further page. */
@@ -38,7 +37,7 @@ export class PageLimit {
 
   /** Call this when a transaction has begun. */
   lift(sql: Connection): void {
-    const pages = setting(sql, 'max_page_count');
+    const pages = sql.setting('main.max_page_count');
     if (pages !== this.#restored) this.#pages = pages;
     if (this.#pages >= UNLIMITED) return;
     const reserve = Math.max(Math.ceil(this.#pages * RESERVE_SHARE), RESERVE_MIN_PAGES);
@@ -65,7 +64,7 @@ export class PageLimit {
     this.#lifted = undefined;
     try {
       // A callback may have set another limit.
-      if (setting(sql, 'max_page_count') === pages) this.#restored = setLimit(sql, this.#pages);
+      if (sql.setting('main.max_page_count') === pages) this.#restored = setLimit(sql, this.#pages);
     } catch {
       // The connection is closed, which the next transaction reports.
     }

@@ -32,6 +32,7 @@ interface ConfigurableStatement extends SqliteStatement {
   setReturnArrays?(isOn: boolean): unknown;
   safeIntegers?(isOn: boolean): unknown;
   finalize?(): unknown;
+  pluck?(): unknown;
 }
 
 export type Parameter = string | number | bigint | Uint8Array | null;
@@ -83,6 +84,19 @@ export class Connection implements Sql {
   get<Row>(text: string, ...parameters: Parameter[]): Row | undefined {
     try {
       return (this.#statement(text).get(...parameters) ?? undefined) as Row | undefined;
+    } catch (error) {
+      throw translateError(error, this.#path);
+    }
+  }
+
+  /** Reads a pragma that has a number. */
+  setting(name: string): number {
+    try {
+      const statement = this.#statement(`pragma ${name}`);
+      // SQLite compiles a pragma again for each run, and better-sqlite3 then does the same for the shape of its rows.
+      statement.pluck?.();
+      const row = statement.get();
+      return typeof row === 'number' ? row : Object.values(row as object)[0];
     } catch (error) {
       throw translateError(error, this.#path);
     }
@@ -145,7 +159,7 @@ export class Connection implements Sql {
     this.writes += 1;
   }
 
-  #statement(text: string): SqliteStatement {
+  #statement(text: string): ConfigurableStatement {
     let statement = this.#statements.get(text);
     if (statement === undefined) {
       statement = this.db.prepare(text);

@@ -1,15 +1,21 @@
 /**
  * The stored form of a job: a JSON array of its fields, with null for those that are not set. It is half the size of an
  * object, and every decoded job has the same shape, which keeps the model's transitions on V8's fast path.
+ * A short payload takes the place of its `size`.
  *
- * Add new fields at the end. The compiler rejects `decodeJob` until it has every field of the model.
+ * Add new fields at the end. The compiler rejects `jobOf` until it has every field of the model.
  */
 import type { Job } from '../../queue-model/job.ts';
 
 type EveryField = { readonly [Name in keyof Required<Job>]: Job[Name] };
 
-export function decodeJob(record: string): EveryField {
-  const fields = JSON.parse(record);
+export interface JobRow {
+  readonly job: Job;
+  /** The payload, if the record has it. */
+  readonly data: string | undefined;
+}
+
+function jobOf(fields: ReturnType<JSON['parse']>): EveryField {
   let at = 0;
   const next = () => fields[at++] ?? undefined;
   return {
@@ -50,10 +56,19 @@ export function decodeJob(record: string): EveryField {
   };
 }
 
-const FIELDS = /* @__PURE__ */ Object.keys(/* @__PURE__ */ decodeJob('[]')) as (keyof Job)[];
+const FIELDS = /* @__PURE__ */ Object.keys(/* @__PURE__ */ jobOf([])) as (keyof Job)[];
+const SIZE_AT = /* @__PURE__ */ FIELDS.indexOf('size');
 
-export function encodeJob(job: Job): string {
+export function decodeJob(record: string): JobRow {
+  const fields = JSON.parse(record);
+  const data = typeof fields[SIZE_AT] === 'string' ? fields[SIZE_AT] : undefined;
+  if (data !== undefined) fields[SIZE_AT] = data.length;
+  return { job: jobOf(fields), data };
+}
+
+export function encodeJob({ job, data }: JobRow): string {
   const fields = FIELDS.map((name) => job[name]);
+  fields[SIZE_AT] = data ?? job.size;
   while (fields.at(-1) === undefined) fields.pop();
   return JSON.stringify(fields);
 }

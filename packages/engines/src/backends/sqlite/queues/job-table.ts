@@ -1,6 +1,7 @@
 /**
- * The jobs of one queue, for one call. A job's row id is the position at which it was added. Payloads have a table of
- * their own, because SQLite rewrites a whole row when any column changes.
+ * The jobs of one queue, for one call. A job's row id is the position at which it was added. Long payloads have a table
+ * of their own, because SQLite rewrites a whole row when any column changes. A short one is in its job's record, which
+ * saves a page in each commit that adds a job.
  */
 import { haveSameTerms, type Job, termKeys } from '../../queue-model/job.ts';
 import {
@@ -14,7 +15,9 @@ import {
 } from '../../queue-model/job-table.ts';
 import type { KeyRange } from '../../support/job-index.ts';
 import type { Sql } from '../driver/connection.ts';
-import { decodeJob, encodeJob } from './job-record.ts';
+import { decodeJob, encodeJob, type JobRow } from './job-record.ts';
+
+const INLINE_MAX_LENGTH = 512;
 
 const forEachIndex = (text: (range: string, index: JobIndex) => string): Record<string, string> =>
   Object.fromEntries(
@@ -33,6 +36,8 @@ const UPDATE_STAGE = 'update quorate_job set stage = ?, record = ?, result = ifn
 const INSERT =
   'insert into quorate_job (stage, turn, dedupe, record, result, seq, queue, id) values (?, ?, ?, ?, ?, ?, ?, ?)';
 
+const DELETE_DATA = 'delete from quorate_job_data where seq = ?';
+
 const TERMS = 'quorate_job_term where queue = ? and key >= ? and key < ?';
 /** It changes with each record of any output, which tells the readers in other processes. */
 export const OUTPUT_COUNT = "select value from quorate_counter where name = 'output'";
@@ -45,7 +50,7 @@ export class SqliteJobTable implements JobTable {
   readonly #sql: Sql;
   readonly #queue: string;
   /** The jobs that this call has read or written, as they are stored. */
-  readonly #jobs = new Map<string, Job>();
+  readonly #rows = new Map<string, JobRow>();
   #position: number | undefined;
   /** Whether a stored position may be above every row id. */
   #needsCounter = false;
@@ -86,21 +91,30 @@ export class SqliteJobTable implements JobTable {
 
   put(job: Job, values?: JobValues): void {
     const { stage, turn = null, dedupe = null } = indexKeys(job);
-    const [record, result, seq] = [encodeJob(job), values?.result ?? null, seqOf(job)];
-    const before = this.#jobs.get(job.id);
-    const isNew = before === undefined && values?.data !== undefined;
+    const data = values?.data;
+    const stored = data === undefined ? this.#read(job.id) : this.#rows.get(job.id);
+    const isLong = data !== undefined && data.length > INLINE_MAX_LENGTH;
+    const row = { job, data: isLong ? undefined : (data ?? stored?.data) };
+    const record = encodeJob(row);
+    const result = values?.result ?? null;
+    const seq = seqOf(job);
+    const before = stored?.job;
+    const isNew = before === undefined && data !== undefined;
     const isInStageOnly = before !== undefined && (turn ?? dedupe ?? before.key ?? before.dedupe) === undefined;
     if (isNew) this.#sql.run(INSERT, stage!, turn, dedupe, record, result, seq, this.#queue, job.id);
     else if (isInStageOnly) this.#sql.run(UPDATE_STAGE, stage!, record, result, seq);
     else this.#sql.run(UPDATE, stage!, turn, dedupe, record, result, seq);
-    if (values?.data !== undefined) this.#sql.run('replace into quorate_job_data values (?, ?)', seq, values.data);
+    if (isLong) this.#sql.run('replace into quorate_job_data values (?, ?)', seq, data);
+    else if (data !== undefined && !isNew && stored?.data === undefined) this.#sql.run(DELETE_DATA, seq);
     if (values?.result === null) this.#sql.run('update quorate_job set result = null where seq = ?', seq);
     this.#replaceTerms(before, job);
-    this.#jobs.set(job.id, job);
+    this.#rows.set(job.id, row);
     this.#needsCounter ||= !isNew || job.place !== job.seq;
   }
 
   value(id: string, name: keyof JobValues): string | undefined {
+    const inline = name === 'data' ? this.#read(id)?.data : undefined;
+    if (inline !== undefined) return inline;
     const text =
       name === 'data'
         ? 'select data as value from quorate_job_data where seq = ?'
@@ -128,12 +142,14 @@ export class SqliteJobTable implements JobTable {
   }
 
   delete(id: string): void {
-    const seq = this.#rowOf(id);
+    const row = this.#read(id);
+    if (row === undefined) return;
+    const seq = seqOf(row.job);
     this.#sql.run('delete from quorate_job where seq = ?', seq);
-    this.#sql.run('delete from quorate_job_data where seq = ?', seq);
+    if (row.data === undefined) this.#sql.run(DELETE_DATA, seq);
     this.#sql.run('delete from quorate_job_list where seq = ?', seq);
-    this.#replaceTerms(this.#jobs.get(id), undefined);
-    this.#jobs.delete(id);
+    this.#replaceTerms(row.job, undefined);
+    this.#rows.delete(id);
   }
 
   scan({ index, from, to }: JobRange, limit: number, isReversed = false): Job[] {
@@ -166,13 +182,17 @@ export class SqliteJobTable implements JobTable {
   }
 
   #parse({ record }: { readonly record: string }): Job {
-    const job = decodeJob(record);
-    this.#jobs.set(job.id, job);
-    return job;
+    const row = decodeJob(record);
+    this.#rows.set(row.job.id, row);
+    return row.job;
+  }
+
+  #read(id: string): JobRow | undefined {
+    return this.#rows.get(id) ?? (this.get(id) && this.#rows.get(id));
   }
 
   #rowOf(id: string): number | null {
-    const job = this.#jobs.get(id) ?? this.get(id);
+    const job = this.#read(id)?.job;
     return job === undefined ? null : seqOf(job);
   }
 }
