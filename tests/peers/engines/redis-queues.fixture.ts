@@ -2,7 +2,16 @@ import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/
 import { Redis } from 'ioredis';
 import { defineActor, inspectActors, startActors } from 'quorate/actors';
 import { afterEach, expect, test } from 'vitest';
-import { expectCounts, expectSampleRuns, expectWakeUps, type Open, testQueueStore } from './queue-store.fixture.ts';
+import {
+  expectCounts,
+  expectSampleRuns,
+  expectWakeUps,
+  HOUR_MS,
+  idOf,
+  KEEP,
+  type Open,
+  testQueueStore,
+} from './queue-store.fixture.ts';
 import { RedisServer } from './redis-server.fixture.ts';
 
 interface Connected {
@@ -74,8 +83,90 @@ export function testQueueStorage(program: string): void {
     await client.zadd(key('delayed'), 32_472_144_000_000, `000000000003${c}`);
     expect((await (await open()).backend.queues!.listKey!('sample', 'k', 10)).ids).toEqual([a, b]);
     await expectSampleRuns(open);
-    await client.hset(key('meta'), { format: 2 });
+    expect(await client.hget(key('meta'), 'format')).toBe('2');
+    await client.hset(key('meta'), { format: 3 });
     await expect((await open()).queue('sample').add(4)).rejects.toThrow('written by a newer release');
+  });
+
+  const claim = { claimId: idOf(99), isRepeat: false, limit: 2, ttlMs: HOUR_MS, acceptsSuspect: true };
+
+  test.each(['add', 'claim', 'maintain'])(
+    'a job that was running in format 1 runs again, after a %s',
+    async (first) => {
+      const { client, open } = await start();
+      const ref = `000000000001${idOf(1)}`;
+      const job = { ref, stage: 'running', added: 1, started: 2, due: 3, size: 1, attempt: 1, claim: claim.claimId };
+      await client.hset(key('meta'), { format: 1, position: 1 });
+      await client.hset(key('data'), { [idOf(1)]: 1 });
+      await client.hset(key('jobs'), { [idOf(1)]: JSON.stringify(job) });
+      await client.zadd(key('running'), job.due, ref);
+      await client.zadd(key('claims'), 0, job.claim + ref);
+      const store = (await open()).backend.queues!;
+      if (first === 'add') await (await open()).queue('sample').add(2);
+      if (first === 'claim')
+        expect((await store.exchange('sample', [], { ...claim, isRepeat: true })).jobs).toEqual([]);
+      await store.maintain('sample', KEEP);
+      const { jobs } = await store.exchange('sample', [], claim);
+      expect(jobs[0]).toMatchObject({ id: idOf(1), data: '1', attempt: 2, crashes: 1 });
+    },
+  );
+
+  test('a sample of format 2 of a running job is read, and returned to a repeated claim', async () => {
+    const { client, open } = await start();
+    const ref = `000000000001${idOf(1)}`;
+    const record = Buffer.concat([
+      Buffer.from(`running\0${ref}\0${claim.claimId}\0`),
+      Buffer.from('0000000000408f40000000000070a7400000000000409f400100000002000000', 'hex'),
+      // It has no key.
+      Buffer.alloc(10),
+      Buffer.from('\x81\xa8priority\x05', 'latin1'),
+    ]);
+    await client.hset(key('meta'), { format: 2, position: 1, listed: 1 });
+    await client.hset(key('data'), { [idOf(1)]: 1 });
+    await client.hset(key('jobs'), idOf(1), record);
+    await client.hset(key('claims'), { [claim.claimId]: 1, [`${claim.claimId}/ids`]: idOf(1) });
+    await client.zadd(key('running'), 3000, ref);
+    const store = (await open()).backend.queues!;
+    expect(await store.get('sample', [idOf(1)])).toMatchObject([
+      { state: 'running', priority: 5, attempt: 2, addedAtMs: 1000, startedAtMs: 2000 },
+    ]);
+    expect((await store.exchange('sample', [], { ...claim, isRepeat: true })).jobs).toMatchObject([{ id: idOf(1) }]);
+  });
+
+  test('a claim whose request arrives twice knows all its jobs, and leaves nothing behind', async () => {
+    const { client, open } = await start();
+    const shared = await open();
+    const store = shared.backend.queues!;
+    const ids = await shared.queue('sample').addMany([1, 2, 3].map((data) => ({ data })));
+    const { claimId } = claim;
+    const repeat = async (): Promise<string[]> =>
+      (await store.exchange('sample', [], { ...claim, isRepeat: true })).jobs.map(({ id }) => id);
+    expect(await repeat()).toEqual(ids.slice(0, 2));
+    await store.exchange('sample', [{ id: ids[0]!, claimId, kind: 'release', delayMs: 0 }]);
+    expect(await repeat()).toEqual([ids[1]]);
+    await store.exchange('sample', [], claim);
+    expect(await repeat()).toEqual(ids);
+    await store.exchange('sample', [{ id: ids[1]!, claimId, kind: 'complete', result: undefined }]);
+    expect(await repeat()).toEqual([ids[0], ids[2]]);
+    await store.extend(
+      'sample',
+      [ids[0]!, ids[2]!].map((id) => ({ id, claimId })),
+      0,
+    );
+    await store.maintain('sample', KEEP);
+    expect(await client.exists(key('claims'), key('running'))).toBe(0);
+  });
+
+  test('long and short values in one request keep their places', async () => {
+    const shared = redis((await start()).client, { onWarning() {} });
+    const values = [1, 'é"🎈'.repeat(400), { attachment: 1 }, { attachment: 'x'.repeat(600) }, 4];
+    const queue = shared.queue<unknown, unknown>('sample');
+    const ids = await queue.addMany(values.map((data) => ({ data })));
+    await queue.work(({ data }) => [data]).stopWhenEmpty();
+    const expected = values.map((data) => ({ data, result: [data] }));
+    expect(await Promise.all(ids.map((id) => queue.get(id)))).toMatchObject(expected);
+    expect((await queue.list('completed')).jobs.toReversed()).toMatchObject(expected);
+    await shared.close();
   });
 
   test('a full server refuses new jobs whole, and lets workers drain and delete the others', async () => {

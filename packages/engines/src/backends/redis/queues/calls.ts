@@ -1,10 +1,14 @@
 /** Calls the scripts that start with the queue library. */
 import { shardNamed } from '../../queue-shards/shard-store.ts';
 import type { Run, Script } from '../client.ts';
+import { type Attach, attachingTo, parseReply } from './attachments.ts';
 import { queueKeys } from './layout.ts';
 
+/** The input of a script, or a function that builds one with attachments. */
+export type Input = object | ((attach: Attach) => object);
+
 /** `queue` may be the name of a shard. */
-export type Call = <T>(script: Script, queue: string, input: object) => Promise<T>;
+export type Call = <T>(script: Script, queue: string, input: Input) => Promise<T>;
 
 /** The channel of the wake-ups. */
 export const channelOf = (prefix: string): string => `{${prefix}}:queues`;
@@ -14,6 +18,9 @@ export const wholeName = (queue: string): string => shardNamed(queue)?.queue ?? 
 
 export function callOf(run: Run, prefix: string): Call {
   const channel = channelOf(prefix);
-  return async (script, queue, input) =>
-    JSON.parse(String(await run(script, queueKeys(prefix, queue), [channel, wholeName(queue), JSON.stringify(input)])));
+  return async (script, queue, input) => {
+    const args = [channel, wholeName(queue), ''];
+    args[2] = JSON.stringify(typeof input === 'function' ? input(attachingTo(args)) : input);
+    return parseReply(await run(script, queueKeys(prefix, queue), args));
+  };
 }

@@ -4,6 +4,7 @@ import { timeKey } from '../../queue-model/job.ts';
 import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
 import { isBareCompletion } from '../../support/queue-short-paths.ts';
 import { isFinished, publicState } from '../../support/queue-stages.ts';
+import type { Attach } from './attachments.ts';
 import { type JobRecord, SEQ_DIGITS, versionText } from './layout.ts';
 
 export interface Found {
@@ -41,9 +42,9 @@ export const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
     };
   });
 
-export const inputOfJob = (job: NewQueueJob): object => ({
+export const inputOfJob = (job: NewQueueJob, attach: Attach): object => ({
   id: job.id,
-  data: job.data,
+  data: attach(job.data),
   options: job.options,
   priority: job.priority || undefined,
   delay: Math.ceil(job.delayMs) || undefined,
@@ -59,10 +60,17 @@ export const inputOfJob = (job: NewQueueJob): object => ({
 });
 
 /** Returns false if it would repeat the previous settlement, as most do in a batch. */
-export function inputOfSettlement(settlement: QueueSettlement, previous: QueueSettlement | undefined): object | false {
+export function inputOfSettlement(
+  settlement: QueueSettlement,
+  previous: QueueSettlement | undefined,
+  attach: Attach,
+): object | false {
   if (previous?.claimId === settlement.claimId && isBareCompletion(previous) && isBareCompletion(settlement))
     return false;
-  if (settlement.kind === 'complete') return { ...settlement, id: undefined, ending: endingOf(settlement) };
+  if (settlement.kind === 'complete') {
+    const result = settlement.result && attach(settlement.result);
+    return { ...settlement, id: undefined, result, ending: endingOf(settlement) };
+  }
   return {
     ...settlement,
     id: undefined,
@@ -71,6 +79,9 @@ export function inputOfSettlement(settlement: QueueSettlement, previous: QueueSe
     version: 'version' in settlement ? settlement.version && versionText(settlement.version) : undefined,
   };
 }
+
+export const inputOfRecords = (writes: readonly { readonly record: string }[], attach: Attach): object =>
+  writes.map((write) => ({ ...write, record: attach(write.record) }));
 
 /** Reads the `jobs` that `EXCHANGE` returns. */
 export function claimedIn(entries: readonly unknown[]): ClaimedQueueJob[] {

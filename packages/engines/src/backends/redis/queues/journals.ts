@@ -23,7 +23,7 @@ for i, job in ipairs(jobs) do
     follows = readField(LISTS, recordField(new.id, 'inbox', new.lastRead.position)) == new.lastRead.record
   end
   if follows and new.position == (job.journal or 0) then
-    write(LISTS, recordField(new.id, 'journal', new.position), new.record)
+    write(LISTS, recordField(new.id, 'journal', new.position), textOf(new.record))
     job.journal, job.crashes, changed[job] = new.position + 1, nil, true
     if new.closesInbox then job.closed = true end
   end
@@ -40,7 +40,7 @@ for i, job in ipairs(jobs) do
   local new = input[i]
   accepted[i] = job and job.stage == 'running' and job.claim == new.claimId and new.position <= (job.output or 0)
   if accepted[i] and new.position == (job.output or 0) then
-    write(LISTS, recordField(new.id, 'output', new.position), new.record)
+    write(LISTS, recordField(new.id, 'output', new.position), textOf(new.record))
     job.output, changed[job] = new.position + 1, true
     dropRecords(job, 'output', new.dropBefore or 0)
   end
@@ -79,7 +79,7 @@ for i, job in ipairs(jobs) do
   local new = input[i]
   results[i] = resultOf(job, new.signals)
   if results[i] == 'stored' or results[i] == 'stuck' then
-    write(LISTS, recordField(new.id, 'inbox', job.inbox or 0), new.record)
+    write(LISTS, recordField(new.id, 'inbox', job.inbox or 0), textOf(new.record))
     job.inbox, changed[job] = (job.inbox or 0) + 1, true
     if new.signals then
       job.signals = (job.signals or 0) + new.signals.count
@@ -101,11 +101,11 @@ for i, job in ipairs(jobs) do
   for position = math.max(read.from < 0 and last or read.from, job and job[read.list .. 'From'] or 0), last do
     if #rows == ${PAGE_RECORDS_MAX} or size >= ${PAGE_MAX_BYTES} then
       rows[#rows + 1] = {i - 1}
-      return cjson.encode(rows)
+      return reply(rows)
     end
     -- An entry of an unknown kind stops the run, which must not repeat steps that it has recorded.
     local record = readField(LISTS, recordField(read.id, read.list, position)) or '[{"kind":"evicted by Redis"}]'
-    rows[#rows + 1], size = {i - 1, record}, size + #record
+    rows[#rows + 1], size = {i - 1, attach(record)}, size + #record
   end
 end
-return rows[1] and cjson.encode(rows) or '[]'`);
+return rows[1] and reply(rows) or '[]'`);

@@ -10,7 +10,7 @@ import type { JobStage } from '../../support/queue-stages.ts';
 import { tagOfShard } from './shard-tags.ts';
 
 /** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */
-export const FORMAT = 1;
+export const FORMAT = 2;
 /** The `format` in the `meta` of a queue with shards. That key also has their number, and is the queue's only one. */
 export const SHARDED_FORMAT = 1000;
 
@@ -21,8 +21,9 @@ export const SHARDED_FORMAT = 1000;
  * - `dedupe`: by dedupe key, the id of the job that has not started yet.
  * - `slots`: by key, the number of slots in use.
  * - `lists`: by `<job id>/<journal, inbox or output>/<position>`, the records of workflows.
+ * - `claims`: by claim id, the number of its jobs that are still running. By `<claim id>/ids`, the ids of all its jobs.
  */
-export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'lists'] as const;
+export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'lists', 'claims'] as const;
 
 /**
  * Sorted sets that are searched by prefix.
@@ -31,11 +32,10 @@ export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'li
  *   lists every unfinished job with a key, as `!<length of key>:<key><ref>`.
  * - `ranks`: those of unordered keys again, as `<length of key>:<key><rank of priority><ref>`. Earlier releases do not
  *   maintain it, so a job may lack its member, and a member may outlive its job's place in the line.
- * - `claims`: the running jobs, as `<claim id><ref>`.
  * - `offers`: the jobs of the stage `versioned`, as `<r or s for a suspect><version><rank of priority><position><ref>`.
  * - `terms`: the index of the jobs that have terms, as `<term or #phase>/<time added><ref>`.
  */
-export const INDEXES = ['lines', 'ranks', 'claims', 'offers', 'terms'] as const;
+export const INDEXES = ['lines', 'ranks', 'offers', 'terms'] as const;
 
 /**
  * Each job is in exactly one of these sorted sets.
@@ -59,8 +59,9 @@ export const STAGES = [
 ] as const;
 
 export const SEQ_DIGITS = 12;
+export const ID_DIGITS = 24;
 
-/** A value of the hash `jobs`, as JSON. Fields that have their default are left out. */
+/** A value of the hash `jobs`, which `job-record.ts` encodes. Fields that have their default may be left out. */
 export interface JobRecord {
   readonly ref: string;
   readonly stage: JobStage | 'versioned';

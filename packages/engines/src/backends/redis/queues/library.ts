@@ -1,11 +1,15 @@
 /**
- * The Lua that all queue scripts start with. ARGV has the wake-up channel, the queue's name, and the input as JSON.
+ * The Lua that all queue scripts start with. ARGV has the wake-up channel, the queue's name, the input as JSON, and
+ * its attachments.
  *
  * A call of `redis.call` costs more than the command itself. So writes are buffered, and `flush` sends one command for
  * each Redis key, whatever the number of jobs.
  */
 import { PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { ENDED_STATES } from '../../support/queue-stages.ts';
+import { type Script, scriptOf } from '../client.ts';
+import { ATTACHMENTS } from './attachments.ts';
+import { DECODE_JOB, ENCODE_JOB } from './job-record.ts';
 import { DIVIDED_HASHES, FORMAT, HASHES, INDEXES, PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
 
 /** A priority outweighs any difference of positions. */
@@ -31,6 +35,16 @@ if format and tonumber(format) > ${FORMAT} then
   return redis.error_reply(shards and 'SHARDS ' .. shards or 'FORMAT this queue was written by a newer release of Quorate: upgrade this process')
 end`;
 
+/** Call it before a job is written. In format 1, `claims` was a sorted set, which only a running worker needs. */
+export const MARK_FORMAT: string = `
+local isMarked = format == '${FORMAT}'
+local function markFormat()
+  if isMarked then return end
+  isMarked = true
+  redis.call('hset', META, 'format', '${FORMAT}')
+  redis.call('unlink', CLAIMS)
+end`;
+
 /**
  * A cluster sends a published message to every node, so a shard first tries the channel that is named after its `meta`
  * key. If this user may not publish, or the server has no sharded pub/sub, the call fails harmlessly.
@@ -52,13 +66,20 @@ local input = cjson.decode(ARGV[3])
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 ${READ_META}
+${MARK_FORMAT}
 ${ANNOUNCE}
+${ATTACHMENTS}
+${ENCODE_JOB}
+${DECODE_JOB}
 position = tonumber(position) or 0
 
 -- The jobs that were read, by id. Then the changed jobs, and the other buffered writes by Redis key.
 local loaded, changed, writes = {}, {}, {}
+-- By stage, the arguments of its next command. By claim id, the number of jobs that have stopped running.
+local stageCommands, leftClaims = {}, {}
 
-local function idOf(ref) return string.sub(ref, ${SEQ_DIGITS + 1}) end
+local sub = string.sub
+local function idOf(ref) return sub(ref, ${SEQ_DIGITS + 1}) end
 local function recordField(id, list, position) return id .. '/' .. list .. '/' .. position end
 local function seqOf(job) return tonumber(string.sub(job.ref, 1, ${SEQ_DIGITS}), 16) end
 
@@ -109,8 +130,47 @@ local function scoreText(score)
   return lastText
 end
 
-local function flush()
-  for job in pairs(changed) do write(JOBS, idOf(job.ref), cjson.encode(job)) end
+-- Returns the arguments to append to. The jobs of a call nearly all move the same way, so a stage needs one command.
+local function stageCommand(stage, name)
+  local command = stageCommands[stage]
+  if command and command.name == name then return command end
+  if command then callInParts(command.name, STAGE[stage], command) end
+  command = {name = name, length = 0}
+  stageCommands[stage] = command
+  return command
+end
+
+local function enterStage(stage, ref, score)
+  local command = stageCommand(stage, 'zadd')
+  local length = command.length + 2
+  command[length - 1] = scoreText(score)
+  command[length], command.length = ref, length
+end
+
+local function leaveStage(stage, ref)
+  local command = stageCommand(stage, 'zrem')
+  local length = command.length + 1
+  command[length], command.length = ref, length
+end
+
+local function flushJobs()
+  if not next(changed) then return end
+  markFormat()
+  local records, length = {}, 0
+  for job in next, changed do
+    local id, record = idOf(job.ref), encodeJob(job)
+    if IS_DIVIDED[JOBS] then write(JOBS, id, record) else
+      length = length + 2
+      records[length - 1] = id
+      records[length] = record
+    end
+  end
+  callInParts('hset', JOBS, records)
+  changed = {}
+end
+
+-- The changed jobs need not be written yet, because a script reads each job only once.
+local function flushWrites()
   for key, fields in pairs(writes) do
     local isHash, puts, removals, p, r = IS_HASH[key], {}, {}, 0, 0
     for field, value in pairs(fields) do
@@ -121,7 +181,17 @@ local function flush()
     callInParts(isHash and 'hset' or 'zadd', key, puts)
     callInParts(isHash and 'hdel' or 'zrem', key, removals)
   end
-  changed, writes = {}, {}
+  for stage, command in pairs(stageCommands) do callInParts(command.name, STAGE[stage], command) end
+  for claimId, count in pairs(leftClaims) do
+    markFormat()
+    if redis.call('hincrby', CLAIMS, claimId, -count) <= 0 then redis.call('hdel', CLAIMS, claimId, claimId .. '/ids') end
+  end
+  writes, stageCommands, leftClaims = {}, {}, {}
+end
+
+local function flush()
+  flushJobs()
+  flushWrites()
 end
 
 local function readFields(key, fields)
@@ -136,6 +206,7 @@ local function readFields(key, fields)
   end
   for from = 1, #fields, ${ARGUMENTS_MAX} do
     local part = redis.call('hmget', key, unpack(fields, from, math.min(#fields, from + ${ARGUMENTS_MAX - 1})))
+    if #part == #fields then return part end
     for i = 1, #part do values[from + i - 1] = part[i] end
   end
   return values
@@ -151,17 +222,21 @@ end
 local function load(ids)
   local jobs = readFields(JOBS, ids)
   for i = 1, #ids do
-    jobs[i] = loaded[ids[i]] or (jobs[i] and cjson.decode(jobs[i]))
-    loaded[ids[i]] = jobs[i]
+    local id, record = ids[i], jobs[i]
+    local job = loaded[id] or (record and decodeJob(record))
+    jobs[i], loaded[id] = job, job
   end
   return jobs
 end
 
 -- Returns the jobs for members of a stage. It drops members whose record the server has evicted.
 local function loadMembers(stage, refs)
-  local jobs = {}
-  for i, job in ipairs(load(map(refs, idOf))) do
-    if job then jobs[#jobs + 1] = job else write(STAGE[stage], refs[i], false) end
+  local jobs = load(map(refs, idOf))
+  for i = #refs, 1, -1 do
+    if not jobs[i] then
+      table.remove(jobs, i)
+      leaveStage(stage, refs[i])
+    end
   end
   return jobs
 end
@@ -178,6 +253,7 @@ end
 local function allowWhenFull() redis.call('hdel', META, '') end
 `;
 
+/** Assigning nil to an absent field makes Lua rebuild the table, so the common transitions test for the field first. */
 const TRANSITIONS = `
 -- The keys whose slots must be reassigned, in order, and by how much the use of their slots has changed.
 local touched, slotChanges = {}, {}
@@ -214,15 +290,20 @@ local function dropRecords(job, list, before)
 end
 
 local function move(job, stage, score)
-  if job.stage == 'running' then write(CLAIMS, job.claim .. job.ref, false) end
+  if job.stage == 'running' then leftClaims[job.claim] = (leftClaims[job.claim] or 0) + 1 end
   if job.offer then write(OFFERS, job.offer, false); job.offer = nil end
-  if job.stage then write(STAGE[job.stage], job.ref, false) end
-  write(STAGE[stage], job.ref, score)
+  if job.stage and job.stage ~= stage then leaveStage(job.stage, job.ref) end
+  enterStage(stage, job.ref, score)
   job.stage = stage
   changed[job] = true
 end
 
-local function lineOf(key) return #key .. ':' .. key end
+-- Converting the length to text takes longer than looking it up.
+local lines = {}
+local function lineOf(key)
+  lines[key] = lines[key] or #key .. ':' .. key
+  return lines[key]
+end
 
 local function setListed(job, isListed)
   write(LINES, '!' .. lineOf(job.key) .. job.ref, isListed and '0')
@@ -280,7 +361,8 @@ local function schedule(job, due, place)
 end
 
 local function freeDedupeKey(job)
-  if job.dedupe then write(DEDUPE, job.dedupe, false) end
+  if not job.dedupe then return end
+  write(DEDUPE, job.dedupe, false)
   job.dedupe = nil
 end
 
@@ -315,15 +397,15 @@ local function mostUrgent(line, count)
   return jobs
 end
 
--- Gives the free slots of the touched keys to the next jobs in line, and writes all changes.
+-- Gives the free slots of the touched keys to the next jobs in line, and updates the stages.
 local function assignSlots()
-  flush()
+  flushWrites()
   if #touched == 0 then return end
   local ids = {}
   for i, stored in ipairs(readFields(SLOTS, touched)) do
     local key = touched[i]
     local line, used = lineOf(key), math.max(0, (tonumber(stored) or 0) + slotChanges[key])
-    local head = firstIn(LINES, line, 1)[1]
+    local head = firstIn(LINES, line, '1')[1]
     local limit = head and tonumber(string.sub(head, #line + ${SEQ_DIGITS + 25})) or 0
     if limit == 1 and used == 0 then
       used, ids[#ids + 1] = 1, idInLine(line, head)
@@ -344,12 +426,13 @@ local function assignSlots()
       schedule(job, job.due)
     end
   end
-  flush()
+  flushWrites()
 end
 
 -- Ends a script that changes jobs. Workers that are busy come back by themselves, so most changes publish nothing.
 local function commit()
   assignSlots()
+  flush()
   for prefix, hadNone in pairs(hadNoOffer) do wakes = wakes or (hadNone and firstIn(OFFERS, prefix, 1)[1]) end
   if wakes or (hadNoneReady and redis.call('exists', STAGE.ready) == 1) or (earliest and earliest == firstScore('delayed')) then
     announce(ARGV[1])
@@ -359,3 +442,5 @@ end
 `;
 
 export const LIBRARY: string = STORAGE + TRANSITIONS;
+
+export const queueScript = (body: string): Script => scriptOf(LIBRARY + body);

@@ -42,8 +42,10 @@ import { isFinished, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { Run, Script } from '../client.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
-import { type Call, callOf, channelOf, wholeName } from './calls.ts';
-import { claimedIn, type Found, inputOfJob, inputOfSettlement, storedOf } from './conversions.ts';
+import type { Attach } from './attachments.ts';
+import { type Call, callOf, channelOf, type Input, wholeName } from './calls.ts';
+import { EXCHANGE, EXTEND } from './claim-scripts.ts';
+import { claimedIn, type Found, inputOfJob, inputOfRecords, inputOfSettlement, storedOf } from './conversions.ts';
 import { QueueDirectory } from './directory.ts';
 import * as index from './job-index.ts';
 import * as journals from './journals.ts';
@@ -93,7 +95,7 @@ export class RedisQueues implements QueueStore {
   }
 
   /** Calls a script that can make jobs claimable. */
-  async #change<T>(script: Script, queue: string, input: object): Promise<T> {
+  async #change<T>(script: Script, queue: string, input: Input): Promise<T> {
     const reply = await this.#call<T>(script, queue, input);
     this.#local.notify(wholeName(queue));
     return reply;
@@ -105,7 +107,8 @@ export class RedisQueues implements QueueStore {
 
   async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     if (isOnePlainJob(jobs) && jobs[0]!.priority === 0) return this.#addPlain(queue, jobs[0]!);
-    const { isNew, twins, isStopping } = await this.#change<scripts.AddReply>(scripts.ADD, queue, jobs.map(inputOfJob));
+    const input = (attach: Attach): object => jobs.map((job) => inputOfJob(job, attach));
+    const { isNew, twins, isStopping } = await this.#change<scripts.AddReply>(scripts.ADD, queue, input);
     if (isStopping) throw jobStopping();
     await this.#directory.register(queue, isNew);
     return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);
@@ -116,7 +119,7 @@ export class RedisQueues implements QueueStore {
       .plainSuffixes(id, shardNamed(queue) !== undefined)
       .map((suffix) => queueKey(this.#prefix, queue, suffix));
     const args = [this.#channel, wholeName(queue), id, data];
-    if (options !== undefined) args.push(JSON.stringify(options));
+    if (options !== undefined) args.push(options);
     const isNew = Number(await this.#run(scripts.ADD_PLAIN, keys, args)) === 1;
     this.#local.notify(wholeName(queue));
     await this.#directory.register(queue, isNew);
@@ -129,38 +132,37 @@ export class RedisQueues implements QueueStore {
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
     type Reply = Partial<Omit<QueueExchange, 'jobs'>> & { readonly jobs?: readonly unknown[] };
-    const reply = await this.#call<Reply>(scripts.EXCHANGE, queue, {
+    const reply = await this.#call<Reply>(EXCHANGE, queue, (attach) => ({
       ids: settlements.map(({ id }) => id),
-      settlements: settlements.map((each, at) => inputOfSettlement(each, settlements[at - 1])),
+      settlements: settlements.map((each, at) => inputOfSettlement(each, settlements[at - 1], attach)),
       claim: claim && {
         ...claim,
         limit: Math.min(claim.limit, CLAIM_MAX),
         ttlMs: Math.ceil(claim.ttlMs),
         versions: claim.versions?.map(versionText),
       },
-    });
+    }));
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
     return { jobs: claimedIn(reply.jobs ?? []), rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
   }
 
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
-    const reply = await this.#call<Partial<QueueExtension>>(scripts.EXTEND, queue, { claims, ttlMs: Math.ceil(ttlMs) });
+    const reply = await this.#call<Partial<QueueExtension>>(EXTEND, queue, { claims, ttlMs: Math.ceil(ttlMs) });
     return { lost: reply.lost ?? [], cancelled: reply.cancelled ?? [] };
   }
 
   async append(queue: string, writes: readonly JournalWrite[]): Promise<readonly (number | undefined)[]> {
-    return (await this.#call<number[]>(journals.APPEND, queue, writes)).map((length) =>
-      length < 0 ? undefined : length,
-    );
+    const lengths = await this.#call<number[]>(journals.APPEND, queue, (attach) => inputOfRecords(writes, attach));
+    return lengths.map((length) => (length < 0 ? undefined : length));
   }
 
   post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    return this.#change(journals.POST, queue, writes);
+    return this.#change(journals.POST, queue, (attach) => inputOfRecords(writes, attach));
   }
 
   appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
-    return this.#call(journals.APPEND_OUTPUT, queue, writes);
+    return this.#call(journals.APPEND_OUTPUT, queue, (attach) => inputOfRecords(writes, attach));
   }
 
   async reopen(queue: string, reopening: JobReopening): Promise<boolean> {

@@ -3,10 +3,9 @@
  */
 import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
-import { FORMAT, PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
-import { ANNOUNCE, KEY_COUNT, LIBRARY, PRIORITY_WEIGHT, READ_META } from './library.ts';
-
-const queueScript = (body: string): Script => scriptOf(LIBRARY + body);
+import { ENCODE_JOB } from './job-record.ts';
+import { PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
+import { ANNOUNCE, KEY_COUNT, MARK_FORMAT, PRIORITY_WEIGHT, queueScript, READ_META } from './library.ts';
 
 const DELETION = `
 local LIST_NAMES = {'journal', 'inbox', 'output'}
@@ -66,7 +65,7 @@ local function deleteOldest(stage, limit, keepsIds)
 end
 
 local function create()
-  write(META, 'format', ${FORMAT})
+  markFormat()
   write(META, 'listed', '1')
 end
 
@@ -103,26 +102,26 @@ if cancelled[1] then
   delete('cancelled', cancelled)
 end
 for i, new in ipairs(input) do
-  local due = math.max(now + (new.delay or 0), new.runAt or 0)
+  local data, due = textOf(new.data), math.max(now + (new.delay or 0), new.runAt or 0)
   local twinId = not existing[i] and new.dedupe and redis.call('hget', DEDUPE, new.dedupe)
   local twin = twinId and load({twinId})[1]
   if twin then
     twins[new.id] = twinId
     if new.replaces then
-      write(DATA, twinId, new.data)
-      twin.size = #new.data
+      write(DATA, twinId, data)
+      twin.size = #data
       schedule(twin, due)
     end
   elseif existing[i] then
     if new.named then twins[new.id] = false end
   elseif not new.isProbe then
     local seq = nextPosition()
-    local job = {ref = string.format('%0${SEQ_DIGITS}x', seq) .. new.id, added = now, size = #new.data,
+    local job = {ref = string.format('%0${SEQ_DIGITS}x', seq) .. new.id, added = now, size = #data,
       priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe,
       version = new.version, named = new.named}
     loaded[new.id] = job
     if new.terms then setTerms(job, new.terms) end
-    write(DATA, new.id, new.data)
+    write(DATA, new.id, data)
     if new.dedupe then write(DEDUPE, new.dedupe, new.id) end
     schedule(job, due, seq)
   end
@@ -133,173 +132,37 @@ return cjson.encode({isNew = not format, twins = next(twins) and twins})`);
 
 /** Returns the suffixes of the keys that {@link ADD_PLAIN} declares for a job. */
 export function plainSuffixes(id: string, isShard: boolean): string[] {
-  if (!isShard) return ['meta', 'jobs', 'data', 'ready'];
+  if (!isShard) return ['meta', 'jobs', 'data', 'ready', 'claims'];
   const part = id.slice(PART_AT, PART_AT + 2);
-  return ['meta', `jobs:${part}`, `data:${part}`, 'ready', 'forwards'];
+  return ['meta', `jobs:${part}`, `data:${part}`, 'ready', 'claims', 'forwards'];
 }
 
 /**
  * `ADD` for the commonest call: one job without a key, a dedupe key, a delay or a priority. Defining the library would
- * take longer than its work. ARGV has the channel, the queue's name, and the job's id, payload and optional options as
- * a JSON string. Returns 1 if the queue is new.
+ * take longer than its work. ARGV has the channel, the queue's name, and the job's id, payload and optional options.
+ * Returns 1 if the queue is new.
  */
 export const ADD_PLAIN: Script = scriptOf(`
-local META, JOBS, DATA, READY, FORWARDS = unpack(KEYS)
+local META, JOBS, DATA, READY, CLAIMS, FORWARDS = unpack(KEYS)
 ${READ_META}
+${MARK_FORMAT}
 ${ANNOUNCE}
+${ENCODE_JOB}
 local time = redis.call('time')
-local now = time[1] .. string.sub('00000' .. time[2], -6, -4)
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
 position = (position or 0) + 1
 local id, data, place = ARGV[3], ARGV[4], string.format('%d', position)
 local ref = string.format('%0${SEQ_DIGITS}x', position) .. id
-local job = '{"ref":"' .. ref .. '","stage":"ready","added":' .. now .. ',"due":' .. now .. string.format(',"size":%d', #data)
-  .. (ARGV[5] and ',"options":' .. ARGV[5] .. '}' or '}')
-if redis.call('hsetnx', JOBS, id, job) == 0 then return 0 end
+local record = encodeJob({ref = ref, stage = 'ready', added = now, due = now, size = #data, options = ARGV[5]})
+if redis.call('hsetnx', JOBS, id, record) == 0 then return 0 end
+markFormat()
 redis.call('hset', DATA, id, data)
 redis.call('hset', META, 'position', place)
 redis.call('zadd', READY, place, ref)
 if redis.call('zcard', READY) == 1 then announce(ARGV[1]) end
 if format then return 0 end
-redis.call('hset', META, 'format', ${FORMAT}, 'listed', '1')
+redis.call('hset', META, 'listed', '1')
 return 1`);
-
-const CLAIMS = `
--- Returns whether the job is running under this claim, and if so stores what the worker reports.
-local function fence(job, claim)
-  if not job or job.stage ~= 'running' or job.claim ~= claim.claimId then return false end
-  local follows = claim.follows
-  if follows and ((job.journal or 0) < follows.journal or (job.inbox or 0) > (follows.inbox or math.huge)) then return false end
-  job.progress, job.options = claim.progress or job.progress, claim.options or job.options
-  return true
-end
-
-local function renew(job, ttl)
-  job.due = now + ttl
-  write(STAGE.running, job.ref, job.due)
-  changed[job] = true
-end
-`;
-
-/**
- * Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false
- * equals the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and
- * the other fields, or false if those have their defaults.
- */
-export const EXCHANGE: Script = queueScript(`${CLAIMS}
-local function restart(job, new)
-  write(DATA, idOf(job.ref), new.data)
-  job.size, job.closed = #new.data, nil
-  job.signals = math.max(0, (job.signals or 0) - new.signals.count)
-  job.signalBytes = math.max(0, (job.signalBytes or 0) - new.signals.sizeBytes)
-  dropRecords(job, 'journal', new.journalFrom)
-  dropRecords(job, 'inbox', new.inboxFrom)
-end
-
-local function settle(job, outcome)
-  local kind = outcome.kind
-  if kind == 'release' then job.attempt = job.attempt - 1 end
-  job.error = outcome.error or job.error
-  if outcome.result then write(RESULTS, idOf(job.ref), outcome.result) end
-  if kind == 'complete' then return finish(job, outcome.ending and 'cancelled' or 'completed', false, outcome.ending) end
-  if outcome.restart then restart(job, outcome.restart) end
-  if outcome.inboxSeen and (job.inbox or 0) > outcome.inboxSeen then outcome.delayMs = 0 end
-  if job.cancelling then return finish(job, 'cancelled') end
-  if kind == 'fail' then return finish(job, 'dead', outcome.keepsSlot and job.limit == 1) end
-  job.version = outcome.version or job.version
-  local yieldsSlot = kind == 'retry' or (outcome.yieldsSlot and outcome.delayMs > 0)
-  if yieldsSlot and job.key and job.limit > 1 then setTurn(job, nil) end
-  schedule(job, now + outcome.delayMs, kind == 'release' and outcome.delayMs == 0 and seqOf(job))
-  if outcome.dedupeKey and job.attempt == 0 and redis.call('hsetnx', DEDUPE, outcome.dedupeKey, idOf(job.ref)) == 1 then
-    job.dedupe = outcome.dedupeKey
-  end
-end
-
-local function reclaim(claim)
-  local members = redis.call('zrangebylex', CLAIMS, '[' .. claim.claimId, '(' .. claim.claimId .. 'g')
-  local jobs = loadMembers('running', map(members, function(member) return string.sub(member, #claim.claimId + 1) end))
-  for _, job in ipairs(jobs) do renew(job, claim.ttlMs) end
-  return jobs
-end
-
--- Returns the first jobs of a stage, ready or suspect, that have no version or one of these.
-local function claimable(stage, versions, limit)
-  local jobs = firstUpTo(stage, '+inf', limit)
-  if not versions then return jobs end
-  local scores = {}
-  for _, job in ipairs(jobs) do scores[job] = tonumber(redis.call('zscore', STAGE[stage], job.ref)) end
-  for _, version in ipairs(versions) do
-    local prefix = string.sub(stage, 1, 1) .. version
-    local members = firstIn(OFFERS, prefix, limit)
-    for i, job in ipairs(load(map(members, function(member) return string.sub(member, -24) end))) do
-      if job then
-        local place = tonumber(string.sub(members[i], #prefix + 4, #prefix + ${3 + SEQ_DIGITS}), 16)
-        jobs[#jobs + 1], scores[job] = job, place - (job.priority or 0) * ${PRIORITY_WEIGHT}
-      else write(OFFERS, members[i], false) end
-    end
-  end
-  table.sort(jobs, function(a, b) return scores[a] < scores[b] end)
-  return {unpack(jobs, 1, math.min(#jobs, limit))}
-end
-
-local function claimNext(claim)
-  local limit = claim.limit
-  if claim.runningMax then limit = math.min(limit, claim.runningMax - redis.call('zcard', STAGE.running)) end
-  if limit <= 0 then return {} end
-  local found = claim.acceptsSuspect and claimable('suspect', claim.versions, 1) or {}
-  for _, job in ipairs(claimable('ready', claim.versions, limit - #found)) do found[#found + 1] = job end
-  local jobs, size = {}, 0
-  for i, job in ipairs(found) do
-    size = size + job.size + #(job.options or '')
-    if i > 1 and size > ${CLAIM_MAX_BYTES} then break end
-    freeDedupeKey(job)
-    job.attempt, job.claim, job.started, job.due = (job.attempt or 0) + 1, claim.claimId, now, now + claim.ttlMs
-    move(job, 'running', job.due)
-    write(CLAIMS, job.claim .. job.ref, '0')
-    jobs[i] = job
-  end
-  return jobs
-end
-
-allowWhenFull()
-local rejected, claimed, claim, settlement = {}, {}, input.claim, nil
-for i, job in ipairs(load(input.ids)) do
-  settlement = input.settlements[i] or settlement
-  if fence(job, settlement) then settle(job, settlement) else rejected[#rejected + 1] = input.ids[i] end
-end
-if claim then
-  assignSlots()
-  local jobs = claim.isRepeat and reclaim(claim) or {}
-  if #jobs == 0 and not paused then jobs = claimNext(claim) end
-  local ids = map(jobs, function(job) return idOf(job.ref) end)
-  for i, data in ipairs(readFields(DATA, ids)) do
-    local job = jobs[i]
-    if data then
-      local at, isUnusual = #claimed, job.options or job.key or job.crashes or job.attempt > 1
-      claimed[at + 1], claimed[at + 2] = ids[i], data
-      claimed[at + 3] = isUnusual and {options = job.options, key = job.key, attempt = job.attempt, crashes = job.crashes} or false
-    else
-      job.error = '"Redis has evicted the payload of this job"'
-      finish(job, 'dead')
-    end
-  end
-end
-commit()
-local due = math.min(firstScore('delayed') or math.huge, firstScore('running') or math.huge)
-return cjson.encode({jobs = claimed[1] and claimed, rejected = rejected[1] and rejected, dueInMs = due < math.huge and math.max(0, due - now) or nil})`);
-
-/** Input: `claims` and `ttlMs`. Returns `lost` and `cancelled`. */
-export const EXTEND: Script = queueScript(`${CLAIMS}
-allowWhenFull()
-local lost, cancelled = {}, {}
-for i, job in ipairs(load(map(input.claims, function(claim) return claim.id end))) do
-  local claim = input.claims[i]
-  if fence(job, claim) then
-    renew(job, input.ttlMs)
-    if job.cancelling then cancelled[#cancelled + 1] = claim.id end
-  else lost[#lost + 1] = claim.id end
-end
-flush()
-return cjson.encode({lost = lost[1] and lost, cancelled = cancelled[1] and cancelled})`);
 
 /** Input: the retention. Returns whether old jobs remain, and whether the queue exists. */
 export const MAINTAIN: Script = queueScript(`${DELETION}
@@ -310,6 +173,7 @@ for _, job in ipairs(firstUpTo('running', now, ${MAINTAIN_MAX})) do
 end
 for _, job in ipairs(firstUpTo('delayed', now, ${MAINTAIN_MAX})) do schedule(job, job.due) end
 assignSlots()
+flush()
 local function deleteOld(stage, keepMs, keepMax, keepsIds)
   local old = redis.call('zcount', STAGE[stage], '-inf', now - keepMs)
   local excess = keepMax and redis.call('zcard', STAGE[stage]) - keepMax or 0
@@ -403,12 +267,14 @@ commit()
 return #jobs`);
 
 const DESCRIBE = `
+-- Also returns the size of the values.
 local function describe(job)
   local id = idOf(job.ref)
   if input.valueMaxBytes and math.max(job.size, redis.call('hstrlen', keyOf(RESULTS, id), id)) > input.valueMaxBytes then
-    return {job = job, data = 'null', isAbridged = true}
+    return {job = job, data = 'null', isAbridged = true}, 0
   end
-  return {job = job, data = readField(DATA, id) or 'null', result = readField(RESULTS, id) or nil}
+  local data, result = readField(DATA, id) or 'null', readField(RESULTS, id) or nil
+  return {job = job, data = attach(data), result = attach(result)}, #data + #(result or '')
 end
 `;
 
@@ -416,7 +282,7 @@ end
 export const GET: Script = queueScript(`${DESCRIBE}
 local found = {}
 for _, job in ipairs(load(input.ids)) do found[#found + 1] = job and job.stage ~= 'expired' and describe(job) or nil end
-return cjson.encode({now = now, found = found[1] and found})`);
+return reply({now = now, found = found[1] and found})`);
 
 /**
  * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, `isLatestFirst`, `limit`,
@@ -447,16 +313,16 @@ for _, stage in ipairs(input.stages) do
   after, to = nil, math.min(to, from + input.limit + 1 - #found)
   local page = from < to and redis.call(input.isLatestFirst and 'zrevrange' or 'zrange', key, from, to - 1, 'withscores') or {}
   for i = 1, #page, 2 do
-    if #found == input.limit or size > ${CLAIM_MAX_BYTES} then return cjson.encode({now = now, found = found, next = last}) end
+    if #found == input.limit or size > ${CLAIM_MAX_BYTES} then return reply({now = now, found = found, next = last}) end
     local job = load({idOf(page[i])})[1]
     if job then
-      local entry = describe(job)
-      found[#found + 1], size = entry, size + #entry.data + #(entry.result or '') + #(job.options or '') + #(job.progress or '')
+      local entry, valuesSize = describe(job)
+      found[#found + 1], size = entry, size + valuesSize + #(job.options or '') + #(job.progress or '')
       last = stage .. ' ' .. page[i + 1] .. ' ' .. page[i]
     end
   end
 end
-return cjson.encode({now = now, found = found[1] and found})`);
+return reply({now = now, found = found[1] and found})`);
 
 /** Looks at the first job of each stage and priority. */
 export const WAITING_MS: Script = queueScript(`

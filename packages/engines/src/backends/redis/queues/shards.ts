@@ -14,6 +14,7 @@ import { jobStopping } from '../../support/queue-limits.ts';
 import { codeOf, type Run } from '../client.ts';
 import type { RedisDue } from '../due.ts';
 import { listenOnShard, type RedisSubscriber } from '../subscriber.ts';
+import type { Attach } from './attachments.ts';
 import { type Call, callOf } from './calls.ts';
 import { type Found, inputOfJob, storedOf } from './conversions.ts';
 import { queueKey, SEQ_DIGITS } from './layout.ts';
@@ -65,7 +66,7 @@ export class RedisShards implements ShardStore {
   }
 
   async probe(shard: string, jobs: readonly NewQueueJob[]): Promise<readonly (string | undefined)[]> {
-    const input = jobs.map((job) => ({ ...inputOfJob(job), isProbe: true }));
+    const input = (attach: Attach): object => jobs.map((job) => ({ ...inputOfJob(job, attach), isProbe: true }));
     const { twins, isStopping } = await this.#call<AddReply>(ADD, shard, input);
     if (isStopping) throw jobStopping();
     return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);

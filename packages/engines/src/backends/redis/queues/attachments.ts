@@ -1,0 +1,41 @@
+/**
+ * Long payloads, results and records travel beside the JSON of a request or a reply. Inside it, both the client and the
+ * server would escape and parse them, which takes several times longer than storing them.
+ */
+
+/** For a shorter text, an argument of its own costs more than it saves. */
+const ATTACHED_MIN_LENGTH = 512;
+
+/** Returns what the input has in place of a text. The script passes that to `textOf`. */
+export type Attach = (text: string) => string | number;
+
+/** Attaches texts by appending them to the arguments of a script. */
+export const attachingTo =
+  (args: string[]): Attach =>
+  (text) =>
+    text.length < ATTACHED_MIN_LENGTH ? text : args.push(text);
+
+/** A script that calls `attach` must return `reply(value)`. */
+export const ATTACHMENTS: string = `
+local function textOf(value) return ARGV[value] or value end
+
+local attachments = {false}
+
+local function attach(text)
+  if not text or #text < ${ATTACHED_MIN_LENGTH} then return text end
+  attachments[#attachments + 1] = text
+  return {attachment = #attachments - 1}
+end
+
+local function reply(value)
+  attachments[1] = cjson.encode(value)
+  return attachments[2] and attachments or attachments[1]
+end`;
+
+/** Parses the reply of a script, and puts its attachments in their places. */
+export function parseReply<T>(reply: unknown): T {
+  if (!Array.isArray(reply)) return JSON.parse(String(reply));
+  return JSON.parse(String(reply[0]), (_, value) =>
+    value?.attachment === undefined ? value : String(reply[value.attachment]),
+  );
+}
