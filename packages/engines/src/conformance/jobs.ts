@@ -1,4 +1,5 @@
 /** Cases for scheduled jobs. */
+import type { AcquireResult } from '../ports/backend.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
@@ -33,6 +34,42 @@ export const jobCases: readonly EngineCase[] = [
         await Promise.all(clients.map((client) => client.close()));
       }
     },
+  },
+  {
+    name: 'jobs that are due together get their leases in one request, and a batch of writes respects each fence',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        const { leases, records } = client!.shared.backend;
+        if (leases.acquireEach === undefined || records.replaceEach === undefined) return;
+        const names = ['together/new "é"', 'together/held', 'together/released'];
+        const requestOf = (name: string, digit: string) => ({
+          name,
+          attempt: digit.repeat(24),
+          ttlMs: 60_000,
+          waits: false,
+        });
+        const tokenOf = (result: AcquireResult): bigint => (result.kind === 'taken' ? result.token : 0n);
+        const held = tokenOf(await leases.acquire(requestOf(names[1]!, '0')));
+        const released = tokenOf(await leases.acquire(requestOf(names[2]!, '0')));
+        await leases.release(names[2]!, '0'.repeat(24));
+        const requests = names.map((name, index) => requestOf(name, `${index + 1}`));
+        const tokens = (await leases.acquireEach(requests)).map(tokenOf);
+        expectThat(tokens[0]! > 0n && tokens[1] === 0n && tokens[2]! > released, `the tokens are ${tokens}`);
+        const repeated = (await leases.acquireEach(requests)).map(tokenOf);
+        expectEqual(repeated.map(String), tokens.map(String), 'the tokens of a repeated request');
+
+        await leases.release(names[1]!, '0'.repeat(24));
+        const value = Uint8Array.of(1);
+        const writes = [];
+        for (const [index, token] of [tokens[0]!, held, released].entries()) {
+          const name = names[index]!;
+          const { revision } = await records.put(name, value, 0n);
+          writes.push({ key: name, value, ifRevision: revision, under: { name, token } });
+        }
+        const stored = (await records.replaceEach(writes)).map((revision) => revision !== undefined);
+        expectEqual(stored, [true, false, false], 'the writes under a held, a released and a superseded lease');
+        for (const { name, attempt } of requests) await leases.release(name, attempt);
+      }),
   },
   {
     name: "an unreachable worker's run is taken over, and that worker cannot complete it later",

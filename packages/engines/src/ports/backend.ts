@@ -101,6 +101,11 @@ export interface LeaseStore {
    */
   acquire(request: AcquireRequest): Promise<AcquireResult>;
   /**
+   * Like `acquire` for each, in one request. The names are distinct, and no request `waits`. Cron jobs that are due
+   * together use it. A backend that pipelines its requests does not need it.
+   */
+  acquireEach?(requests: readonly AcquireRequest[]): Promise<readonly AcquireResult[]>;
+  /**
    * Extends a lease to `ttlMs` from now. Returns false if it has ended. An ended lease is never revived, except on
    * MySQL by a renewal that started before the expiry, if there has been no other holder since.
    *

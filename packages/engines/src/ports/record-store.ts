@@ -22,6 +22,8 @@ export interface RecordReplacement {
   readonly value: Uint8Array;
   /** The revision that the record must have. */
   readonly ifRevision: bigint;
+  /** The write is left out unless this lease is held, checked atomically. */
+  readonly under?: Fence | undefined;
 }
 
 /** Reads and writes many records in one request. The results are in the order of the arguments. */

@@ -46,6 +46,7 @@ const sweep = ({ record, lease, expiry }: Tables, most: number | '$2::int'): str
 export class PostgresRecords implements RecordStore {
   readonly #query: Query;
   readonly #record: string;
+  readonly #lease: string;
   readonly #statements: Readonly<
     Record<'insert' | 'insertClearingExpiry' | 'update' | 'remove' | 'add' | 'addClearingExpiry', string>
   >;
@@ -68,6 +69,7 @@ export class PostgresRecords implements RecordStore {
     this.#outside = outside;
     this.#query = query;
     this.#record = record;
+    this.#lease = tables.lease;
     this.#hasExpiryTable = hasExpiryTable;
     const written = (
       statement: string,
@@ -165,13 +167,21 @@ select exists (select from removed) as done, not exists (select from due)
     return found;
   }
 
-  /** `$1` has the position, the value and the revision for each key. A join could be planned as a quadratic loop. */
+  /**
+   * `$1` has the position, the value, the revision and the fence for each key. A join could be planned as a quadratic
+   * loop.
+   */
   async replaceEach(writes: readonly RecordReplacement[]): Promise<(bigint | undefined)[]> {
     const given = (index: number): string => `((select $1::text::jsonb) -> key ->> ${index})`;
     const statement = `update ${this.#record} set value = decode(${given(1)}, 'hex'), rev = ${NEXT_VERSION('rev')}
 where key = any (array(select key from ${this.#record} where key = any (array(select jsonb_object_keys($1::text::jsonb))) for update skip locked))
-  and rev = ${given(2)}::bigint returning ${given(0)} as n, rev::text as rev`;
-    const entries = writes.map(({ key, value, ifRevision }, n) => [key, [n, hexOf(value), String(ifRevision)]]);
+  and rev = ${given(2)}::bigint and (${given(3)} is null or exists (
+    select from ${this.#lease} where name = ${given(3)} and token = ${given(4)}::bigint and owner is not null for key share skip locked))
+returning ${given(0)} as n, rev::text as rev`;
+    const entries = writes.map(({ key, value, ifRevision, under }, n) => [
+      key,
+      [n, hexOf(value), String(ifRevision), ...fenceParams(under)],
+    ]);
     const revisions = writes.map((): bigint | undefined => undefined);
     for (const { n, rev } of await this.#query(statement, [JSON.stringify(Object.fromEntries(entries))]))
       revisions[Number(n)] = BigInt(rev as string);

@@ -5,6 +5,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { boundOption, checkFrom, clampDuration } from '../../runtime/validation/arguments.ts';
 import { Lock } from '../lock/lock.ts';
 import type { Calendar } from './calendar.ts';
+import { JobGroup } from './job-group.ts';
 import { JOB_PREFIX, type JobRules } from './job-record.ts';
 import { JobReporter } from './job-reporter.ts';
 import { JobStore } from './job-store.ts';
@@ -31,11 +32,12 @@ export class JobDefinition<Tx> {
     this.context = context;
     this.name = name;
     this.handler = handler;
-    this.lock = new Lock(context, JOB_PREFIX + name, options);
+    const { acquirer, records } = context.state(JobGroup);
+    this.lock = new Lock(context, JOB_PREFIX + name, options, { acquirer });
     this.settings = settingsOf(context.backend, options);
     const { missed, attemptsMax, historyMax, stallMs, timeoutMs } = this.settings;
     this.rules = { calendar, missed, attemptsMax, historyMax, stallMs };
-    this.store = new JobStore(context, name, timeoutMs);
+    this.store = new JobStore(context, name, timeoutMs, records);
     this.reporter = new JobReporter(context, name, boundOption(options, 'onError'));
     const defaultDelayMs = backoff(context.env, { baseMs: 10_000, capMs: 600_000, jitter: { kind: 'none' } });
     this.retryDelayMs = (failures, error) => {

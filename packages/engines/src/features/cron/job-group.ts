@@ -1,11 +1,33 @@
+import { Batcher } from '@quorate/env/async';
+import type { AcquireRequest, LeaseStore } from '../../ports/backend.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import type { Context } from '../../runtime/context.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
 import { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
+import { batchedRecords, type Records } from './batched-records.ts';
+
+/** Returns undefined if the backend has no batches. */
+function batchedAcquirer(leases: LeaseStore): Pick<LeaseStore, 'acquire'> | undefined {
+  if (leases.acquireEach === undefined) return undefined;
+  const batcher = new Batcher({
+    defer: afterMicrotasks,
+    isolates: (error) => !isTransient(error),
+    send: (requests: readonly AcquireRequest[]) => leases.acquireEach!(requests),
+  });
+  return { acquire: (request) => batcher.add(request) };
+}
 
 /** The state that the jobs of one coordinator share. */
 export class JobGroup {
   /** Limits the schedulers' requests, because many jobs may be due at the same time. */
   readonly requests: ConcurrencyLimiter;
+  /**
+   * Jobs that are due together get the server's time from one response, and so reach each further request in the same
+   * tick. These two merge such requests. A batch never waits for an earlier one, which may hang.
+   */
+  readonly acquirer: Pick<LeaseStore, 'acquire'> | undefined;
+  readonly records: Records | undefined;
   /** The claimed attempts whose result has not been recorded yet. Recording may outlast the lease. */
   readonly attempts: PendingSet<object> = new PendingSet();
   /** The number of handlers that are running. */
@@ -16,6 +38,8 @@ export class JobGroup {
   constructor(context: Context<unknown>) {
     this.#context = context;
     this.requests = context.limiters.background('job');
+    this.acquirer = batchedAcquirer(context.backend.leases);
+    this.records = batchedRecords(context.backend.records, { defer: afterMicrotasks });
     context.shutdown.join({ running: { jobsMs: this.attempts }, stopping: this.attempts });
   }
 

@@ -3,6 +3,7 @@ import { retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isOutage, isTooLarge, LARGE_BYTES } from '../../runtime/errors/classify.ts';
+import type { Records } from './batched-records.ts';
 import { JOB_PREFIX, type JobRecord } from './job-record.ts';
 import { decodeRecord, encodeRecord } from './record-format.ts';
 
@@ -19,12 +20,14 @@ export class JobStore {
   readonly #context: Context<unknown>;
   readonly #name: string;
   readonly #timeoutMs: number;
+  readonly #records: Records;
   #existed = false;
 
-  constructor(context: Context<unknown>, name: string, timeoutMs: number) {
+  constructor(context: Context<unknown>, name: string, timeoutMs: number, records: Records = context.backend.records) {
     this.#context = context;
     this.#name = name;
     this.#timeoutMs = timeoutMs;
+    this.#records = records;
   }
 
   /** Reads the server's clock, so that an instance with a wrong clock still runs the job on time. */
@@ -35,9 +38,9 @@ export class JobStore {
   }
 
   async read(): Promise<Snapshot> {
-    const { backend, warnings } = this.#context;
+    const { warnings } = this.#context;
     const isExpected = this.#existed;
-    const stored = await this.#request('reading', () => backend.records.get(JOB_PREFIX + this.#name));
+    const stored = await this.#request('reading', () => this.#records.get(JOB_PREFIX + this.#name));
     this.#existed = stored !== undefined;
     if (isExpected && stored === undefined) {
       const message = `the record of job ${this.#name} has disappeared, so the job restarts as new and unpaused, and missed runs are skipped: call runNow() if one is needed`;
@@ -74,10 +77,10 @@ export class JobStore {
 
   /** If the record is too large for the backend, drops the older half of its history. Otherwise it would never run. */
   async #write(record: JobRecord, revision: bigint, fence: Fence | undefined): Promise<boolean> {
-    const { backend, env } = this.#context;
+    const { env } = this.#context;
     const bytes = encodeRecord(this.#context.values, record);
     try {
-      const put = () => backend.records.put(JOB_PREFIX + this.#name, bytes, revision, fence);
+      const put = () => this.#records.put(JOB_PREFIX + this.#name, bytes, revision, fence);
       return (await this.#request('writing', put)).stored;
     } catch (error) {
       if (!isTooLarge(error, bytes.length) || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;

@@ -2,6 +2,8 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { PortLink } from '../../conformance/port-link.ts';
 import { Coordinator } from '../../coordinator.ts';
+import type { AcquireRequest } from '../../ports/backend.ts';
+import type { RecordReplacement } from '../../ports/record-store.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { JobContext } from './options.ts';
@@ -114,3 +116,43 @@ test('retried results of many jobs do not keep lengthening a slow request queue'
     expect(waiting).toBeLessThan(100);
     for (const job of jobs) expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
   }));
+
+test.each([
+  { lost: 'none', batches: ['acquireEach 20', 'replaceEach 20'] },
+  { lost: 'acquireEach' },
+  { lost: 'replaceEach' },
+])('twenty jobs that are due together share requests and run once if the lost response is $lost', ({ lost, batches }) =>
+  simulated(async (other, env, engine) => {
+    const sent: string[] = [];
+    const batch =
+      <Item, Result>(method: string, each: (item: Item) => Promise<Result>) =>
+      async (items: readonly Item[]): Promise<Result[]> => {
+        const isLost = method === lost && !sent.some((earlier) => earlier.startsWith(method));
+        sent.push(`${method} ${items.length}`);
+        const results = await Promise.all(items.map(each));
+        if (isLost) throw new EngineError('unavailable', 'no response', { outcome: 'unknown' });
+        return results;
+      };
+    const { leases, records } = engine;
+    Object.assign(leases, { acquireEach: batch('acquireEach', (each: AcquireRequest) => leases.acquire(each)) });
+    Object.assign(records, {
+      getEach: (keys: readonly string[]) => Promise.all(keys.map((key) => records.get(key))),
+      replaceEach: batch('replaceEach', async ({ key, value, ifRevision, under }: RecordReplacement) => {
+        const { stored, revision } = await records.put(key, value, ifRevision, under);
+        return stored ? revision : undefined;
+      }),
+    });
+    const now = engine.now.bind(engine);
+    Object.assign(engine, { now: () => sleep(env, 1).then(now) });
+    const shared = new Coordinator<never>(engine, env);
+    const everyMs = 3_600_000;
+    await sleep(env, 2 * everyMs - (env.clock.wall() % everyMs) - 10_000);
+    const work = vi.fn();
+    for (let job = 0; job < 20; job++) await shared.cron(`job ${job}`, { everyMs }, work);
+    await sleep(env, 30_000);
+    expect(work).toHaveBeenCalledTimes(20);
+    const runs = (await other.cronJobs()).flatMap((job) => job.runs);
+    expect(runs).toMatchObject(Array(20).fill({ outcome: 'done', attempts: 1 }));
+    if (batches !== undefined) expect(sent.slice(0, 2)).toEqual(batches);
+  }),
+);

@@ -56,7 +56,7 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
   #allowExit: (() => void) | undefined;
 
   constructor(context: Context<Tx>, request: LockRequest, signal: AbortSignal | undefined, leaveQueue: () => void) {
-    const { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, isNewWork = false } = request;
+    const { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, isNewWork = false, acquirer } = request;
     this.#context = context;
     this.#request = request;
     this.#signal = signal;
@@ -66,7 +66,7 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     const yields = this.#isUnfair && this.#queues.mustYield(name, context.env.clock.monotonic());
     this.#driver = new LeaseDriver(
       context,
-      { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, isNewWork, yields },
+      { name, ttlMs, timeoutMs, waits, mayOverlap, isStandby, isNewWork, acquirer, yields },
       this,
     );
   }

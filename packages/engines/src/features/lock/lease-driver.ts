@@ -39,6 +39,8 @@ export interface LeaseRequest {
   readonly isNewWork?: boolean;
   /** True for background work that can wait for days. It waits in the wait loop instead of the backend's wait queue. */
   readonly isStandby: boolean;
+  /** Replaces the backend's `acquire`, so that several leases can share a request. */
+  readonly acquirer?: Pick<LeaseStore, 'acquire'> | undefined;
 }
 
 export interface LeaseEvents {
@@ -333,12 +335,12 @@ export class LeaseDriver {
 
   /** Keeps running after the request has timed out. */
   async #send(attempt: Attempt): Promise<AcquireResult> {
-    const { name, ttlMs, mayOverlap, isNewWork = false } = this.#request;
+    const { name, ttlMs, mayOverlap, isNewWork = false, acquirer = this.#leases } = this.#request;
     const waits = this.#request.waits && this.#waitLoop === undefined;
     if (attempt.footprint === 'none') attempt.footprint = 'sent';
     let result: AcquireResult | undefined;
     try {
-      result = await this.#leases.acquire({
+      result = await acquirer.acquire({
         name,
         attempt: attempt.id,
         ttlMs,

@@ -4,6 +4,7 @@ import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { acquireLock } from './acquisition.ts';
 import { criticalSection } from './critical-section.ts';
+import type { LeaseRequest } from './lease-driver.ts';
 import { handlesNamed, type LockHandle } from './lock-handle.ts';
 import { reenter } from './reentry.ts';
 import { heldInScope, runAndRelease } from './scopes.ts';
@@ -53,6 +54,8 @@ export interface LockUse {
   readonly reportsLoss?: boolean;
   /** See `LeaseRequest.isStandby`. */
   readonly isStandby?: boolean;
+  /** See `LeaseRequest.acquirer`. */
+  readonly acquirer?: LeaseRequest['acquirer'];
 }
 
 const ACQUIRE = new Operation('lock.take');
@@ -127,10 +130,20 @@ export class Lock<Tx = never> {
       isNewWork = false,
       isTraced = true,
       reportsLoss = false,
+      acquirer,
     } = this.#use;
     const acquire = async (): Promise<LockHandle<Tx> | undefined> => {
       refuseDeadlock(context, name);
-      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap, isStandby, isNewWork };
+      const request = {
+        name,
+        ttlMs: this.#ttlMs,
+        timeoutMs: this.#timeoutMs,
+        waits,
+        mayOverlap,
+        isStandby,
+        isNewWork,
+        acquirer,
+      };
       const handle = await acquireLock(context, request, signal);
       return reportsLoss ? handle?.reportLossAs(name) : handle;
     };

@@ -11,11 +11,11 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import type { Records } from '../cron/batched-records.ts';
 import { Companions, companionQueueOf } from '../queue/companions.ts';
 import { newJob } from '../queue/new-jobs.ts';
 import { noTransactions, queueStoreOf } from '../queue/store.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
-import type { Records } from './batched-records.ts';
 import { FORMAT, type ScheduleRecord } from './record.ts';
 
 export const TIMER_QUEUE_PREFIX = 'quorate/schedules/';

@@ -14,13 +14,13 @@ import { isOutage, isTransient } from '../../runtime/errors/classify.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../runtime/validation/arguments.ts';
+import { batchedRecords } from '../cron/batched-records.ts';
 import { errorText } from '../cron/job-record.ts';
 import { type ChosenTime, chooseTime } from '../cron/missed.ts';
 import type { HeldJob } from '../queue/attempt.ts';
 import { type Companion, companionQueueOf } from '../queue/companions.ts';
 import { storedIdOf } from '../queue/job-ids.ts';
 import { queueStoreOf } from '../queue/store.ts';
-import { batchedRecords } from './batched-records.ts';
 import { FailingSchedules } from './failing.ts';
 import type { ScheduleDefinition } from './options.ts';
 import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredOutcome, startedIdOf } from './record.ts';
@@ -93,7 +93,12 @@ class Timers {
   constructor(context: Context<unknown>, target: ScheduleTarget) {
     this.#context = context;
     this.#target = target;
-    this.#store = new ScheduleStore(context, target.queue, WRITE_TIMEOUT_MS, batchedRecords(context));
+    const records = batchedRecords(context.backend.records, {
+      concurrentMax: 1,
+      sendBatch: (send) => withTimeout(context.env, REQUEST_TIMEOUT_MS, 'request for schedules', send),
+      sendAlone: (send) => context.limiters.calls('queue').run(send),
+    });
+    this.#store = new ScheduleStore(context, target.queue, WRITE_TIMEOUT_MS, records);
     this.#rules = context.state(ScheduleRules);
     this.#failing = new FailingSchedules(context, target.queue);
     this.#states = new Batcher({ concurrentMax: 1, itemsMax: TIMERS_AT_ONCE, send: (ids) => this.#readStates(ids) });

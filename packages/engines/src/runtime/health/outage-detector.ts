@@ -14,6 +14,8 @@ const FAILING_MAX = 1000;
 function isWrite({ port, method }: Request, response: unknown): boolean {
   if (port === 'meters') return Object(response).waitMs === 0;
   if (port === 'logs') return response === true;
+  if (method === 'acquireEach') return (response as readonly object[]).some((result) => 'token' in result);
+  if (method === 'replaceEach') return (response as readonly unknown[]).some((revision) => revision !== undefined);
   const { token, stored } = Object(response) as { readonly token?: unknown; readonly stored?: unknown };
   return (method === 'acquire' && token !== undefined) || stored === true;
 }

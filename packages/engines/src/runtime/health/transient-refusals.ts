@@ -38,7 +38,7 @@ export class TransientRefusals {
   classify(request: Request, original: unknown, now: number): unknown {
     const [error, key] = [this.classifyLogin(original), keyOf(request)];
     // A request made under a lease may be the first of its kind.
-    const hasWorked = this.#workingMethods.has(request.method) || this.#workingMethods.has('acquire');
+    const hasWorked = [request.method, 'acquire', 'acquireEach'].some((method) => this.#workingMethods.has(method));
     if (Object(error).code === 'unavailable') this.#refused.delete(key);
     if (!(hasWorked && error instanceof EngineError && error.code === 'refused')) return error;
     const { message, reason, cause } = error;

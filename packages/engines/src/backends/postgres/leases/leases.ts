@@ -94,6 +94,19 @@ export class PostgresLeases implements LeaseStore {
     return this.#connection.acquire(request, send, request.waits && this.#listensOnPool);
   }
 
+  acquireEach(requests: readonly AcquireRequest[]): Promise<AcquireResult[]> {
+    const wanted = Object.fromEntries(requests.map(({ name, attempt, ttlMs }) => [name, [attempt, ttlMs]]));
+    const send = async (): Promise<Map<unknown, Row>> =>
+      new Map((await this.#query(this.#sql.acquireEach, [JSON.stringify(wanted)])).map((row) => [row['name'], row]));
+    // It is sent once the first request has reserved the connection.
+    let rows: Promise<Map<unknown, Row>> | undefined;
+    const resultOf = async (request: AcquireRequest): Promise<AcquireResult> => {
+      rows ??= send();
+      return this.#resultOf(request, (await rows).get(request.name));
+    };
+    return Promise.all(requests.map((request) => this.#connection.acquire(request, () => resultOf(request))));
+  }
+
   async #acquire(request: AcquireRequest, queue: WaitQueue | undefined): Promise<AcquireResult> {
     const { name, attempt, ttlMs, waits, renews } = request;
     const params = [name, attempt, ttlMs];
