@@ -42,12 +42,14 @@ type Send = (sql: string, values?: readonly unknown[]) => Promise<[unknown, unkn
 
 const CONFLICT_ATTEMPTS_MAX = 10;
 
-/** Overrides whatever row format the application has configured. */
-const ROW_FORMAT = {
-  rowsAsArray: false,
-  nestTables: false,
-  typeCast: (_field: unknown, standard: () => unknown) => standard(),
-};
+const standardCast = (_field: unknown, standard: () => unknown): unknown => standard();
+
+/** Only a function overrides one that the application has configured, but the driver then parses rows more slowly. */
+function typeCastFor(client: MysqlPromiseClient): typeof standardCast | true {
+  const { pool, connection } = Object(client);
+  const config = connection?.config ?? pool?.config?.connectionConfig;
+  return config?.typeCast === true ? true : standardCast;
+}
 
 /** Returns the pool or connection inside `app.mysql` of `@fastify/mysql`, and any other client unchanged. */
 export function unwrapped(client: MysqlClient): MysqlClient {
@@ -80,9 +82,12 @@ export function queryOf(client: MysqlClient, what: string, route?: Route<MysqlCl
   const promised = promiseClientOf(client, what);
   const rejecting = rejectingQueryFor(client, what, 'mysql2');
   if (rejecting !== undefined) return rejecting;
+  const typeCast = typeCastFor(promised);
   const send: Send = (sql, values) => {
+    // These override whatever row format the application has configured.
+    const options = { sql, values, rowsAsArray: false, nestTables: false, typeCast };
     const sendOn = (chosen: MysqlClient): Promise<[unknown, unknown]> =>
-      ((chosen === client ? promised : chosen) as MysqlPromiseClient).query({ sql, values, ...ROW_FORMAT } as never);
+      ((chosen === client ? promised : chosen) as MysqlPromiseClient).query(options as never);
     return route?.(sendOn) ?? sendOn(client);
   };
   // On a pool, each statement is a transaction and can be retried. A connection may have lost a longer transaction.

@@ -14,7 +14,6 @@ import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
-import type { Transactions } from '../../ports/transactions.ts';
 import { Precondition } from '../../runtime/async/precondition.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
@@ -80,7 +79,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
   readonly meters: RateLimitStore;
   readonly actors: ActorStore;
   readonly joined: TransactionalStore<MysqlClient>;
-  readonly transactions: Transactions<MysqlClient>;
+  readonly transactions: MysqlTransactions;
   readonly outboxes: OutboxStore<MysqlClient>;
   readonly queues: QueueStore<MysqlClient>;
   readonly streams: StreamStore<MysqlClient>;

@@ -19,7 +19,7 @@ import type { Precondition } from '../../runtime/async/precondition.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
-import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, queryOf } from './client.ts';
+import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, type Query, queryOf } from './client.ts';
 import { queryWithin } from './driver/in-transaction.ts';
 import { outsideTransactions } from './driver/open-transactions.ts';
 import { abortedBy, faultOf, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
@@ -100,21 +100,32 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     return this.#client;
   }
 
-  async run<T>(work: TransactionWork<MysqlClient, T>): Promise<T> {
-    const pool = poolOf(this.client);
-    const connection = await this.#oneWriter.before(() => translatingErrors(() => pool.getConnection()))();
-    const query = queryOf(connection, 'client');
-    const scope = new TransactionScope();
-    const tx = scoped(scope, connection, ['query', 'execute', 'prepare'], abortedBy);
-    let isEnded = false;
-    let wasReadOnly = false;
-    try {
-      await outsideTransactions(this.client, query)('set autocommit = 0');
+  run<T>(work: TransactionWork<MysqlClient, T>): Promise<T> {
+    return this.runOwn(async (query, connection) => {
+      const scope = new TransactionScope();
+      const tx = scoped(scope, connection, ['query', 'execute', 'prepare'], abortedBy);
       await query(`savepoint ${BEGUN}`);
       const result = await work(tx, scope).finally(scope.end);
       await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
         throw scope.abortReason ?? endedEarly(error);
       });
+      return result;
+    });
+  }
+
+  /**
+   * A transaction without the checks that the application's code needs. `work` must send one statement at a time, and
+   * stop at the first error.
+   */
+  async runOwn<T>(work: (query: Query, connection: MysqlPromiseClient) => Promise<T>): Promise<T> {
+    const pool = poolOf(this.client);
+    const connection = await this.#oneWriter.before(() => translatingErrors(() => pool.getConnection()))();
+    const query = queryOf(connection, 'client');
+    let isEnded = false;
+    let wasReadOnly = false;
+    try {
+      await outsideTransactions(this.client, query)('set autocommit = 0');
+      const result = await work(query, connection);
       await query(`commit ${NO_CHAIN}`);
       isEnded = true;
       return result;

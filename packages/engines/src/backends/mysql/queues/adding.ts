@@ -12,14 +12,19 @@ import { dueAfter, hintAt, IN_LINE, scheduled } from './transitions.ts';
 const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
 terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
 
+/**
+ * A transaction sees the rows that it has changed, even if they are newer than its snapshot. And the server counts a
+ * changed row twice, which tells it from a new one.
+ */
+const COUNTED = 'duplicates = duplicates + 1';
+
 const ON_DUPLICATE = Object.entries({
   data: 'values(data)',
   size: 'values(size)',
   ...scheduled('values(due_at)'),
 })
   .map(([column, value]) => `${column} = if(values(replaces) and id <> values(id), ${value}, ${column})`)
-  // A transaction sees the rows that it has changed, even if they are newer than its snapshot.
-  .concat('duplicates = duplicates + 1')
+  .concat(COUNTED)
   .join(',\n');
 
 /** It sorts after all UTF-8. Null would sort into the gap that a duplicate locks before its twin, and wait there. */
@@ -88,7 +93,7 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
       optionalBytes(job.terms && 'open'),
     ];
   });
-  const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? ON_DUPLICATE : 'id = id';
+  const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? ON_DUPLICATE : COUNTED;
   const sql = `${INSERT} into ${table.tables.queueJob} (${COLUMNS}) values ${rows} on duplicate key update ${onDuplicate}`;
   return [sql, values];
 }

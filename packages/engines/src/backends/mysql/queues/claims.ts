@@ -19,7 +19,7 @@ import { lockTwins } from './duplicates.ts';
 import { byId, bySeq, GIVEN_MAX_BYTES, type Given, type JobTable, type Selection } from './job-table.ts';
 import { dropRecords, follows } from './journals.ts';
 import { CLAIMED, claimedOf } from './reading.ts';
-import { claimed, IS_QUEUED, renewed, restarted, SETTLED } from './transitions.ts';
+import { claimed, IS_QUEUED, renewed, reported, restarted, SETTLED } from './transitions.ts';
 
 const FENCED = `stage = 'running' and claim_id = claim`;
 const CLAIM_COLUMNS = ['claim', 'new_progress', 'new_options'];
@@ -98,14 +98,15 @@ export async function settle(
     given: { by: 'id', columns: SETTLEMENT_COLUMNS, rows },
     where: settlements.some((each) => each.follows !== undefined) ? `${FENCED} and ${follows(table)}` : FENCED,
   });
+  const reports = reported(settlements, ['progress', 'options', 'error']);
   const small: Given['rows'][number][] = [];
   let count = 0;
   for (const each of settlements) {
     const result = resultOf(each);
     const restart = each.kind === 'release' ? each.restart : undefined;
     if (restart !== undefined) {
-      if ((await table.update(selection([fullRowOf(each)]), restarted(restart), { data: restart.data })) === 0)
-        continue;
+      const set = { ...restarted(restart), ...reports };
+      if ((await table.update(selection([fullRowOf(each)]), set, { data: restart.data })) === 0) continue;
       count++;
       // What this leaves behind is never read, and goes with the next restart or with the job.
       await dropRecords(table, [
@@ -114,10 +115,10 @@ export async function settle(
       ]).catch(() => {});
     } else if (result === undefined || Buffer.byteLength(result) <= GIVEN_MAX_BYTES)
       small.push(fullRowOf(each, result));
-    else count += await table.update(selection([fullRowOf(each)]), SETTLED, { result });
+    else count += await table.update(selection([fullRowOf(each)]), { ...SETTLED, ...reports }, { result });
   }
   for (const rows of inStatements(small, bytesIn))
-    count += await table.update(selection(rows), { ...SETTLED, result: 'new_result' });
+    count += await table.update(selection(rows), { ...SETTLED, ...reports, ...reported(settlements, ['result']) });
   await restoreDedupeKeys(table, settlements);
   if (count === settlements.length) return [];
   const applied = count === 0 ? [] : await selectClaims(table, 'id', settlements, 'settled_by = ?', [bytes(request)]);
@@ -142,7 +143,7 @@ export async function extend(table: JobTable, claims: readonly QueueClaim[], ttl
   for (const rows of inStatements(claims.map(rowOf), bytesIn))
     await table.update(
       { given: { by: 'id', columns: CLAIM_COLUMNS, rows }, where: FENCED, skipsLocked: true },
-      renewed(microseconds(ttlMs)),
+      { ...renewed(microseconds(ttlMs)), ...reported(claims, ['progress', 'options']) },
     );
   const held = await selectClaims(table, 'id, cancelling + 0 as is_cancelling', claims, FENCED);
   const ids = new Set(held.map(({ id }) => String(id)));

@@ -65,25 +65,31 @@ export const claimsOf = (writes: readonly Pick<JournalWrite, 'id' | 'claimId' | 
   rows: writes.map(({ id, claimId, position }) => [id, claimId, position]),
 });
 
-/** The locking read keeps the claim from passing to a worker that would read the journal before this commits. */
+/**
+ * The locking read keeps the claim from passing to a worker that would read the journal before this commits.
+ *
+ * @param where What the job must meet. It can use the writer's `inbox_seen`.
+ */
 function insert(
   table: JobTable,
   writes: readonly JournalWrite[],
+  where: string,
   onDuplicate: string,
 ): Promise<{ readonly count: number }> {
   const only = writes.length === 1 ? writes[0] : undefined;
-  const rows = writes.map(({ id, claimId, position, record, lastRead }) => [
+  const rows = writes.map(({ id, claimId, position, record, lastRead, inboxSeen }) => [
     id,
     claimId,
     position,
+    inboxSeen ?? -1,
     lastRead?.position ?? -1,
     ...(only ? ['', ''] : [record, lastRead?.record ?? '']),
   ]);
-  const columns = ['claim', 'new_position', 'read_position', 'new_record', 'read_record'];
+  const columns = ['claim', 'new_position', 'inbox_seen', 'read_position', 'new_record', 'read_record'];
   const given: Given = { by: 'id', columns, rows };
   // MariaDB may run a subquery whose result it does not need. Looking for a missing record would lock a gap, and in a
   // transaction that would block the writes of other jobs.
-  const conditions = [HELD];
+  const conditions = [where];
   if (writes.some(({ position }) => position > 0)) conditions.push(hasRecords(table, 'new_position'));
   if (writes.some(({ lastRead }) => lastRead !== undefined)) {
     const stored = recordAt(table, 'stored_record.record', 'inbox', 'read_position');
@@ -98,21 +104,34 @@ for update ${onDuplicate}`;
   return table.query(sql, parameters);
 }
 
+/** Returns the number of writes whose position is now taken. It may leave out those that an earlier call has stored. */
+async function insertAll(table: JobTable, writes: readonly JournalWrite[], where: string): Promise<number> {
+  let count = 0;
+  for (const part of inParts(writes, ({ record, lastRead }) => isLarge(record) || isLarge(lastRead?.record)))
+    count += (await insert(table, part, where, `on duplicate key update job = ${table.tables.queueList}.job`)).count;
+  return count;
+}
+
 /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
 export async function append(
   table: JobTable,
   writes: readonly JournalWrite[],
   ttlMs: number,
 ): Promise<(number | undefined)[]> {
-  for (const part of inParts(writes, ({ record, lastRead }) => isLarge(record) || isLarge(lastRead?.record)))
-    await insert(table, part, `on duplicate key update job = ${table.tables.queueList}.job`);
+  const needsRenewal = `(crashes > 0 or due_at < ${NOW} + ${microseconds(ttlMs / 2)})`;
+  // An insert returns only a count. So it first takes only the jobs for which there is nothing else to report or to do.
+  if (writes.every(({ inboxSeen, closesInbox }) => inboxSeen !== undefined && closesInbox !== true)) {
+    const count = await insertAll(table, writes, `${HELD} and inbox = inbox_seen and not ${needsRenewal}`);
+    if (count === writes.length) return writes.map(({ inboxSeen }) => inboxSeen);
+  }
+  await insertAll(table, writes, HELD);
   const isAccepted = `${HELD} and ${hasRecords(table, '(new_position + 1)')}`;
   const closing = claimsOf(writes.filter(({ closesInbox }) => closesInbox));
   await table.update({ given: closing, where: isAccepted }, { inbox_closed: '1' });
   // A claim never returns, so a job that is still held was held during the insert.
   const given = claimsOf(writes);
   const { rows } = await table.query(
-    `${SELECT_BY_KEYS} id, ${inboxEnd(table)} as inbox_end, crashes > 0 or due_at < ${NOW} + ${microseconds(ttlMs / 2)} as is_due
+    `${SELECT_BY_KEYS} id, ${inboxEnd(table)} as inbox_end, ${needsRenewal} as is_due
 from ${table.joined(given)} and ${isAccepted} ${ALL}`,
     table.parameters(given),
   );
@@ -125,7 +144,7 @@ from ${table.joined(given)} and ${isAccepted} ${ALL}`,
 
 export async function appendWithin(table: JobTable, write: JournalWrite): Promise<boolean> {
   try {
-    if ((await insert(table, [write], '')).count === 0) return false;
+    if ((await insert(table, [write], HELD, '')).count === 0) return false;
   } catch (error) {
     if (isDuplicateKey(error)) return false;
     throw error;

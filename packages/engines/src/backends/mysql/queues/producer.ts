@@ -1,6 +1,5 @@
 /** Decides which jobs of an `add` are inserted, when, and in how many statements. */
 import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
-import type { Transactions } from '../../../ports/transactions.ts';
 import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import type { MysqlClient, Query } from '../client.ts';
@@ -8,6 +7,7 @@ import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
 import type { Tables } from '../schema.ts';
 import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import { VALUES_MAX_BYTES } from '../statement-size.ts';
+import type { MysqlTransactions } from '../transactions.ts';
 import { idsAfterInsertion, insertions, sizeOfJob } from './adding.ts';
 import { debounceTwins, findExisting, wouldWait } from './duplicates.ts';
 import { insertTerms } from './job-index.ts';
@@ -23,7 +23,7 @@ export interface ProducerOptions {
   readonly tables: Tables;
   /** For the application's calls. */
   readonly query: Query;
-  readonly transactions: Transactions<MysqlClient>;
+  readonly transactions: MysqlTransactions;
 }
 
 export class Producer {
@@ -35,20 +35,28 @@ export class Producer {
   }
 
   async add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
-    const { query, tables, transactions } = this.#options;
+    const { query, tables } = this.#options;
     const table = new JobTable(query, tables, queue);
     const kept = jobs.some(mayCollide) ? await this.#awaitLocks(table, jobs) : new Map<string, string>();
     const fresh = jobs.filter(({ id }) => !kept.has(id));
     const statements = insertions(table, fresh, false, await this.#maxBytes(table, fresh));
     const indexed = withTerms(fresh);
-    if (statements.length === 1 && indexed.length === 0) await query(...statements[0]!);
-    else if (statements.length > 0)
-      await transactions.run(async (tx) => {
-        const within = new JobTable(queryWithin(tx), tables, queue);
-        for (const statement of statements) await within.query(...statement);
-        await insertTerms(within, indexed);
-      });
-    return idsOf(table, jobs, kept);
+    const insert = async (send: Query): Promise<number> => {
+      let count = 0;
+      for (const statement of statements) count += (await send(...statement)).count;
+      await insertTerms(new JobTable(send, tables, queue), indexed);
+      return count;
+    };
+    const isAtomic = statements.length <= 1 && indexed.length === 0;
+    const count = await (isAtomic ? insert(query) : this.#inTransaction(insert));
+    // Each row that an insert has collided with counts twice.
+    return idsOf(table, jobs, kept, count === fresh.length);
+  }
+
+  async #inTransaction<T>(work: (query: Query) => Promise<T>): Promise<T> {
+    const { query, transactions } = this.#options;
+    const settings = await this.#settings.read(query);
+    return transactions.runOwn((send) => work((sql, values) => send(withLatestRows(sql, settings), values)));
   }
 
   async addWithin(tx: MysqlClient, queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
@@ -62,7 +70,7 @@ export class Producer {
     for (const [sql, values] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)))
       await writeWithin(tx, collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql, values);
     await insertTerms(table, withTerms(fresh));
-    return idsOf(table, jobs, kept);
+    return idsOf(table, jobs, kept, false);
   }
 
   /** Waits until no transaction is in the way. Returns the jobs that need no insert. */
@@ -84,17 +92,17 @@ export class Producer {
 const withTerms = (jobs: readonly NewQueueJob[]): Parameters<typeof insertTerms>[1] =>
   jobs.flatMap(({ id, terms }) => (terms === undefined ? [] : { id, terms }));
 
+/** @param areAllNew Whether it is known that no inserted job has collided with another. */
 async function idsOf(
   table: JobTable,
   jobs: readonly NewQueueJob[],
   kept: ReadonlyMap<string, string>,
+  areAllNew: boolean,
 ): Promise<AddedIds> {
-  const inserted = new Map(
-    await idsAfterInsertion(
-      table,
-      jobs.filter(({ id }) => !kept.has(id)),
-    ),
-  );
-  // The server counts a row that an insert has collided with like one that it has added.
-  return jobs.map(({ id, isNamed }) => (isNamed ? undefined : (kept.get(id) ?? inserted.get(id) ?? id)));
+  const fresh = jobs.filter(({ id }) => !kept.has(id));
+  const inserted = new Map(areAllNew ? fresh.map(({ id }) => [id, id]) : await idsAfterInsertion(table, fresh));
+  return jobs.map(({ id, isNamed }) => {
+    if (isNamed) return areAllNew ? inserted.get(id) : undefined;
+    return kept.get(id) ?? inserted.get(id) ?? id;
+  });
 }

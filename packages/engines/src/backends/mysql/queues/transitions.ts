@@ -71,12 +71,19 @@ const finished = (stage: string, phase: string, slot: Assignments = SLOT_FREED):
 
 const TERMINATED: Assignments = finished(`'cancelled'`, `'terminated'`);
 
-const REPORTED: Assignments = { progress: 'ifnull(new_progress, progress)', options: 'ifnull(new_options, options)' };
+/**
+ * Stores the columns `new_progress` and so on of `given`, for each of `names` that one of the items has. A statement
+ * that assigns a blob, even its old value, makes MariaDB create temporary tables on disk.
+ */
+export function reported(items: readonly object[], names: readonly string[]): Assignments {
+  const present = names.filter((name) => items.some((item) => Reflect.get(item, name) !== undefined));
+  return Object.fromEntries(present.map((name) => [name, `ifnull(new_${name}, ${name})`]));
+}
 
 const HAS_UNSEEN = 'if(inbox_seen is null, false, inbox > inbox_seen)';
 const SETTLED_VERSION = 'if(new_version > 0, new_version, version)';
 
-/** Reads the columns of a settlement from the table `given`. The caller adds the result. */
+/** Reads the columns of a settlement from the table `given`. The caller adds what is `reported`. */
 export const SETTLED: Assignments = {
   ...choose(
     `kind in ('complete', 'fail', 'abandon') or cancelling`,
@@ -96,8 +103,6 @@ export const SETTLED: Assignments = {
   version: SETTLED_VERSION,
   attempt: `attempt - (kind = 'release')`,
   settled_by: 'request',
-  error: 'ifnull(new_error, error)',
-  ...REPORTED,
 };
 
 /** The caller adds the payload. */
@@ -109,10 +114,7 @@ export const restarted = ({ data, signals }: JobRestart): Assignments => ({
   dropped_bytes: `least(signal_bytes, dropped_bytes + ${signals.sizeBytes})`,
 });
 
-export const renewed = (ttlUs: number): Assignments => ({
-  due_at: `${NOW} + ${ttlUs}`,
-  ...REPORTED,
-});
+export const renewed = (ttlUs: number): Assignments => ({ due_at: `${NOW} + ${ttlUs}` });
 
 /** The caller adds `claim_id`. */
 export const claimed = (ttlUs: number): Assignments => ({
