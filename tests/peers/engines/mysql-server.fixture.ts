@@ -1,5 +1,6 @@
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { foldersOnPath, OwnServer, program } from '../own-server.fixture.ts';
 
 export interface MysqlProgram {
@@ -23,13 +24,13 @@ export function mysqlPrograms(): readonly MysqlProgram[] {
   ];
 }
 
-/** Turns off the MySQL features that dominate startup and `create table`, and that clients cannot observe. */
-const FAST_FLAGS = [
-  '--innodb-flush-method=nosync',
-  '--innodb-doublewrite=OFF',
-  '--innodb-redo-log-capacity=16M',
-  '--performance-schema=OFF',
-];
+const SHARED_FLAGS = ['--innodb-flush-method=nosync', '--innodb-doublewrite=OFF', '--innodb-file-per-table=OFF'];
+
+/** Turns off the features that dominate startup and `create table`, and that clients cannot observe. */
+const FAST_FLAGS = {
+  MariaDB: [...SHARED_FLAGS, '--innodb-log-file-size=16M', '--debug-no-sync'],
+  MySQL: [...SHARED_FLAGS, '--innodb-redo-log-capacity=16M', '--performance-schema=OFF'],
+};
 
 export class MysqlServer extends OwnServer {
   #program!: MysqlProgram;
@@ -39,19 +40,18 @@ export class MysqlServer extends OwnServer {
     const server = new MysqlServer(await OwnServer.place(program.path));
     server.#program = program;
     server.#settings = settings;
-    server.#initialize();
+    await server.#initialize();
     await server.begin();
     return server;
   }
 
-  #initialize(): void {
-    const own = ['--no-defaults', ...this.#folders, ...this.#user];
+  async #initialize(): Promise<void> {
+    const own = ['--no-defaults', ...this.#folders, ...this.#user, ...FAST_FLAGS[this.#program.name]];
     const [path, flags] =
       this.#program.name === 'MySQL'
-        ? [this.#program.path, ['--initialize-insecure', ...FAST_FLAGS]]
+        ? [this.#program.path, ['--initialize-insecure']]
         : ['mariadb-install-db', ['--auth-root-authentication-method=normal', '--skip-test-db']];
-    const { status, stdout, stderr } = spawnSync(path, [...own, ...flags], { encoding: 'utf8' });
-    if (status !== 0) throw new Error(`${path} ended with ${status}: ${stdout}${stderr}`);
+    await promisify(execFile)(path, [...own, ...flags]);
   }
 
   /** Each server needs its own `tmpdir`, because it deletes the temporary files there at startup. */
@@ -66,13 +66,13 @@ export class MysqlServer extends OwnServer {
 
   /** Starts the server, or restarts it after `kill`. */
   async begin(): Promise<void> {
-    const flags = ['--no-defaults', ...this.#user, ...this.#folders];
+    const flags = ['--no-defaults', ...this.#user, ...this.#folders, ...FAST_FLAGS[this.#program.name]];
     const address = [
       `--bind-address=${this.host}`,
       `--port=${this.port}`,
       `--socket=${join(this.directory, 'socket')}`,
     ];
-    const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF', ...FAST_FLAGS] : [];
+    const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF'] : [];
     // Commits survive a crash of the process, though not of the machine.
     const quick = ['--innodb-flush-log-at-trx-commit=2', '--sync-binlog=0'];
     await this.spawn(this.#program.path, [

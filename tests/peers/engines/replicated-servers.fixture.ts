@@ -88,8 +88,7 @@ export async function postgresStandby(programs: string): Promise<Replicated> {
 
 export async function mysqlReplica(program: MysqlProgram): Promise<Replicated> {
   const start = (id: number) => owned(MysqlServer.start(program, [`--server-id=${id}`, '--log-bin=binlog']));
-  const primary = await start(1);
-  const replica = await start(2);
+  const [primary, replica] = await Promise.all([start(1), start(2)]);
   const sqlOn = async ({ host, port }: OwnServer): Promise<Sql> => {
     const pool = createPool({ host, port, user: 'root', connectionLimit: 1 });
     onTestFinished(() => pool.end().catch(() => {}));
