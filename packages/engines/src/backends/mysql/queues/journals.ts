@@ -308,6 +308,20 @@ where job = wanted and list = 'output' order by position ${direction} limit 1)`;
   });
 }
 
+/** Selects for each read that has a `keyQueue`: -1, its index, and whether that queue has an unfinished job of its key. */
+function keyJobsOf(
+  { tables }: JobTable,
+  reads: readonly JournalRead[],
+): { sql: string; values: unknown[]; count: number } {
+  const rows = reads.flatMap(({ id, keyQueue }, n) => (keyQueue === undefined ? [] : [[id, n, keyQueue]]));
+  if (rows.length === 0) return { sql: '', values: [], count: 0 };
+  const given: Given = { by: 'id', columns: ['n', 'key_queue'], rows };
+  const withTurn = (turn: number): string =>
+    `(select 1 from ${tables.queueJob} force index (by_key) where queue = key_queue and job_key = wanted and turn = ${turn} limit 1)`;
+  const sql = `union all select -1, n, coalesce(${withTurn(HAS_SLOT)}, ${withTurn(IN_LINE)}, 0) from ${tableOf(given)}`;
+  return { sql, values: parametersOf(given), count: rows.length };
+}
+
 /** It reads the sizes first, so that the records of a page are bounded. */
 export async function load(table: JobTable, asked: readonly JournalRead[]): Promise<JournalPage> {
   const reads = await withStoredStarts(table, asked);
@@ -319,15 +333,20 @@ export async function load(table: JobTable, asked: readonly JournalRead[]): Prom
   };
   const endOf = (read: JournalRead): number => read.from + Math.min(read.limit ?? Infinity, PAGE_RECORDS_MAX + 1);
   const [all, values] = from(reads.map((read, n) => [n, Math.min(2 ** 31, endOf(read))]));
-  const sql = `${SELECT_BY_KEYS} n, position, length(record) as size ${all} order by n, position limit ${PAGE_RECORDS_MAX + 1}`;
+  const keyed = keyJobsOf(table, reads);
+  const sql = `${SELECT_BY_KEYS} n, position, length(record) as size ${all} ${keyed.sql}
+order by n, position limit ${keyed.count + PAGE_RECORDS_MAX + 1}`;
+  const sizes = (await table.query(sql, [...values, ...keyed.values])).rows;
+  const withoutKeyJobs = reads.map(() => false);
+  for (const row of sizes.slice(0, keyed.count)) withoutKeyJobs[Number(row['position'])] = Number(row['size']) === 0;
   const ends = new Map<number, number>();
   let [sizeBytes, cut] = [0, undefined as number | undefined];
-  for (const { n, position, size } of (await table.query(sql, values)).rows) {
+  for (const { n, position, size } of sizes.slice(keyed.count)) {
     if (sizeBytes < PAGE_MAX_BYTES) ends.set(Number(n), Number(position) + 1);
     else cut ??= Number(n);
     sizeBytes += Number(size);
   }
-  if (ends.size === 0) return pageOf(reads, []);
+  if (ends.size === 0) return { ...pageOf(reads, []), withoutKeyJobs };
   // The server would sort the records in a buffer that may be smaller than one of them.
   const [page, pageValues] = from([...ends]);
   const { rows } = await table.query(`${SELECT_BY_KEYS} n, position, record ${page} ${ALL}`, pageValues);
@@ -335,5 +354,5 @@ export async function load(table: JobTable, asked: readonly JournalRead[]): Prom
     (a, b) => Number(a['n']) - Number(b['n']) || Number(a['position']) - Number(b['position']),
   );
   const found = sorted.map(({ n, record }): [number, string | undefined] => [Number(n), String(record)]);
-  return pageOf(reads, cut === undefined ? found : [...found, [cut, undefined]]);
+  return { ...pageOf(reads, cut === undefined ? found : [...found, [cut, undefined]]), withoutKeyJobs };
 }
