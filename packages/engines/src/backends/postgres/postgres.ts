@@ -131,7 +131,8 @@ export class PostgresBackend implements Backend<PostgresClient> {
     const tables = tablesIn(schema, isPool(client) && !hasOnlyOne(client));
     const tablesWithin = tablesIn(schema);
     const hasExpiryTable = expiryTableCheck(tables);
-    const records = new PostgresRecords(query, tables, hasExpiryTable);
+    const leaseQuery = preparedQuery({ env, warnings, client, prepares }, connection.route('lease'));
+    const records = new PostgresRecords(query, tables, hasExpiryTable, undefined, leaseQuery);
     const recordsIn = (tx: PostgresClient): PostgresRecords =>
       new PostgresRecords(within(tx), tablesWithin, hasExpiryTable, isPool(client) ? records : undefined);
     this.#query = query;

@@ -45,6 +45,7 @@ const sweep = ({ record, lease, expiry }: Tables, most: number | '$2::int'): str
 
 export class PostgresRecords implements RecordStore {
   readonly #query: Query;
+  readonly #leaseQuery: Query;
   readonly #record: string;
   readonly #lease: string;
   readonly #statements: Readonly<
@@ -63,11 +64,19 @@ export class PostgresRecords implements RecordStore {
   /**
    * @param hasExpiryTable Shared by all stores on the same tables.
    * @param outside For a store inside a transaction: the same store on the pool.
+   * @param leaseQuery Prefers the connection that leases have reserved.
    */
-  constructor(query: Query, tables: Tables, hasExpiryTable: HasExpiryTable, outside?: PostgresRecords) {
+  constructor(
+    query: Query,
+    tables: Tables,
+    hasExpiryTable: HasExpiryTable,
+    outside?: PostgresRecords,
+    leaseQuery: Query = query,
+  ) {
     const { record, expiry, lockTimeout } = tables;
     this.#outside = outside;
     this.#query = query;
+    this.#leaseQuery = leaseQuery;
     this.#record = record;
     this.#lease = tables.lease;
     this.#hasExpiryTable = hasExpiryTable;
@@ -183,7 +192,9 @@ returning ${given(0)} as n, rev::text as rev`;
       [n, hexOf(value), String(ifRevision), ...fenceParams(under)],
     ]);
     const revisions = writes.map((): bigint | undefined => undefined);
-    for (const { n, rev } of await this.#query(statement, [JSON.stringify(Object.fromEntries(entries))]))
+    // The leases have just taken what may be the only open connection. This statement never blocks it.
+    const query = writes.some(({ under }) => under !== undefined) ? this.#leaseQuery : this.#query;
+    for (const { n, rev } of await query(statement, [JSON.stringify(Object.fromEntries(entries))]))
       revisions[Number(n)] = BigInt(rev as string);
     return revisions;
   }
