@@ -32,6 +32,34 @@ const emit = (job: Claimed | undefined, position: number, value: unknown, dropBe
 });
 
 const restartCases: readonly EngineCase[] = [
+  listCase(
+    'the hint of how much a writer has read changes no result of an append',
+    async (worker, lists, { queue }) => {
+      await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+      const [a, b] = await worker.expect('a b', 'the claim');
+      const none = { inboxSeen: 0 };
+      for (const what of ['the first records', 'their repeat'])
+        expectEqual(await lists.append([a, 0, 'a0', none], [b, 0, 'b0', none]), [0, 0], what);
+      await lists.post([b!.id], 'unread');
+      expectEqual(await lists.append([a, 1, 'a1', none], [b, 1, 'b1', none]), [0, 1], 'with an unread message');
+      expectEqual(
+        await lists.append([a, 3, 'gap', none], [b, 2, 'b2', { inboxSeen: 1 }]),
+        ['refused', 1],
+        'with a gap',
+      );
+      await worker.settle(a, { kind: 'release', delayMs: 0 });
+      expectEqual(await lists.append([a, 2, 'late', none]), ['refused'], 'after the end of the claim');
+      expectEqual(
+        [await lists.read(a!.id, 'journal'), await lists.read(b!.id, 'journal')],
+        [
+          ['a0', 'a1'],
+          ['b0', 'b1', 'b2'],
+        ],
+        'the journals',
+      );
+    },
+  ),
+
   listCase('a restart replaces the payload and keeps later messages', async (worker, lists, { queue }) => {
     await queue.addMany(keyed('a1 a2'));
     const [job] = await worker.expect('a1', 'the first claim');
