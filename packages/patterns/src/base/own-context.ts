@@ -13,10 +13,17 @@ export class OwnContext {
   }
 
   /** Runs `work` asynchronously in the captured context. Tasks start in the order of the calls. */
-  run<T>(work: () => Promise<T>): Promise<T> {
-    return new Promise((resolve) => {
-      this.#waiting.push(() => resolve(Promise.resolve().then(work)));
-      this.#wake();
+  run<T>(work: () => T | Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const task = (): void => {
+        try {
+          // Resolving with the promise itself would take two more microtasks.
+          Promise.resolve(work()).then(resolve, reject);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      if (this.#waiting.push(task) === 1) this.#wake();
     });
   }
 
@@ -25,7 +32,9 @@ export class OwnContext {
       this.#wake = resolve;
     }).then(() => {
       this.#sleep();
-      for (const begin of this.#waiting.splice(0)) begin();
+      // Each task gets a promise of its own, and with it a copy of the context.
+      const now = Promise.resolve();
+      for (const task of this.#waiting.splice(0)) void now.then(task);
     });
   }
 }

@@ -138,7 +138,7 @@ export class Attempt<Tx> implements HandlerRun {
     this.job = job;
     this.claimId = claimId;
     this.renewedAt = claimedAt;
-    this.since = config.context.env.clock.monotonic();
+    this.since = claimedAt;
     this.#options = historyIn(config.context.values, job.options);
     this.history = new JobHistory(config.context.values, this.#options);
   }

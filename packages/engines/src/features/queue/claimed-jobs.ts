@@ -28,6 +28,8 @@ export class ClaimedJobs<Tx> {
   /** The worker sends these outcomes, and deletes each when the store has confirmed it. */
   readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
   readonly #prefetched = new Set<Attempt<Tx>>();
+  /** It is never exhausted. A new iterator would pass over the deleted entries again for each job. */
+  readonly #nextPrefetched = this.#prefetched.values();
   readonly #running = new Map<Attempt<Tx>, Call>();
   readonly #prefetch = new Prefetch();
   readonly #config: WorkerConfig<Tx>;
@@ -74,7 +76,9 @@ export class ClaimedJobs<Tx> {
   }
 
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
+    const now = this.#now;
     for (const attempt of attempts) {
+      attempt.since = now;
       this.#prefetched.add(attempt);
       if (attempt.job.crashes < SUSPECT_CRASHES || this.#config.settings.isInternal) continue;
       attempt.suspectTurn = this.#config.context.suspects.tryEnter(attempt.job.crashes);
@@ -123,11 +127,12 @@ export class ClaimedJobs<Tx> {
   #takePrefetched(): Attempt<Tx>[] {
     const attempts: Attempt<Tx>[] = [];
     const now = this.#now;
-    for (const attempt of this.#prefetched) {
+    while (attempts.length < Math.min(this.#config.settings.sizeMax, this.#prefetched.size)) {
+      const attempt = this.#nextPrefetched.next().value!;
       attempt.since = now;
       // After a pause of this process, another worker may already have the job.
       if (now - attempt.renewedAt >= this.#validMs) this.#end(attempt, RELEASE);
-      else if (attempts.push(attempt) === this.#config.settings.sizeMax) break;
+      else attempts.push(attempt);
     }
     return attempts;
   }

@@ -5,19 +5,38 @@
 
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
-import { randomId } from '../../runtime/random-id.ts';
+import { stateOf } from '../../runtime/process/shared-state.ts';
+import { hex } from '../../runtime/random-id.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 
 const STORED_ID = /^[\da-f]{24}$/;
 
 const TICK_MS = 256;
-const TIME_DIGITS = 8;
+/** The counter starts below this, so that it seldom wraps around within a tick. */
+const COUNTER_START_MAX = 2 ** 15;
 
-/** A generated id has the time and 64 random bits. Jobs that are added together are then stored close together. */
-export function newJobId(env: EngineEnv): string {
-  const ticks = Math.floor(env.clock.wall() / TICK_MS) >>> 0;
-  return ticks.toString(16).padStart(TIME_DIGITS, '0') + randomId(env).slice(TIME_DIGITS);
+/**
+ * A generated id has the time, a counter and 48 random bits. The ids of one process ascend, so that an index on them is
+ * written and read in sequence. The counter starts at a random value in each tick, which makes collisions between
+ * processes rarer.
+ */
+class JobIds {
+  readonly #bytes = new Uint8Array(12);
+  readonly #view = new DataView(this.#bytes.buffer);
+  readonly #randomPart = this.#bytes.subarray(6);
+
+  next({ clock, random }: EngineEnv): string {
+    const stream = random.stream('engine attempts');
+    const tick = Math.floor(clock.wall() / TICK_MS) >>> 0;
+    const isSameTick = tick === this.#view.getUint32(0);
+    this.#view.setUint32(0, tick);
+    this.#view.setUint16(4, isSameTick ? this.#view.getUint16(4) + 1 : stream.below(COUNTER_START_MAX));
+    stream.fill(this.#randomPart);
+    return hex(this.#bytes);
+  }
 }
+
+export const newJobId = (env: EngineEnv): string => stateOf(env, JobIds).next(env);
 
 export const storedIdOf = (queue: string, chosenId: string): string => fingerprintOf([queue, chosenId]).slice(0, 24);
 

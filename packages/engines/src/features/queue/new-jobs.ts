@@ -52,6 +52,7 @@ export const optionsIn = (text: string | undefined): StoredOptions =>
 /** Like `optionsIn`, with the log and the errors. Those that cannot be decoded stay as they are stored. */
 export function historyIn(values: Values, text: string | undefined): StoredOptions {
   let options = optionsIn(text);
+  if (text === undefined) return options;
   for (const field of HISTORY_FIELDS) {
     const unpacked = values.unpack(options, [field], 'inspect');
     if (Array.isArray(Reflect.get(unpacked, field))) options = unpacked;

@@ -48,7 +48,7 @@ export class Handlers {
     const invoke = this.#invokerOf(run);
     const start = (): T => (asyncContext === 'none' ? withoutAsyncContext(attempt, invoke) : attempt(invoke));
     if (typeof asyncContext === 'string') return this.#scheduler.run(start, []);
-    return asyncContext.run(async () => this.#scheduler.run(start, [])) as Promise<Awaited<T>>;
+    return asyncContext.run(() => this.#scheduler.run(start, [])) as Promise<Awaited<T>>;
   }
 
   #invokerOf(run: HandlerRun): Invoke {
