@@ -5,6 +5,7 @@ import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { quorate } from '../../chaos/quorate-command.ts';
+import { testQueueBatches } from './postgres-queue-batches.fixture.ts';
 import { surviveOnPostgres } from './postgres-queue-survival.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { expectVersionsApart, HOUR_MS, idOf, KEEP, testQueueStore } from './queue-store.fixture.ts';
@@ -53,6 +54,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
   }
 
   testQueueStore(openShared);
+  testQueueBatches(connect);
   testQueueTransactions<PostgresClient>({
     open: openShared,
     begin,

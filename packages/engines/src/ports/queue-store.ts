@@ -164,7 +164,10 @@ export interface QueueClaimRequest {
   readonly acceptsSuspect: boolean;
   /** No job is claimed while this many of the queue are running. Set only for stores with `limitsRunning`. */
   readonly runningMax?: number | undefined;
-  /** The distinct versions that the worker can run. The jobs of other versions must not slow the claim down. */
+  /**
+   * The distinct versions that the worker can run. The jobs of other versions must not slow the claim down. A worker
+   * that writes to journals or outputs always sets it.
+   */
   readonly versions?: readonly number[] | undefined;
 }
 

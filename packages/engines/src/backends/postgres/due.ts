@@ -6,6 +6,7 @@ import type { Query, Row } from './client.ts';
 import { isNull } from './driver/rows.ts';
 import { prefixCondition } from './expressions.ts';
 import { topicOf } from './outboxes.ts';
+import { firstExpiry, isBatched } from './queues/batches.ts';
 import { RANK } from './queues/tables.ts';
 import type { Tables } from './schema.ts';
 import { unsequenced } from './streams/statements.ts';
@@ -29,7 +30,7 @@ function partsOf(tables: Tables): DueParts<Part> {
   const earliest = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
   const inState = (state: string): string =>
     earliest(`${queueJob} where queue = q.name and state = '${state}' and ${RANK} = 0`);
-  const claimable = `(select ${NOW} from ${queueJob} where queue = q.name and state = 'waiting'
+  const claimable = `(select ${NOW} from ${queueJob} where queue = q.name and state = 'waiting' and not ${isBatched(tables, 'q.name')}
     and not exists (select from ${queue} where name = q.name and paused) order by ${RANK}, due_at, seq limit 1)`;
   const message = (condition: string, order: string): string =>
     `(select 0 from ${outbox} where name = q.name and ${condition} and why is null order by ${order} limit 1)`;
@@ -39,7 +40,8 @@ function partsOf(tables: Tables): DueParts<Part> {
       rows,
       select: dueIn(
         msUntil(
-          `least(${claimable}, ${inState('waiting-time')}, ${inState('running')}, ${earliest(`${queueHint} where queue = q.name`)})`,
+          `least(${claimable}, ${inState('waiting-time')}, ${inState('running')}, ${firstExpiry(tables, 'q.name')},
+    ${earliest(`${queueHint} where queue = q.name`)})`,
         ),
       ),
     }),

@@ -20,9 +20,13 @@ export interface Tables {
   /** The tables of job queues. See `queues/tables.ts`. */
   readonly queue: string;
   readonly queueJob: string;
+  readonly queueBatch: string;
   readonly queueHint: string;
   readonly queueList: string;
   readonly queueListener: string;
+  /** The functions of job queues. See `queues/batches.ts` and `queues/tables.ts`. */
+  readonly queueBatchedJobs: string;
+  readonly queueListDeletion: string;
   /** The tables of the transactional key-value store. See `kv/tables.ts`. */
   readonly kv: string;
   readonly kvHistory: string;
@@ -77,9 +81,12 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     number: named('outbox_number'),
     queue: named('queue'),
     queueJob: named('queue_job'),
+    queueBatch: named('queue_batch'),
     queueHint: named('queue_hint'),
     queueList: named('queue_list'),
     queueListener: named('queue_listener'),
+    queueBatchedJobs: named('queue_batched_jobs'),
+    queueListDeletion: named('queue_delete_lists'),
     kv: named('kv'),
     kvHistory: named('kv_history'),
     kvClock: named('kv_clock'),

@@ -14,7 +14,7 @@ export interface MigrationStep {
 
 /**
  * One version of the schema. To change the schema, append a migration to the backend's list, and never edit one that
- * has been released. The exception is an index that a later migration replaces, which is removed from the earlier one.
+ * has been released. An index or a constraint that a later migration replaces is removed from the earlier one, though.
  *
  * The features that it does not concern must work without it, because the application's role may not be allowed to
  * run DDL. A statement that needs the migration then fails with `not-prepared` and the reason `schema-outdated`.

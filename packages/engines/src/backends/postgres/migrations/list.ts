@@ -3,6 +3,7 @@
 import type { Migration } from '../../sql/migrations.ts';
 import { actorSchema } from '../actors.ts';
 import { kvSchema } from '../kv/tables.ts';
+import { batchSchema } from '../queues/batches.ts';
 import { intakeFunctions } from '../queues/functions.ts';
 import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
@@ -120,6 +121,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     version: 10,
     steps: [
       ...queueVersionSchema(tables),
+      ...batchSchema(tables),
       ...streamPlaceSchema(tables),
       ...streamFunctions(tables),
       ...intakeFunctions(tables),

@@ -42,6 +42,31 @@ export const droppedIndex = (name: string, onTable: string): MigrationStep => ({
   loop execute command; end loop;`,
 });
 
+export const droppedForeignKeys = (onTable: string): MigrationStep => ({
+  sql: `for command in select format('alter table %s drop constraint %I', conrelid::regclass, conname) from pg_constraint
+      where conrelid = to_regclass(${quoteLiteral(onTable)}) and contype = 'f'
+  loop execute command; end loop;`,
+});
+
+/**
+ * After each deletion from `parent`, deletes the rows of `child` with the same `id` in one statement. Unlike a part of
+ * the deleting statement, a trigger also sees the rows that were committed after that statement had begun. It takes
+ * the schema from its table, so that it stays right if that is renamed.
+ */
+export const deletionTrigger = (routine: string, parent: string, child: string): MigrationStep => ({
+  sql: `if not exists (select from pg_trigger where tgrelid = to_regclass(${quoteLiteral(parent)}) and tgname = '${unqualified(routine)}') then
+    create or replace function ${routine}() returns trigger
+      language plpgsql set enable_seqscan = off as 'begin
+        if exists (select from deleted) then
+          execute format(''delete from %I.${unqualified(child)} where id = any (array(select id from deleted))'', tg_table_schema);
+        end if;
+        return null;
+      end';
+    create trigger ${unqualified(routine)} after delete on ${parent} referencing old table as deleted
+      execute function ${routine}();
+  end if;`,
+});
+
 /** Checks the catalog first, because `create index if not exists` locks the table even if the index exists. */
 export const index = (name: string, onTable: string, definition: string, isUnique: boolean = false): MigrationStep => ({
   sql: `if not exists (select from pg_index join pg_class on pg_class.oid = indexrelid

@@ -1,14 +1,29 @@
-/** The statements that make and end claims, in the conventions of `statements.ts`. See docs/decisions/0043. */
+/** The statements that make and end claims, in the conventions of `statements.ts`. See decisions 43 and 62. */
 import { type ClaimedQueueJob, PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { rankOf } from '../../support/queue-stages.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
+import {
+  ATTEMPT,
+  batchDecision,
+  batchedJobs,
+  batchInsertion,
+  batchRemoval,
+  CLAIM_OBJECTS,
+  claimWritten,
+  firstExpiry,
+  type GivenClaims,
+  heldJobs,
+  IS_PLAIN,
+  isBatched,
+  keptRunning,
+  newlyBatched,
+} from './batches.ts';
 import type { Floors } from './floors.ts';
 import {
   after,
   CHANGED,
-  FENCED,
   GIVEN,
   hasRecords,
   hintsFor,
@@ -46,6 +61,8 @@ export interface ExchangeShape {
   /** Whether a settlement has `restart`. It implies `checksLists`. */
   readonly restarts: boolean;
   readonly hasClaim: boolean;
+  /** Whether the claim may put its plain jobs into a batch. */
+  readonly mayBatch: boolean;
   readonly runningMax: number | undefined;
   /** The versions to claim. That of a job without one is 0. */
   readonly versions: readonly number[];
@@ -56,8 +73,11 @@ export interface ExchangeShape {
 
 /** JSON text cannot contain this character, so payloads are returned without being escaped. */
 const SEPARATOR = '\u0001';
-const FIELDS = ['id', 'attempt', 'crashes', `coalesce(to_json(key)::text, '')`, `coalesce(options::text, '')`, 'data'];
+const FIELDS = ['id', ATTEMPT, 'crashes', `coalesce(to_json(key)::text, '')`, `coalesce(options::text, '')`, 'data'];
 const CLAIMED = `concat_ws('${SEPARATOR}', ${FIELDS.join(', ')}) as fields`;
+
+/** For `completions` and `deletions`. The parameter is large, so it is parsed once. */
+const CLAIM_IDS: GivenClaims = { json: '(table given)', claimOf: (id) => `((table given) ->> ${id})` };
 
 /** Splits a column that an exchange returns: `settled`, `ids` or `jobs`. */
 export const fieldsIn = (column: unknown): string[] => (isNull(column) ? [] : (column as string).split(SEPARATOR));
@@ -82,7 +102,7 @@ const joined = (column: string, source: string): string =>
 
 /** What a claim needs to know of a job that it has locked. */
 const candidate = (rank: string, dueAt: string): string =>
-  `ctid as tid, id, size + ${lengthOf('options')} as size, ${rank} as rank, ${dueAt} as due_at, seq`;
+  `ctid as tid, id, size + ${lengthOf('options')} as size, ${rank} as rank, ${dueAt} as due_at, seq, ${IS_PLAIN} as is_plain`;
 
 /**
  * Finds locked rows without a lookup in the primary key. It misses a row that changed between the statement's snapshot
@@ -122,7 +142,7 @@ export class ExchangeStatements {
   /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
-    const key = `${shape.settling} ${shape.checksLists} ${shape.restarts} ${shape.hasClaim} ${shape.passesSlots} ${shape.versions}`;
+    const key = `${shape.settling} ${shape.checksLists} ${shape.restarts} ${shape.hasClaim} ${shape.mayBatch} ${shape.passesSlots} ${shape.versions}`;
     if (!this.#exchanges.has(key)) this.#exchanges.set(key, this.#exchange(shape));
     return this.#exchanges.get(key)!;
   }
@@ -139,8 +159,11 @@ export class ExchangeStatements {
       earliest(`${job} where ${inState('waiting-time')}`),
       earliest(`${job} where ${inState('running')}`),
       earliest(`${hint} where queue = $1`),
+      firstExpiry(this.#tables),
       // A claim that has lost its turn is repeated soon.
       runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
+      // So is one whose jobs have all just joined a batch of another worker.
+      hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
       // A statement does not see its own changes in the tables.
       hasSettlements && '(select min(due_at) from hints)',
       settling === 'mixed' && `(select min(due_at) from settled where state = 'waiting-time')`,
@@ -154,11 +177,16 @@ export class ExchangeStatements {
       hasClaim && this.#claim(shape),
       passesSlots && this.#inherit(),
       hasSettlements && hintsFor(this.#tables, passesSlots ? 'unpassed' : 'settled'),
+      // Jobs with lists are never in a batch.
+      hasSettlements &&
+        !shape.checksLists &&
+        batchRemoval(this.#tables, settling === 'mixed' ? CLAIM_OBJECTS : CLAIM_IDS),
     ];
+    const jobs = shape.mayBatch ? '(select fields from claimed union all select fields from batched) each' : 'claimed';
     return `with ${parts.filter(Boolean).join(', ')}
 select ${joined('id', 'settled')} as settled,
   ${hasSettlements ? `exists (select from ${queueListener} where queue = '${ENDINGS}' || $1) as awaited,` : ''}
-  ${hasClaim ? `${joined('fields', 'claimed')} as jobs, (select string_agg(id, '${SEPARATOR}' order by n) from picked) as ids,` : ''}
+  ${hasClaim ? `${joined('fields', jobs)} as jobs, (select string_agg(id, '${SEPARATOR}' order by n) from picked) as ids,` : ''}
   ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
   }
 
@@ -175,10 +203,9 @@ select ${joined('id', 'settled')} as settled,
     if (settling === 'none') return 'settled as (select $2::text as id where false)';
     if (settling === 'mixed') return this.#settleMixed();
     const job = this.#tables.queueJob;
-    const change =
-      settling === 'deletions' ? `delete from ${job}` : `update ${job} set state = 'completed', due_at = ${NOW}`;
-    return `settled as (
-  ${change} where id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE} and state = 'running' and claim_id = ${GIVEN} ->> id
+    const completed = `state = 'completed', due_at = ${NOW}, attempt = ${ATTEMPT}, ${claimWritten(this.#tables, CLAIM_IDS.claimOf('id'))}`;
+    return `given as materialized ${GIVEN}, settled as (
+  ${settling === 'deletions' ? `delete from ${job}` : `update ${job} set ${completed}`} where ${heldJobs(this.#tables, CLAIM_IDS)}
   returning id, key, key_limit, 'completed'::text collate "C" as state, due_at, false as keeps_slot, priority
 )`;
   }
@@ -197,11 +224,11 @@ select ${joined('id', 'settled')} as settled,
 
   #settleMixed(condition: string = '', restarts: boolean = false): string {
     return `settled as (
-  update ${this.#tables.queueJob} job set ${restarts ? RESTARTED : ''}
+  update ${this.#tables.queueJob} job set ${restarts ? RESTARTED : ''} ${claimWritten(this.#tables, CLAIM_OBJECTS.claimOf('id'))},
     (state, due_at, attempt, result, error, progress, options, version, keeps_slot, ending) = (
     select next.state,
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
-      job.attempt - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
+      ${ATTEMPT} - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
       coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options),
       coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_limit = 1, given.ending
     from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, keeps boolean, version bigint,
@@ -209,7 +236,7 @@ select ${joined('id', 'settled')} as settled,
       lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
-  where ${FENCED} ${condition} ${CHANGED}
+  where ${heldJobs(this.#tables)} ${condition} ${CHANGED}
 )`;
   }
 
@@ -244,12 +271,12 @@ select ${joined('id', 'settled')} as settled,
    * The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. The visible
    * `CLAIM_MAX` keeps the estimated cost below the threshold of JIT.
    */
-  #claim({ runningMax, passesSlots, floors, versions }: ExchangeShape): string {
+  #claim({ mayBatch, runningMax, passesSlots, floors, versions }: ExchangeShape): string {
     const { queue, queueJob: job } = this.#tables;
     const isOpen = `not exists (select from ${queue} where name = $1 and paused)`;
     const locked = (rank: string, count: string): string => `select * from (
   select ${candidate(URGENCY, 'due_at')} from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank}
-    ${since(floors?.waiting)} and ${isOpen}
+    ${since(floors?.waiting)} and ${isOpen} and not ${isBatched(this.#tables)}
   order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked`;
     const next = (ranks: readonly string[], count: string): string =>
       `select * from (${ranks.map((rank) => locked(rank, count)).join(' union all ')} ${limit(count)}) next limit ${CLAIM_MAX}`;
@@ -270,7 +297,7 @@ select ${joined('id', 'settled')} as settled,
         `(${wanted('$5')} - (select count(*) from suspect))`,
       ),
     );
-    const heirs = `union all select tid, id, size, rank, due_at, seq from heirs where is_ready and ${isOpen}`;
+    const heirs = `union all select tid, id, size, rank, due_at, seq, is_plain from heirs where is_ready and ${isOpen}`;
     return `${runningMax === undefined ? '' : `${this.#room(runningMax)},`} suspect as materialized (
   ${next(
     versions.map((version) => ranksOf(version, SUSPECT_RANK, SUSPECT_RANK)),
@@ -279,29 +306,41 @@ select ${joined('id', 'settled')} as settled,
 ), ordinary as materialized (
   (${ordinary.join(') union all (')})
 ), picked as materialized (
-  select tid, id, n from (
-    select tid, id, row_number() over line as n, sum(size) over line as total
+  select tid, id, is_plain, n from (
+    select tid, id, is_plain, row_number() over line as n, sum(size) over line as total
     from (table suspect union all table ordinary ${passesSlots ? heirs : ''}) found
     window line as (order by rank <> ${SUSPECT_RANK}, rank, due_at, seq rows unbounded preceding)
   ) sized where n <= ${wanted('$5')} and (n = 1 or total <= ${CLAIM_MAX_BYTES})
-), claimed as (
+    and not (is_plain and id in (${newlyBatched(this.#tables, 'ordinary')}))
+), ${mayBatch ? `${this.#batch()},` : ''} claimed as (
   update ${job} set state = 'running', claim_id = $3, due_at = (select ${after('$4')}), started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
-  where ${rowIn('picked')} returning key, ${CLAIMED}
+  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning key, ${CLAIMED}
 )`;
+  }
+
+  #batch(): string {
+    return `${batchDecision(this.#tables)}, batched as materialized (
+  select id, ${CLAIMED} from ${this.#tables.queueJob} where ${rowIn('picked where is_plain and (table forms_batch)')}
+), ${batchInsertion(this.#tables)}`;
   }
 
   /** How many more jobs may run. The count is exact, because only a statement that has the turn may claim. */
   #room(runningMax: number): string {
     return `${turn(this.#tables, '(select count(*) from settled) >= 0')}, room as materialized (
   select case when exists (select from turn) then greatest(0, ${runningMax} + (select count(*) from settled)
-    - (select count(*) from ${this.#tables.queueJob} where ${inState('running')})) else 0 end
+    - (select count(*) from ${this.#tables.queueJob} where ${inState('running')})
+    - (select count(*) from ${this.#tables.queueJob} where ${batchedJobs(this.#tables)})) else 0 end
 )`;
   }
 
   /** Renews and returns the jobs of the claim `$2`, with the TTL `$3`. */
   reclaim(): string {
+    const { queueJob: job, queueBatch } = this.#tables;
     return `with claimed as (
-  update ${this.#tables.queueJob} set due_at = ${after('$3')} where ${inState('running')} and claim_id = $2 returning ${CLAIMED}, priority, seq
+  update ${job} set due_at = ${after('$3')}, ${keptRunning(this.#tables, '$2::text')} where id = any (array(
+    select id from ${job} where ${inState('running')} and claim_id = $2
+    union all select unnest(jobs) from ${queueBatch} where queue = $1 and claim = $2
+  )) and ${IN_QUEUE} and (state = 'running' and claim_id = $2 or ${IS_PLAIN}) returning ${CLAIMED}, priority, seq
 ) select string_agg(fields, '${SEPARATOR}' order by priority desc, seq) as jobs from claimed`;
   }
 }

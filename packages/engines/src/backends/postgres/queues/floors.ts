@@ -17,11 +17,14 @@ export interface Floors {
   /** For delayed jobs, running jobs and hints. */
   readonly timed: number;
   readonly completed: number;
+  /** Batches cannot have a floor, because none may be missed. So none is added while their dead rows slow scans down. */
+  readonly allowsBatches: boolean;
 }
 
 /** A probe counts as slow if the server takes this long for it. Floors are used after two slow probes in a row. */
 const SLOW_MS = 3;
 const SLOW_PROBES_MIN = 2;
+const SLOW_BATCHES_MS = 0.5;
 /** The pause after a probe is a multiple of its duration, within these bounds. */
 const PAUSE_FACTOR = 30;
 const PAUSE_MIN_MS = 1000;
@@ -83,6 +86,7 @@ export class ScanFloors {
       waiting: Number(row['waiting']),
       timed: Number(row['timed']),
       completed: Number(row['completed']),
+      allowsBatches: Number(row['batch_ms']) < SLOW_BATCHES_MS,
     };
     probed.found = { floors, at: now };
   }

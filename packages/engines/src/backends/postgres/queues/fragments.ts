@@ -19,6 +19,7 @@ export const IN_QUEUE: string = `${QUEUE_NAME} = $1`;
 export const IDS: string = `id = any (array(select json_array_elements_text($2::text::json))) and ${IN_QUEUE}`;
 /** `$2` is an object with an entry for each job id. */
 export const GIVEN = '(select $2::text::jsonb)';
+/** Finds the jobs whose own rows have the given claims. `heldJobs` also finds those in batches. */
 export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
   and state = 'running' and claim_id = ${GIVEN} -> id ->> 'claimId'`;
 export const CHANGED = 'returning id, key, key_limit, state, due_at, keeps_slot, priority';

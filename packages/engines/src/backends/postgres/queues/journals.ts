@@ -1,5 +1,5 @@
 /**
- * Journals, inboxes and outputs in PostgreSQL. Their records share one table, and a foreign key deletes them with their
+ * Journals, inboxes and outputs in PostgreSQL. Their records share one table, and a trigger deletes them with their
  * job. The last record of a journal or an output is never dropped.
  *
  * The length of an inbox and the totals of its signals are in its job's row, so that the row's lock orders a message

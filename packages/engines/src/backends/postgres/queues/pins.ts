@@ -4,6 +4,7 @@
  * that hint is due, the worker has failed, and the deadline is brought forward.
  */
 import type { Tables } from '../schema.ts';
+import { heldJobs, keptRunning } from './batches.ts';
 import { after, FENCED, GIVEN, IN_QUEUE, NOW } from './fragments.ts';
 
 /** The key of such a hint has this prefix, followed by the ids of the job and of the claim. */
@@ -16,10 +17,11 @@ export const IS_PINNED: string = `(${GIVEN} -> id -> 'isPinned' is not null)`;
 const USES_SNAPSHOTS = `current_setting('default_transaction_isolation') not like 'read%'`;
 
 /** `$2` has the claim, `$3` is its TTL, `$4` its longest time, and `$5` whether to ignore the isolation level. */
-export const pinStatement = ({ queueJob, queueHint }: Tables): string => `with pinned as (
-  update ${queueJob} set due_at = ${after('$4')} where ${FENCED} and ($5::boolean or ${USES_SNAPSHOTS}) returning id, claim_id
+export const pinStatement = (tables: Tables): string => `with pinned as (
+  update ${tables.queueJob} set due_at = ${after('$4')}, ${keptRunning(tables)}
+  where ${heldJobs(tables)} and ($5::boolean or ${USES_SNAPSHOTS}) returning id, claim_id
 ), hints as (
-  insert into ${queueHint} (queue, key, due_at) select $1::text, ${PIN_KEY}, ${after('$3')} from pinned
+  insert into ${tables.queueHint} (queue, key, due_at) select $1::text, ${PIN_KEY}, ${after('$3')} from pinned
 ) select exists (select from pinned) as pinned, ${USES_SNAPSHOTS} as needed`;
 
 /** A part of `extend`. */

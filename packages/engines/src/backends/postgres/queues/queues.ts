@@ -46,8 +46,9 @@ import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
+import { BATCH_MIN } from './batches.ts';
 import { claimedIn, ENDINGS, ExchangeStatements, fieldsIn } from './exchange.ts';
-import { ScanFloors } from './floors.ts';
+import { type Floors, ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
 import { PostgresJobIndex } from './job-index.ts';
 import { OUTPUTS, PostgresJournals } from './journals.ts';
@@ -74,6 +75,10 @@ const KEYED_QUEUES_MAX = 1000;
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
 const KEY_CURSOR = /^(line|slot) (-?infinity|\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
+
+/** A claim with `versions` may write to the journals of its jobs, which needs the claim in their rows. */
+const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
+  limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly limitsRunning: boolean = true;
@@ -196,6 +201,22 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       const jobs = claimedIn(row?.['jobs']);
       if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
     }
+    if (claim !== undefined && settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true) {
+      // The claim needs a recent snapshot. It would otherwise lock the jobs that others have claimed meanwhile.
+      const { rejected, hasKeptNone } = await this.#exchange(queue, settlements, undefined);
+      return { ...(await this.#exchange(queue, [], claim)), rejected, hasKeptNone };
+    }
+    const response = await this.#exchange(queue, settlements, claim);
+    // This worker will not take the jobs that it has returned or unblocked.
+    if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
+    return response;
+  }
+
+  async #exchange(
+    queue: string,
+    settlements: readonly QueueSettlement[],
+    claim: QueueClaimRequest | undefined,
+  ): Promise<QueueExchange> {
     const wanted = claim && [
       claim.claimId,
       claim.ttlMs,
@@ -203,21 +224,23 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       claim.acceptsSuspect ? 1 : 0,
     ];
     const [settling, floors] = [settlingOf(settlements), this.#floors.of(queue)];
+    const checksLists = settling === 'mixed' && settlements.some(({ follows }) => follows !== undefined);
+    const passesSlots = settling !== 'none' && claim !== undefined && this.#keyed.get(queue) === true;
     const statement = this.#exchanges.exchange({
       settling,
-      checksLists: settlements.some(({ follows }) => follows !== undefined),
+      checksLists,
       restarts: settlements.some((each) => each.kind === 'release' && each.restart !== undefined),
       hasClaim: claim !== undefined,
+      mayBatch: claim !== undefined && !passesSlots && mayBatch(claim, floors),
       runningMax: claim?.runningMax,
       versions: [0, ...(claim?.versions ?? [])],
-      passesSlots: settling !== 'none' && claim !== undefined && this.#keyed.get(queue) === true,
+      passesSlots,
       floors,
     });
-    const query = floors === undefined ? this.#workerBatchQuery(settlements.length) : this.#workerQuery;
+    const lookups = checksLists || passesSlots ? settlements.length : 0;
+    const query = floors === undefined ? this.#workerBatchQuery(lookups) : this.#workerQuery;
     const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
     const [row = {}] = await query(statement, [queue, given, ...(wanted ?? [])]);
-    // This worker will not take the jobs that it has returned or unblocked.
-    if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
     if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
     const settledIds = fieldsIn(row['settled']);
     const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
@@ -331,6 +354,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const { keepMs, keepDeadMs, keepIdsMs = keepMs } = retention;
     const [row] = await this.#workerQuery(statement, [queue, keepMs, keepDeadMs, keepIdsMs]);
     if (row?.['pins'] === true) await this.#workerQuery(pinExpiry(this.#tables), [queue]);
+    if (row?.['batches'] === true) await this.#workerQuery(this.#sql.expireBatches(), [queue]);
     return row?.['more'] === true;
   }
 

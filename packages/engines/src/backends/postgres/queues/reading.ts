@@ -3,6 +3,7 @@ import type { QueueJobState } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import type { Tables } from '../schema.ts';
+import { batchedJobs, isBatched, ofBatch } from './batches.ts';
 import { asJson, epochMs, IDS, IN_QUEUE, inState, lengthOf, limit, NOW } from './fragments.ts';
 import { INDEX_POSITION } from './job-index.ts';
 import { HAS_SLOT, PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
@@ -10,28 +11,31 @@ import { HAS_SLOT, PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
 const exceeds = (valueMaxBytes: number | string | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
 
-/** Needs the column `abridged`. */
-const STORED = `id, key, attempt, crashes, priority, options::text as options, progress::text as progress, error::text as error,
+/** Needs the columns `abridged` and `batched`. */
+const storedColumns = (tables: Tables): string => `id, key, attempt + batched::int as attempt, crashes, priority,
+  options::text as options, progress::text as progress, error::text as error,
   abridged, case when abridged then 'null' else data::text end as data, case when not abridged then result::text end as result,
-  case when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end as state,
-  ${epochMs('added_at')} as added, ${epochMs('started_at')} as started, ${epochMs('due_at')} as due,
+  case when batched then 'running' when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end as state,
+  ${epochMs('added_at')} as added, ${epochMs('due_at')} as due,
+  ${epochMs(`case when batched then ${ofBatch(tables, 'claimed_at')}::timestamptz else started_at end`)} as started,
   case when terms is not null then array[terms, ${PHASE}, ${INDEX_POSITION}] end as entry`;
 const WEIGHT = `case when abridged then 0 else size + ${lengthOf('result')} end + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
 const POSITION = ['state', RANK, 'due_at', 'seq'];
 
-/** The stored states of each public one, in the order in which a job moves through them. */
+/** The stored states of each public one, in the order in which a job moves through them. `batched` counts as one. */
 export const STORED_STATES: Readonly<Record<QueueJobState, readonly string[]>> = {
   waiting: ['waiting-key', 'waiting-time', 'waiting'],
   delayed: ['waiting-key', 'waiting-time'],
-  running: ['running'],
+  running: ['batched', 'running'],
   completed: ['completed'],
   dead: ['dead'],
   cancelled: ['cancelled'],
 };
 
-/** The jobs of a stored state that are in a public one. They are one range of the index. */
-function range(stored: string, state: QueueJobState): string {
-  if (stored === 'waiting') return `queue = $1 and state = 'waiting'`;
+/** The jobs of a stored state that are in a public one. Those of no batch are one range of the index. */
+function range(tables: Tables, stored: string, state: QueueJobState): string {
+  if (stored === 'batched') return batchedJobs(tables);
+  if (stored === 'waiting') return `queue = $1 and state = 'waiting' and not ${isBatched(tables)}`;
   if (stored === state) return inState(stored);
   return `${inState(stored)} and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}`;
 }
@@ -45,9 +49,9 @@ export class ReadingStatements {
 
   /** `$2` lists the ids, and `$3` is the size beyond which values are left out, or null. */
   get(): string {
-    const found = `select *, $3::bigint is not null and ${exceeds('$3::bigint')} as abridged
+    const found = `select *, $3::bigint is not null and ${exceeds('$3::bigint')} as abridged, ${isBatched(this.#tables)} as batched
   from ${this.#tables.queueJob} where ${IDS} and state <> 'expired' offset 0`;
-    return `select ${asJson(`(select ${STORED} from (${found}) found)`)} as jobs`;
+    return `select ${asJson(`(select ${storedColumns(this.#tables)} from (${found}) found)`)} as jobs`;
   }
 
   /**
@@ -59,26 +63,27 @@ export class ReadingStatements {
     const position = '$4::text::timestamptz, $5::bigint';
     // The comparison bounds the scan only if it starts at the first column that is not fixed.
     const afterCursor =
-      cursorState === 'waiting'
+      cursorState === 'waiting' || cursorState === 'batched'
         ? `and (${RANK}, due_at, seq) ${beyond} ($3::bigint, ${position})`
         : `and $3::bigint = 0 and (due_at, seq) ${beyond} (${position})`;
     const order = POSITION.map((column) => (isFinished(state) ? `${column} desc` : column));
     const states = STORED_STATES[state];
     const count = limit('$2::bigint + 1');
     const parts = states.slice(cursorState === undefined ? 0 : states.indexOf(cursorState)).map(
-      (stored, part) => `(select *, ${part} as part from ${this.#tables.queueJob}
-  where ${range(stored, state)} ${stored === cursorState ? afterCursor : ''} order by ${order} ${count})`,
+      (stored, part) => `(select *, ${part} as part, ${stored === 'batched'} as batched from ${this.#tables.queueJob}
+  where ${range(this.#tables, stored, state)} ${stored === cursorState ? afterCursor : ''} order by ${order} ${count})`,
     );
     // The cursor is made before `state` gets its public meaning.
     return `with found as materialized (
-  select *, ${exceeds(valueMaxBytes)} as abridged, concat_ws(' ', state, ${RANK}, to_json(due_at) #>> '{}', seq) as cursor
+  select *, ${exceeds(valueMaxBytes)} as abridged,
+    concat_ws(' ', case when batched then 'batched' else state end, ${RANK}, to_json(due_at) #>> '{}', seq) as cursor
   from (select * from (${parts.join(' union all ')}) parts order by part, ${order} ${count}) first
 ), page as materialized (
   select * from (
     select *, row_number() over line as n, sum(${WEIGHT}) over line as total from found
     window line as (order by part, ${order} rows unbounded preceding)
   ) sized where n = 1 or (n <= $2::bigint and total <= ${CLAIM_MAX_BYTES})
-) select ${asJson(`(select ${STORED}, cursor from page order by n)`)} as jobs,
+) select ${asJson(`(select ${storedColumns(this.#tables)}, cursor from page order by n)`)} as jobs,
   (select count(*) from found) > (select count(*) from page) as more`;
   }
 
@@ -99,7 +104,7 @@ export class ReadingStatements {
   waitingMs(): string {
     const job = this.#tables.queueJob;
     const head = (condition: string): string =>
-      `select ${RANK} as rank, due_at from ${job} where queue = $1 and state = 'waiting' ${condition} order by ${RANK}, due_at limit 1`;
+      `select ${RANK} as rank, due_at from ${job} where ${range(this.#tables, 'waiting', 'waiting')} ${condition} order by ${RANK}, due_at limit 1`;
     const first = (state: string): string =>
       `(select due_at from ${job} where ${inState(state)} order by due_at limit 1)`;
     return `with recursive heads as (
@@ -112,7 +117,7 @@ export class ReadingStatements {
     const { queue, queueJob: job } = this.#tables;
     const counts = Object.entries(STORED_STATES).map(([state, stored]) => {
       const terms = stored.map(
-        (each) => `(select count(*) from (select from ${job} where ${range(each, state as QueueJobState)}
+        (each) => `(select count(*) from (select from ${job} where ${range(this.#tables, each, state as QueueJobState)}
     order by ${POSITION} ${limit('$2')}) found)`,
       );
       return `least($2::bigint, ${terms.join(' + ')})::text as ${state}`;

@@ -11,6 +11,7 @@ import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../p
 import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
+import { batchExpiry, firstExpiry, heldJobs, keptRunning, lockedJobs } from './batches.ts';
 import type { Floors } from './floors.ts';
 import {
   after,
@@ -18,7 +19,6 @@ import {
   CHANGED,
   dueAt,
   epochMs,
-  FENCED,
   GIVEN,
   hintsFor,
   IDS,
@@ -42,8 +42,14 @@ const PROBED_MAX = 1000;
 
 const IS_STOPPING = `exists (select from former where state = 'running')`;
 
+const IS_UNBATCHED = idIn('locked where id not in (table batched)');
+
 const REDRIVEN = `state = case when key is null or keeps_slot then 'waiting' else 'waiting-key' end, keeps_slot = false,
     due_at = ${NOW}, attempt = 0, crashes = 0`;
+
+/** How an expired claim ends. */
+const RECOVERED = `crashes = crashes + 1, state = case when cancelling then 'cancelled' else 'waiting' end,
+    due_at = case when cancelling then ${NOW} else added_at end`;
 
 export interface AddShape {
   /** Whether other senders may add the same jobs. */
@@ -156,7 +162,7 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
   for update skip locked))`;
   }
 
-  /** Returns the {@link Floors}, and how long it took to find them as `ms`. */
+  /** Returns the {@link Floors}. It took `ms` to find them, and `batch_ms` to read the batches. */
   probe(): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
     const first = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
@@ -165,12 +171,14 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
       rank: string,
     ): string => `(select case when count(*) < ${PROBED_MAX} then min(due_at) else 'epoch' end
     from (select due_at from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank} order by ${RANK} limit ${PROBED_MAX}) found)`;
-    return `with started as materialized (select clock_timestamp() as at), floors as materialized (
-  select at, ${floor(first(`${job} where ${inState('waiting')}`), prioritised('< 0'), prioritised('> 0'))} as waiting,
+    return `with started as materialized (select clock_timestamp() as at), batches as materialized (
+  select at, ${firstExpiry(this.#tables)}, clock_timestamp() - at as took from started
+), floors as materialized (
+  select at, took, ${floor(first(`${job} where ${inState('waiting')}`), prioritised('< 0'), prioritised('> 0'))} as waiting,
     ${floor(first(`${job} where ${inState('waiting-time')}`), first(`${job} where ${inState('running')}`), first(`${hint} where queue = $1`))} as timed,
     ${floor(first(`${job} where ${inState('completed')}`))} as completed
-  from started
-) select least(waiting, timed)::text as waiting, timed::text, completed::text,
+  from batches
+) select least(waiting, timed)::text as waiting, timed::text, completed::text, (extract(epoch from took) * 1000)::text as batch_ms,
   (extract(epoch from clock_timestamp() - at) * 1000)::text as ms from floors`;
   }
 
@@ -182,9 +190,11 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
     const job = this.#tables.queueJob;
     const reported = (column: string): string =>
       `${column} = coalesce((${GIVEN} -> id ->> '${column}')::json, ${column})`;
-    return `with unlocked as materialized (select id from ${job} where ${FENCED} and not ${IS_PINNED} for no key update skip locked), renewed as (
-  update ${job} set due_at = ${after('$3')}, ${reported('progress')}, ${reported('options')} where ${idIn('unlocked')}
-)${hasPins ? `, ${pinRenewal(this.#tables)}` : ''} select ${asJson(`(select id, cancelling from ${job} where ${FENCED})`)} as held`;
+    const held = heldJobs(this.#tables);
+    return `with unlocked as materialized (select id from ${job} where ${held} and not ${IS_PINNED} for no key update skip locked), renewed as (
+  update ${job} set due_at = ${after('$3')}, ${reported('progress')}, ${reported('options')}, ${keptRunning(this.#tables)}
+  where ${idIn('unlocked')}
+)${hasPins ? `, ${pinRenewal(this.#tables)}` : ''} select ${asJson(`(select id, cancelling from ${job} where ${held})`)} as held`;
   }
 
   /**
@@ -204,8 +214,7 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
     return `with promoted as (
   update ${job} set state = 'waiting' where id = any (array(${due('waiting-time', '0', floors?.timed)}))
 ), recovered as (
-  update ${job} set crashes = crashes + 1, state = case when cancelling then 'cancelled' else 'waiting' end,
-    due_at = case when cancelling then ${NOW} else added_at end
+  update ${job} set ${RECOVERED}
   where id = any (array(${due('running', '0', floors?.timed)})) ${CHANGED}
 ), outdated as materialized (
   select array(${due('completed', '$2', floors?.completed)}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')})
@@ -219,7 +228,11 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
   where id = any ((select ids from outdated)::text[]) and ${keepsId}
 ), ${hintsFor(this.#tables, '(table recovered union all select * from deleted where keeps_slot) freed')}, ${this.#assignSlots(floors)}
 select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(affordable.ids) + 1) from outdated, affordable) as more,
-  exists (select from due_hints where ${IS_PIN}) as pins, ${asyncCommit} as durable`;
+  exists (select from due_hints where ${IS_PIN}) as pins, ${firstExpiry(this.#tables)} <= ${NOW} as batches, ${asyncCommit} as durable`;
+  }
+
+  expireBatches(): string {
+    return batchExpiry(this.#tables, RECOVERED);
   }
 
   /**
@@ -276,17 +289,23 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
 
   cancel(): string {
     const unlessRunning = (column: string, value: string): string =>
-      `${column} = case state when 'running' then ${column} else ${value} end`;
-    return this.#counting(`update ${this.#tables.queueJob}
+      `${column} = case when state = 'running' or id in (table batched) then ${column} else ${value} end`;
+    return this.#counting(
+      `update ${this.#tables.queueJob}
   set cancelling = true, dedupe_key = null, ${unlessRunning('state', `'cancelled'`)}, ${unlessRunning('due_at', NOW)}
-  where ${IDS} and state >= 'running'`);
+  where ${idIn('locked')}`,
+      `${IDS} and state >= 'running'`,
+    );
   }
 
   /** `$3` is the result. */
   cancelUnclaimed(): string {
-    return this.#counting(`update ${this.#tables.queueJob}
+    return this.#counting(
+      `update ${this.#tables.queueJob}
   set dedupe_key = null, state = 'cancelled', due_at = ${NOW}, result = $3::text::json, ending = 'cancelled'
-  where ${IDS} and state >= 'waiting' and started_at is null`);
+  where ${IS_UNBATCHED}`,
+      `${IDS} and state >= 'waiting' and started_at is null`,
+    );
   }
 
   /** `$2` is a list of ids, or a limit. */
@@ -308,14 +327,18 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     const wanted = dueAt('$4', '$5');
     const ifPutOff = (value: string, ifDue: string, column: string): string =>
       `${column} = case when $4::float8 is null then ${column} when ${wanted} > ${NOW} then ${value} else ${ifDue} end`;
-    return this.#counting(`update ${this.#tables.queueJob} set priority = coalesce($3::int, priority),
+    return this.#counting(
+      `update ${this.#tables.queueJob} set priority = coalesce($3::int, priority),
   ${ifPutOff(wanted, `least(due_at, ${NOW})`, 'due_at')},
   ${ifPutOff(`case when state = 'waiting-key' or key_limit > 1 then 'waiting-key' else 'waiting-time' end`, `replace(state, '-time', '')`, 'state')}
-  where ${IDS} and state >= 'waiting'`);
+  where ${IS_UNBATCHED}`,
+      `${IDS} and state >= 'waiting'`,
+    );
   }
 
-  #counting(update: string): string {
-    return `with changed as (${update} ${CHANGED}), ${hintsFor(this.#tables, 'changed')} select count(*)::text as count from changed`;
+  /** @param toLock Needed if a job may be in a batch. The update can then use the results of `lockedJobs`. */
+  #counting(update: string, toLock?: string): string {
+    return `with ${toLock === undefined ? '' : `${lockedJobs(this.#tables, toLock)},`} changed as (${update} ${CHANGED}), ${hintsFor(this.#tables, 'changed')} select count(*)::text as count from changed`;
   }
 
   /** `$2` is a limit. */

@@ -3,7 +3,7 @@
  *
  * A job's `state` is one of the public ones, except that there are three ways to wait, which sort after all others:
  *
- * - `waiting`: it can be claimed.
+ * - `waiting`: it can be claimed, unless a batch has claimed it. See `batches.ts`.
  * - `waiting-key`: it has no slot of its key.
  * - `waiting-time`: it is delayed.
  *
@@ -13,7 +13,7 @@
  */
 import { type MigrationStep, unqualified } from '../../sql/migrations.ts';
 import { VERSION_STEP } from '../../support/queue-stages.ts';
-import { columns, droppedIndex, index, table } from '../migrations/steps.ts';
+import { columns, deletionTrigger, droppedForeignKeys, droppedIndex, index, table } from '../migrations/steps.ts';
 import type { Tables } from '../schema.ts';
 
 /** The rank of jobs that have crashed twice. It is beyond all priorities, so that they can be claimed separately. */
@@ -119,7 +119,7 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
  * Versions, expired jobs, dead letters that keep their slot, the counters of inboxes, the priorities of hints, and the
  * index of runs. The indexes `order` and `holder` replace those that version 4 of the schema used to create.
  */
-export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): MigrationStep[] => [
+export const queueVersionSchema = ({ queueJob, queueList, queueListDeletion, queueHint }: Tables): MigrationStep[] => [
   columns(
     queueJob,
     [
@@ -144,13 +144,16 @@ export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): 
   index('quorate_queue_job_holder', queueJob, `(key, ${QUEUE_NAME}) where key is not null and ${USES_SLOT}`),
   index('quorate_queue_job_phase', queueJob, `(${QUEUE_NAME}, ${PHASE}, added_at, seq) where terms is not null`),
   index('quorate_queue_list_term', queueList, `(${TERM_KEY}) where list = 'term'`),
+  // A foreign key would run a query for each deleted job and for each inserted record.
+  droppedForeignKeys(queueList),
+  deletionTrigger(queueListDeletion, queueJob, queueList),
 ];
 
 /** The journals, inboxes, outputs and terms of jobs. See `journals.ts`. */
 export const queueListTable = (tables: Tables): MigrationStep =>
   table(
     tables.queueList,
-    `id text collate "C" references ${tables.queueJob} on delete cascade,
+    `id text collate "C",
     list text collate "C",
     position int,
     record text not null,

@@ -1,0 +1,166 @@
+/**
+ * A large claim leaves the rows of its plain jobs untouched, and lists their ids in one row of the table of batches.
+ * Such a job is running, although its `state` is `waiting`. See docs/decisions/0062.
+ *
+ * Only a job that has never been claimed can join a batch. Whatever ends or extends its claim first writes that claim
+ * to the job's row. From then on the row alone counts, so an id that a batch still lists does no harm.
+ */
+import type { MigrationStep } from '../../sql/migrations.ts';
+import { table } from '../migrations/steps.ts';
+import { quoteLiteral, type Tables } from '../schema.ts';
+import { after, GIVEN, IN_QUEUE, idIn, NOW } from './fragments.ts';
+
+/** For fewer jobs, a batch costs about as much as it saves. */
+export const BATCH_MIN = 32;
+/** Every claim has to pass over the jobs of all batches. So none is added if they have this many times its own. */
+const BATCHED_FACTOR_MAX = 8;
+
+/** Holds for a job that is in a batch, or may join one. */
+export const IS_PLAIN = `(claim_id is null and state = 'waiting' and key is null and dedupe_key is null and not named)`;
+
+/** A request that was repeated may have made two batches under one claim. */
+const BATCH_KEY = 'claim || extract(epoch from claimed_at)';
+
+/** The row of the table of queues that changes with each new batch of `queue`. All queues share 64 of them. */
+const markerOf = (queue: string): string => `chr(1) || 'batches ' || (hashtext(${queue}) & 63)`;
+
+/**
+ * A batch changes no job, so locking a job does not reveal that it has joined one since the statement began. A volatile
+ * function takes a new snapshot, and returns the jobs of the batches that are not among `known`.
+ *
+ * Above `read committed` there is no new snapshot. The insertion then fails with a serialization failure if a batch
+ * has been added. The tables are arguments, so that the function survives a renaming of its schema.
+ */
+const batchedJobsFunction = ({ queueBatchedJobs: name }: Tables): MigrationStep => ({
+  sql: `create or replace function ${name}(batches regclass, queues regclass, queue text, known text[])
+  returns setof text language plpgsql volatile as $body$ begin
+    if current_setting('transaction_isolation') not like 'read%' then
+      execute format('insert into %s (name) values ($1) on conflict do nothing', queues) using ${markerOf('queue')};
+    end if;
+    return query execute format('select unnest(jobs) from %s where queue = $1 and ${BATCH_KEY} <> all ($2)', batches) using queue, known;
+  end $body$;
+  grant execute on function ${name} to public;`,
+});
+
+export const batchSchema = (tables: Tables): MigrationStep[] => [
+  table(
+    tables.queueBatch,
+    `queue text collate "C",
+    claim text collate "C",
+    claimed_at timestamptz,
+    expires_at timestamptz not null,
+    jobs text[] collate "C" not null,
+    primary key (queue, claim, claimed_at)`,
+  ),
+  {
+    // Compressing random digits takes longer than writing them.
+    sql: `if exists (select from pg_attribute
+      where attrelid = to_regclass(${quoteLiteral(tables.queueBatch)}) and attname = 'jobs' and attstorage = 'x') then
+    alter table ${tables.queueBatch} alter jobs set storage external;
+  end if;`,
+  },
+  batchedJobsFunction(tables),
+];
+
+/** A query for the ids that the batches of a queue list. */
+export const listedJobs = ({ queueBatch }: Tables, queue: string = '$1'): string =>
+  `select unnest(jobs) from ${queueBatch} where queue = ${queue}`;
+
+/** Whether a job is in a batch. `is true` keeps the planner from making a join of it. */
+export const isBatched = (tables: Tables, queue?: string): string =>
+  `((${IS_PLAIN} and id in (${listedJobs(tables, queue)})) is true)`;
+
+/** A condition that finds the jobs in batches by their primary key. */
+export const batchedJobs = (tables: Tables): string =>
+  `id = any (array(${listedJobs(tables)})) and ${IN_QUEUE} and ${IS_PLAIN}`;
+
+/** A column of the batch that a job is in, as text. */
+export const ofBatch = ({ queueBatch }: Tables, column: 'claim' | 'claimed_at'): string =>
+  `((select jsonb_object_agg(listed, ${column}) from ${queueBatch}, unnest(jobs) listed where queue = $1) ->> id)`;
+
+/** When the first batch of a queue expires. */
+export const firstExpiry = ({ queueBatch }: Tables, queue: string = '$1'): string =>
+  `(select min(expires_at) from ${queueBatch} where queue = ${queue})`;
+
+/** A query for the jobs of the batches that the snapshot lacks. It runs once all rows of `locked` have their locks. */
+export const newlyBatched = ({ queue, queueBatch, queueBatchedJobs }: Tables, locked: string): string =>
+  `select ${queueBatchedJobs}(${quoteLiteral(queueBatch)}, ${quoteLiteral(queue)}, $1::text,
+    array(select ${BATCH_KEY} from ${queueBatch} where queue = $1))
+  where (select count(*) from ${locked}) >= 0`;
+
+/** For a change that anybody may ask for: locks the jobs of a condition as `locked`, and says which are `batched`. */
+export const lockedJobs = (tables: Tables, condition: string): string => `locked as materialized (
+  select id, ${IS_PLAIN} as is_plain from ${tables.queueJob} where ${condition} for no key update
+), batched as materialized (
+  select id from locked where is_plain and (id in (${listedJobs(tables)}) or id in (${newlyBatched(tables, 'locked')}))
+)`;
+
+/** The claims that a statement has in `$2`. */
+export interface GivenClaims {
+  /** An object whose keys are the ids of the jobs. */
+  readonly json: string;
+  claimOf(id: string): string;
+}
+
+export const CLAIM_OBJECTS: GivenClaims = { json: GIVEN, claimOf: (id) => `(${GIVEN} -> ${id} ->> 'claimId')` };
+
+/** It only narrows the search, so it may also match by accident. */
+const IS_GIVEN = 'queue = $1 and strpos($2::text, claim) > 0';
+
+/** Finds the jobs that are running under the given claims, in their own rows or in a batch. */
+export const heldJobs = ({ queueBatch }: Tables, { json, claimOf }: GivenClaims = CLAIM_OBJECTS): string =>
+  `id = any (array(select jsonb_object_keys(${json}))) and ${IN_QUEUE} and (state = 'running' and claim_id = ${claimOf('id')}
+    or ${IS_PLAIN} and (id, ${claimOf('id')}) in (select unnest(jobs), claim from ${queueBatch} where ${IS_GIVEN}))`;
+
+/** The attempts of a running job, including the current one. */
+export const ATTEMPT = 'attempt + (claim_id is null)::int';
+
+/** Assignments that write `claim` to the row of a job that is running under it. The statement also sets `ATTEMPT`. */
+export const claimWritten = ({ queueBatch }: Tables, claim: string): string => `claim_id = coalesce(claim_id, ${claim}),
+  started_at = coalesce(started_at, ((select jsonb_object_agg(claim, claimed_at) from ${queueBatch} where queue = $1) ->> ${claim})::timestamptz)`;
+
+/** Assignments for a running job that goes on running. */
+export const keptRunning = (tables: Tables, claim: string = CLAIM_OBJECTS.claimOf('id')): string =>
+  `state = 'running', attempt = ${ATTEMPT}, ${claimWritten(tables, claim)}`;
+
+/** A part of a claim: whether the plain jobs of `picked` form a batch. */
+export const batchDecision = ({ queueBatch }: Tables): string => `forms_batch as materialized (
+  select count(*) >= ${BATCH_MIN} and current_setting('transaction_isolation') like 'read%'
+    and (select coalesce(sum(cardinality(jobs)), 0) from ${queueBatch} where queue = $1) < ${BATCHED_FACTOR_MAX} * count(*)
+  from picked where is_plain
+)`;
+
+/** A part of a claim: stores the batch of the jobs in `batched`. `$3` is the claim's id, and `$4` its TTL. */
+export const batchInsertion = ({ queue, queueBatch }: Tables): string => `batch as (
+  insert into ${queueBatch} (queue, claim, claimed_at, expires_at, jobs)
+  select $1::text, $3::text, ${NOW}, ${after('$4')}, array_agg(id) from batched having count(*) > 0 returning 1
+), marked as (
+  insert into ${queue} as marker (name) select ${markerOf('$1::text')} from batch on conflict (name) do update set epoch = marker.epoch + 1
+)`;
+
+/** A part of a settlement: removes the given jobs from their batches, and deletes the batches that have no others. */
+export function batchRemoval({ queueBatch }: Tables, { claimOf }: GivenClaims): string {
+  const others = `select listed from unnest(jobs) listed where ${claimOf('listed')} is distinct from claim`;
+  return `emptied as (
+  delete from ${queueBatch} where ${IS_GIVEN} and not exists (${others})
+), shortened as (
+  update ${queueBatch} set jobs = array(${others}) where ${IS_GIVEN} and exists (${others})
+)`;
+}
+
+/** Ends the claims of expired batches, as `maintain` ends others. A batch stays for as long as one of its jobs is locked. */
+export function batchExpiry(tables: Tables, recovery: string): string {
+  const { queueJob, queueBatch } = tables;
+  return `with expired as materialized (
+  select ctid as tid, jobs from ${queueBatch} where queue = $1 and expires_at <= ${NOW} for update skip locked
+), held as materialized (
+  select id from ${queueJob} where id = any (array(select unnest(jobs) from expired)) and ${IN_QUEUE} and ${IS_PLAIN}
+), unlocked as materialized (
+  select id from ${queueJob} where ${idIn('held')} and ${IS_PLAIN} for update skip locked
+), recovered as (
+  update ${queueJob} set ${recovery}, attempt = ${ATTEMPT},
+    claim_id = ${ofBatch(tables, 'claim')}, started_at = ${ofBatch(tables, 'claimed_at')}::timestamptz
+  where ${idIn('unlocked')} returning id
+) delete from ${queueBatch} where ctid = any (array(select tid from expired))
+  and not jobs && array(table held except table recovered)`;
+}
