@@ -29,6 +29,8 @@ export interface ModelCall {
   /** It was made by a part of the function that had been cancelled, so it must do nothing. */
   readonly isRejected: boolean;
   cancelledAt?: Span;
+  /** The function had ended, and only waits that had lost a race were left, such as this one. */
+  isLeftOver?: boolean;
   outcome?: Outcome;
   isKept?: boolean | undefined;
 }
@@ -65,6 +67,9 @@ export interface Situation {
 
 const REJECTION: Outcome = { error: CANCELLED };
 
+export const isLostWait = ({ node, part }: ModelCall): boolean =>
+  (node.kind === 'sleep' || node.kind === 'receive') && !part.isAwaited;
+
 export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
   const { node, cancelledAt } = call;
   // It may even come before an older signal that the function asks for at that moment.
@@ -75,8 +80,7 @@ export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
   const endings = withKept(call, situation, ownEndings(call, situation, immediately), immediately);
   // The run waits for its calls "except waits that have lost a race", and after a return "not for a child" that has.
   const isLostChild = node.kind === 'child' && hasReturned && cancelledAt !== undefined && call.part.isWithinLoser;
-  const isLostWait = (node.kind === 'sleep' || node.kind === 'receive') && !call.part.isAwaited;
-  if (endedAt === undefined || !(isLostChild || isLostWait)) return endings;
+  if (endedAt === undefined || !(isLostChild || isLostWait(call) || call.isLeftOver)) return endings;
   return [{ ...endedAt, fromMs: 0, outcome: REJECTION, isOptional: true }, ...endings];
 }
 

@@ -4,6 +4,7 @@ import {
   type Ending,
   endingsOf,
   instant,
+  isLostWait,
   type ModelCall,
   type Signal,
   type Situation,
@@ -127,6 +128,9 @@ export class ModelRun implements Runtime, Situation {
     for (const call of this.pending)
       if (call.part.isCancelledMember || (!call.node.cleanup && call.part.isWithinCancelled))
         call.cancelledAt ??= this.now;
+    // They are given up together, although the rejection of one may make the function await another again.
+    if (this.endedAt !== undefined && this.pending.every(isLostWait))
+      for (const call of this.pending) call.isLeftOver = true;
     const events: Event[] = [
       ...this.pending.flatMap((call) => endingsOf(call, this).map((ending) => this.#eventOf(call, ending))),
       ...this.#cancellation(),
@@ -143,10 +147,11 @@ export class ModelRun implements Runtime, Situation {
 
   /** The place of the function follows from the trace, the outcomes of its calls, and which parts have lost. */
   #describeState(): string {
-    const calls = this.calls.map(({ part, calledAt, cancelledAt, isRejected, outcome, isKept }) => [
+    const calls = this.calls.map(({ part, calledAt, cancelledAt, isLeftOver, isRejected, outcome, isKept }) => [
       part.describe(),
       calledAt,
       cancelledAt,
+      isLeftOver,
       isRejected,
       outcome,
       isKept,

@@ -33,6 +33,7 @@ test.each<[string, number, WayName]>([
   ['a restart needs no replay if a child reports while it copies a signal', 19_839, 'uninterrupted'],
   ['a redriven run learns at once of the end of a child that it does not continue', 1619, 'replayed'],
   ['a redrive replaces a child that a lost history has started', 6643, 'failover'],
+  ['the waits that have lost a race end together with their function', 23_382, 'uninterrupted'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });
