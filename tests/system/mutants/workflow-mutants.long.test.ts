@@ -38,8 +38,8 @@ const MUTANTS = [
   {
     name: 'the store accepts a gap in a journal',
     file: 'engines/dist/backends/queue-model/journals.js',
-    find: ' || position > length',
-    replace: '',
+    find: 'job.cancelling || position > length',
+    replace: 'job.cancelling',
     way: 'failover',
   },
 ];
