@@ -60,9 +60,10 @@ export async function benchCluster(options: ClusterBenchOptions): Promise<readon
   const rate = (label: string): Measure => ({ label: `Cluster: ${label}`, unit: 'jobs/s', better: 'higher' });
 
   if (rows.includes('drain'))
-    await compare([{ ...rate(`draining ${jobs.toLocaleString('en-US')} jobs`), target: 1 }], async (rig, contender) => [
-      await measureDrain(rig, contender, { jobs }),
-    ]);
+    await compare(
+      [{ ...rate(`draining ${jobs.toLocaleString('en-US')} jobs`), target: 1.2 }],
+      async (rig, contender) => [await measureDrain(rig, contender, { jobs })],
+    );
   if (rows.includes('add')) await compare(ADDING.map(rate), (rig, contender) => measureAdding(rig, contender, forMs));
   if (rows.includes('latency'))
     await compare([{ label: 'Cluster: from add to the handler', unit: 'ms', better: 'lower' }], async (rig, each) => [

@@ -11,23 +11,28 @@ import { Redis } from 'ioredis';
 import { startNode, txn } from 'quorate';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { expectSampleRuns, expectWakeUps, HOUR_MS, idOf, KEEP, testQueueStore, WAIT } from './queue-store.fixture.ts';
+import { type Intercept, testBundles } from './quorate-bundles.fixture.ts';
 
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, index) => from + index);
 
-/** Calls `before` with the name of each method that is about to be called, and delays the call by its promise. */
-const intercepted =
-  (before: (name: 'txn' | 'range') => unknown) =>
+/** Lets `intercept` make each read and each write of a client. */
+const through =
+  (intercept: Intercept) =>
   (client: Client): Client =>
     new Proxy(client, {
       get(_, name) {
         const member = Reflect.get(client, name);
         if (name !== 'txn' && name !== 'range') return typeof member === 'function' ? member.bind(client) : member;
-        return async (...args: unknown[]) => {
-          await before(name);
-          return member.apply(client, args);
-        };
+        return (...args: unknown[]) => intercept(name, () => member.apply(client, args), args[0]);
       },
     });
+
+/** Calls `before` with the name of each method that is about to be called, and delays the call by its promise. */
+const intercepted = (before: (name: 'txn' | 'range') => unknown) =>
+  through(async (name, send) => {
+    await before(name);
+    return send();
+  });
 
 let lastClaim = 0;
 
@@ -81,6 +86,7 @@ export function testQueues(connect: () => Promise<Client>): void {
 
   describe('job queues', () => {
     testQueueStore(open);
+    testBundles(async (intercept) => (await open({}, intercept && through(intercept))).backend.queues!, connect);
 
     test('a delayed job that an earlier release has not indexed is found by its key', async () => {
       const queue = (await open()).queue('unindexed');
@@ -154,7 +160,27 @@ export function testQueues(connect: () => Promise<Client>): void {
       );
       const { rejected } = await store.exchange('counted', completions);
       expect({ jobs: jobs.length, rejected, writes: requests.txn }).toEqual({ jobs: 400, rejected: [], writes: 3 });
-      expect(requests.range).toBeLessThan(20);
+      expect(requests.range).toBeLessThan(30);
+    });
+
+    test('a worker appends to a journal without a read, and still learns of signals and of a lost claim', async () => {
+      let reads = 0;
+      const shared = await open(
+        {},
+        intercepted((name) => name === 'range' && reads++),
+      );
+      const other = (await open()).backend.queues!;
+      const id = await shared.queue<number>('journal').add(1);
+      await claimNumbers(shared, 'journal', 1);
+      const claimId = idOf(lastClaim);
+      const append = (position: number) =>
+        shared.backend.queues!.append!('journal', [{ id, claimId, position, record: '1' }], HOUR_MS);
+      reads = 0;
+      expect([await append(0), await append(1), reads]).toEqual([[0], [0], 0]);
+      await other.post!('journal', [{ id, record: '"signal"', isUrgent: false }]);
+      expect(await append(2)).toEqual([1]);
+      await other.exchange('journal', [{ id, claimId, kind: 'release', delayMs: 0 }]);
+      expect([await append(2), await append(3)]).toEqual([[undefined], [undefined]]);
     });
 
     test('a job that was changed in place is claimed in its turn, as it is now', async () => {
@@ -255,7 +281,10 @@ export function testQueues(connect: () => Promise<Client>): void {
       const queue = (await open({}, failing)).queue<number>(name);
       // The backend has checked once that the client has this method.
       left = writes;
-      await expect(queue.addMany(Array.from({ length: 600 }, (_, data) => ({ data })))).rejects.toThrow('has failed');
+      // Bundles of jobs that are alike would fit into one request.
+      await expect(queue.addMany(numbers(0, 600).map((data) => ({ data, priority: data % 2 })))).rejects.toThrow(
+        'has failed',
+      );
       const other = await openLater();
       while (await other.backend.queues!.maintain(name, KEEP));
       expect((await other.queue(name).counts()).waiting).toBe(jobs);

@@ -78,11 +78,17 @@ export const rankKey = (priority: number): string => hex(PRIORITY_MAX - priority
 
 /** The claimable jobs of each version are a range of their stage. This prefix sorts after any {@link rankKey}. */
 const VERSIONED = 'v';
-const versionKey = (version: number | undefined): string => (version === undefined ? '' : VERSIONED + hex(version, 13));
+const VERSION_DIGITS = 13;
+const versionKey = (version: number | undefined): string =>
+  version === undefined ? '' : VERSIONED + hex(version, VERSION_DIGITS);
 
 /** The position of a claimable job within its stage. */
 export const claimOrder = ({ version, priority, place }: Job): string =>
   versionKey(version) + rankKey(priority) + place;
+
+/** Returns a {@link claimOrder} without its version. */
+export const withoutVersion = (order: string): string =>
+  order.startsWith(VERSIONED) ? order.slice(VERSIONED.length + VERSION_DIGITS) : order;
 
 /** Returns a position after all claimable jobs with the version and priority of the one at `order`. */
 export const beyondRank = (order: string): string =>

@@ -12,18 +12,28 @@ import type { Job } from '../../queue-model/job.ts';
 import { created, debounced, isStopping } from '../../queue-model/transitions.ts';
 import { jobStopping } from '../../support/queue-limits.ts';
 import { type Reply, text } from '../client.ts';
-import { copyOf } from './copies.ts';
+import { BUNDLE_JOBS, canBundle, positioned, scanIndex } from './bundles.ts';
+import { copyOf, isSmall } from './copies.ts';
 import { type Change, change, inRequests } from './directory.ts';
 import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
+import { bundleWrites, jobWrites } from './job-writes.ts';
 import { BACKLOG, dedupeKey, positionOf } from './layout.ts';
 
 /** A batch is left to its process for this long. */
 const BATCH_MS = 10_000;
+/** The payloads of a bundle are written in one request. With larger ones, a bundle would save little. */
+const BUNDLED_LENGTH_MAX = 8192;
 
 interface Addition {
   readonly job: Job;
   readonly data: string;
   readonly replaces: boolean;
+}
+
+/** The change that stores one job, or one bundle. */
+interface Insertion {
+  readonly additions: readonly Addition[];
+  readonly change: Change;
 }
 
 /** The value of `batch/<id>`. The id is derived from those of its jobs, so a repeated call continues the same batch. */
@@ -56,7 +66,7 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
   const { directory, now } = table;
   const batchId = specs.length > 1 ? fingerprintOf([specs.map(({ id }) => id).join()]) : '';
   const [backlog, earlier, former] = await Promise.all([
-    directory.scan(BACKLOG, { limit: 0 }),
+    scanIndex(directory, BACKLOG, { limit: 0 }),
     specs.length > 1 ? directory.get(`batch/${batchId}`) : undefined,
     table.load(specs.filter((spec) => spec.replacesCancelled).map(({ id }) => id)),
   ]);
@@ -74,26 +84,54 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     data: spec.data,
     replaces: spec.replaces,
   }));
-  const requests = inRequests(additions.map((addition) => insertion(table, addition)));
+  const insertions = bundledInsertions(table, additions);
   const twins: Twins = new Map();
   // A debounce takes a second request.
-  if (specs.length === 1 || (requests.length === 1 && !specs.some(({ replaces }) => replaces)))
-    await insert(table, additions, twins, requests[0]);
+  if (specs.length === 1 || (requestsOf(insertions).length === 1 && !specs.some(({ replaces }) => replaces)))
+    await insert(table, insertions, twins);
   else {
+    // A chunk has a record for each job, so it is measured without bundles.
+    const requests = requestsOf(additions.map((addition) => insertion(table, addition)));
     const chunks = requests.map(({ length }) => additions.splice(0, length));
     await addBatch(table, batchId, { revision, until: now + BATCH_MS, isCommitted: false }, chunks, twins);
   }
   return specs.map(({ id, isNamed }) => twins.get(id) ?? (isNamed ? undefined : id));
 }
 
+const requestsOf = (insertions: readonly Insertion[]): Change[][] => inRequests(insertions.map((each) => each.change));
+
 /** Stores a job unless it exists. For a duplicate, it reads the id of the twin instead. */
-function insertion(table: JobTable, { job, data }: Addition): Change {
-  const { directory } = table;
-  const writes = [...table.writes(undefined, job, job.seq, copyOf(job, data)), directory.put(`data/${job.id}`, data)];
+function insertion({ directory }: JobTable, addition: Addition): Insertion {
+  const { job, data } = addition;
+  const additions = [addition];
+  const writes = jobWrites(directory, undefined, job, job.seq, copyOf(job, data));
+  writes.push(directory.put(`data/${job.id}`, data));
   const isNew = [directory.isAt(`job/${job.id}`, 0)];
-  if (job.dedupe === undefined) return change(isNew, writes);
+  if (job.dedupe === undefined) return { additions, change: change(isNew, writes) };
   const key = dedupeKey(job.dedupe);
-  return change(isNew, [change([directory.isAt(key, 0)], writes, [directory.read(key)])]);
+  return { additions, change: change(isNew, [change([directory.isAt(key, 0)], writes, [directory.read(key)])]) };
+}
+
+/** Stores a bundle unless one of its jobs exists. */
+function bundleInsertion({ directory }: JobTable, additions: readonly Addition[]): Insertion {
+  const jobs = positioned(additions.map(({ job }) => job));
+  const payloads = jobs.every(isSmall) ? additions.map(({ data }) => data) : undefined;
+  const writes = bundleWrites(directory, { jobs, payloads });
+  for (const { job, data } of additions)
+    writes.push(directory.put(`job/${job.id}`, jobs[0]!.id), directory.put(`data/${job.id}`, data));
+  const areNew = jobs.map(({ id }) => directory.isAt(`job/${id}`, 0));
+  return { additions, change: change(areNew, writes) };
+}
+
+/** Bundles the consecutive jobs that are alike. */
+function bundledInsertions(table: JobTable, additions: readonly Addition[]): Insertion[] {
+  const insertions: Insertion[] = [];
+  for (let start = 0; start < additions.length; start += insertions.at(-1)!.additions.length) {
+    const next = additions.slice(start, start + BUNDLE_JOBS);
+    const isBundle = next.every(({ job }) => job.size <= BUNDLED_LENGTH_MAX) && canBundle(next.map(({ job }) => job));
+    insertions.push(isBundle ? bundleInsertion(table, next) : insertion(table, next[0]!));
+  }
+  return insertions;
 }
 
 const twinIn = (reply: Reply | undefined): Uint8Array | undefined =>
@@ -102,23 +140,30 @@ const twinIn = (reply: Reply | undefined): Uint8Array | undefined =>
 /** Returns false, and does nothing, if `chunk` is given and has been deleted. */
 async function insert(
   table: JobTable,
-  additions: readonly Addition[],
+  insertions: readonly Insertion[],
   twins: Twins,
-  changes?: readonly Change[],
   chunk?: string,
 ): Promise<boolean> {
   const { directory } = table;
   const guard = chunk === undefined ? [] : [directory.exists(chunk)];
-  let left = additions;
+  let left = insertions;
   for (let conflicts = 0; left.length > 0; conflicts++) {
     if (conflicts === CONFLICTS_MAX) throw contended();
-    const request = (conflicts === 0 && changes) || left.map((addition) => insertion(table, addition));
-    const committed = await directory.commit(guard, request, [table.wakeUp]);
-    if (committed === undefined) return false;
+    const replies: Reply[] = [];
+    for (const request of requestsOf(left)) {
+      const committed = await directory.commit(guard, request, [table.wakeUp]);
+      if (committed === undefined) return false;
+      replies.push(...committed.replies);
+    }
+    const unbundled: Addition[] = [];
     const replacing = new Map<string, Addition>();
-    for (const [index, addition] of left.entries()) {
-      const twin = twinIn(committed.replies[index]);
-      if (addition.job.named && committed.replies[index]?.succeeded) twins.set(addition.job.id, addition.job.id);
+    for (const [index, { additions }] of left.entries()) {
+      const reply = replies[index]!;
+      // A repeated call may combine jobs that exist with others.
+      if (additions.length > 1 && !reply.succeeded) unbundled.push(...additions);
+      const addition = additions[0]!;
+      const twin = twinIn(reply);
+      if (addition.job.named && reply.succeeded) twins.set(addition.job.id, addition.job.id);
       if (twin === undefined) continue;
       twins.set(addition.job.id, text(twin));
       if (addition.replaces) replacing.set(text(twin), addition);
@@ -130,8 +175,8 @@ async function insert(
     );
     for (const { id } of replaced) replacing.delete(id);
     // The remaining twins have started meanwhile.
-    left = [...replacing.values()];
-    for (const { job } of left) twins.delete(job.id);
+    for (const { job } of replacing.values()) twins.delete(job.id);
+    left = [...unbundled, ...replacing.values()].map((addition) => insertion(table, addition));
   }
   return true;
 }
@@ -165,7 +210,7 @@ async function addBatch(
 }
 
 async function applyChunk(table: JobTable, key: string, chunk: readonly Addition[], twins: Twins): Promise<boolean> {
-  const isOwn = await insert(table, chunk, twins, undefined, key);
+  const isOwn = await insert(table, bundledInsertions(table, chunk), twins, key);
   await table.directory.commit([], [], [table.directory.delete(key)]);
   return isOwn;
 }

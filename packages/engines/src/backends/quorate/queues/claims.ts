@@ -38,7 +38,7 @@ export async function settle(
     [...byId.keys()],
     (job, at) => settled(job, byId.get(job.id)!, at),
     // A worker that claims nothing will not take the jobs that it has returned or unblocked.
-    { wakes: isLast, also: values },
+    { wakes: isLast, also: values, keepsOrder: settlements.every(({ kind }) => kind === 'complete') },
     (id) => table.running.take(byId.get(id)!),
   );
   await Promise.all(
@@ -57,14 +57,19 @@ async function restoreDedupeKey(table: JobTable, id: string, key: string): Promi
   await table.tryUpdate(await table.load([id]), (job) => withDedupeKey(job, key), { wakes: false, onlyIf });
 }
 
+export async function claimJobs(table: JobTable, claim: QueueClaimRequest): Promise<Claim[]> {
+  const held = claim.isRepeat ? await reclaim(table, claim) : [];
+  return held.length > 0 ? held : claimNext(table, claim);
+}
+
 /** Renews and returns the jobs that an earlier attempt of this request has claimed. */
-export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Claim[]> {
+async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Claim[]> {
   const prefix = stagePrefix('running');
   const ids: string[] = [];
   for (let from: string | undefined = ''; from !== undefined; ) {
-    const { entries, count } = await table.directory.scan(prefix, { limit: RUNNING_PAGE, from });
+    const { entries } = await table.scan('running', { limit: RUNNING_PAGE, from });
     for (const { key, value } of entries) if (value === claimId) ids.push(idIn(key));
-    from = count > entries.length ? `${entries.at(-1)!.key.slice(prefix.length)}\0` : undefined;
+    from = entries.length === RUNNING_PAGE ? `${entries.at(-1)!.key.slice(prefix.length)}\0` : undefined;
   }
   const held = await table.update(ids, (job, at) => renewed(job, { id: job.id, claimId }, ttlMs, at), { wakes: false });
   return held.map((job) => ({ job }));
@@ -72,16 +77,16 @@ export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimReq
 
 /** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
 async function roomFor(
-  { directory }: JobTable,
+  table: JobTable,
   { runningMax }: QueueClaimRequest,
 ): Promise<Pick<UpdateOptions, 'epoch'> & { readonly room: number }> {
   if (runningMax === undefined) return { room: CLAIM_MAX };
-  const epoch = { key: 'claims', revision: (await directory.get('claims'))?.revision ?? 0 };
-  return { room: runningMax - (await directory.scan(stagePrefix('running'), { limit: 0 })).count, epoch };
+  const epoch = { key: 'claims', revision: (await table.directory.get('claims'))?.revision ?? 0 };
+  return { room: runningMax - (await table.scan('running', { limit: 0 })).count, epoch };
 }
 
 /** A worker that gets none of the jobs that it has chosen tries the next ones. */
-export async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Claim[]> {
+async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Claim[]> {
   for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
     const { room, epoch } = await roomFor(table, claim);
     const limit = Math.min(claim.limit, CLAIM_MAX, room);

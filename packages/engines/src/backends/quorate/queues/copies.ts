@@ -7,7 +7,7 @@
  */
 import type { Job } from '../../queue-model/job.ts';
 import { created } from '../../queue-model/transitions.ts';
-import type { Entry } from './directory.ts';
+import type { IndexEntry } from './bundles.ts';
 import { idIn, placeIn } from './layout.ts';
 import type { StoredJob } from './running-jobs.ts';
 
@@ -25,22 +25,24 @@ type Copy = readonly [
 ];
 
 export interface CopiedJob extends StoredJob {
-  readonly data: string;
+  readonly data: string | undefined;
 }
+
+export const isSmall = ({ size, options }: Job): boolean => size + (options?.length ?? 0) <= COPIED_LENGTH_MAX;
 
 /** Returns the value for the index entry of a job that has just been created, or undefined if it gets no copy. */
 export function copyOf(job: Job, data: string): string | undefined {
   const { added, priority, options, named, version, terms } = job;
   const isPlain = job.stage === 'ready' && job.due === added && job.limit === 1 && job.dedupe === undefined;
-  if (!isPlain || data.length + (options?.length ?? 0) > COPIED_LENGTH_MAX) return undefined;
+  if (!isPlain || !isSmall(job)) return undefined;
   const copy = [added, priority, data, options, named, version, terms];
   while (copy.at(-1) === undefined) copy.pop();
   return JSON.stringify(copy);
 }
 
 /** Returns the job as it was when its entry was written, or undefined if the entry has no copy. */
-export function copiedIn({ key, value, revision }: Entry): CopiedJob | undefined {
-  if (value === '') return undefined;
+export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJob | undefined {
+  if (value === '') return bundled;
   const [added, priority, data, options, named, version, terms] = JSON.parse(value) as Copy;
   const job = created(
     {

@@ -8,6 +8,8 @@ const OVERHEAD_BYTES = 16;
 /** A list has at most 128 operations, a limit that nested lists share. So changes are nested in groups. */
 const GROUP_MAX = 50;
 const CHANGES_MAX = 500;
+/** A request has at most 16,384 comparisons and operations, and this leaves room for those besides its changes. */
+const OPERATIONS_MAX = 16_000;
 
 /** A nested transaction. It succeeds or fails independently of the others in its request. */
 export type Change = Extract<Operation, { kind: 'txn' }>;
@@ -56,23 +58,37 @@ function sizeOf(operation: Operation): number {
   return sizeBytes;
 }
 
-function inParts<T>(items: readonly T[], countMax: number, size: (item: T) => number = () => 0): T[][] {
+function countOf(operation: Operation): number {
+  if (operation.kind !== 'txn') return 1;
+  let count = 1 + operation.compare.length;
+  for (const each of operation.success) count += countOf(each);
+  for (const each of operation.failure) count += countOf(each);
+  return count;
+}
+
+/** The fraction of a request that a change takes. */
+const shareOf = (operation: Operation): number =>
+  Math.max(sizeOf(operation) / REQUEST_MAX_BYTES, countOf(operation) / OPERATIONS_MAX);
+
+export const fitsInRequest = (operation: Operation): boolean => shareOf(operation) <= 1;
+
+function inParts<T>(items: readonly T[], countMax: number, share: (item: T) => number = () => 0): T[][] {
   const parts: T[][] = [];
-  let sizeBytes = Number.POSITIVE_INFINITY;
+  let used = Number.POSITIVE_INFINITY;
   for (const item of items) {
-    const itemBytes = size(item);
-    sizeBytes += itemBytes;
-    if (sizeBytes <= REQUEST_MAX_BYTES && parts.at(-1)!.length < countMax) parts.at(-1)!.push(item);
+    const itemShare = share(item);
+    used += itemShare;
+    if (used <= 1 && parts.at(-1)!.length < countMax) parts.at(-1)!.push(item);
     else {
       parts.push([item]);
-      sizeBytes = itemBytes;
+      used = itemShare;
     }
   }
   return parts;
 }
 
 /** Splits changes into the requests that can carry them. */
-export const inRequests = (changes: readonly Change[]): Change[][] => inParts(changes, CHANGES_MAX, sizeOf);
+export const inRequests = (changes: readonly Change[]): Change[][] => inParts(changes, CHANGES_MAX, shareOf);
 
 /** The outcome of a request whose guard held. */
 export interface Committed {

@@ -1,13 +1,15 @@
 /** The jobs of one queue. A job is changed by compare-and-set, together with its index keys. */
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { haveSameTerms, type Job, rankKey, timeKey } from '../../queue-model/job.ts';
+import { type Job, timeKey } from '../../queue-model/job.ts';
 import type { Moment } from '../../queue-model/transitions.ts';
 import { isFinished, type JobStage } from '../../support/queue-stages.ts';
 import type { Compare, Operation } from '../client.ts';
-import { type Change, change, type Directory, inRequests } from './directory.ts';
-import { hasOneIndexKey, idIn, indexOf, listsPrefix, positionOf, stageKey, stagePrefix } from './layout.ts';
-import type { RunningJobs, StoredJob } from './running-jobs.ts';
+import { bundleIn, bundleKey, type IndexEntry, type IndexPage, isBundleId, scanIndex } from './bundles.ts';
+import { type Directory, inRequests, type ScanOptions } from './directory.ts';
+import { type Edit, type Plan, planEdits } from './job-writes.ts';
+import { idIn, listsPrefix, positionOf, stagePrefix } from './layout.ts';
+import type { LoadedJob, RunningJobs, StoredJob } from './running-jobs.ts';
 
 /** How often a call starts over because other processes have changed its jobs. */
 export const CONFLICTS_MAX = 20;
@@ -15,14 +17,11 @@ export const CONFLICTS_MAX = 20;
 export const contended = (): EngineError =>
   new EngineError('unavailable', 'Quorate: other processes keep changing the same jobs', { reason: 'overloaded' });
 
-export interface LoadedJob extends StoredJob {
-  /** The moment at which to change it. */
-  readonly at: Moment;
-}
-
 export interface UpdateOptions {
   /** Whether idle workers should look for jobs afterwards. */
   readonly wakes: boolean;
+  /** Set if no job goes behind others. The cluster's revision is then not read for their positions. */
+  readonly keepsOrder?: boolean;
   /** Further writes that belong to the change of a job. */
   readonly also?: (job: Job) => readonly Operation[];
   /** Writes that go with the last request. */
@@ -54,45 +53,77 @@ export class JobTable {
     return Math.floor(this.#env.clock.wall());
   }
 
-  /** Returns the ids of the first jobs of a stage. For a stage that is ordered by time, `upToMs` limits it. */
-  async first(stage: JobStage, limit: number, upToMs?: number): Promise<string[]> {
+  /** Reads the index of a stage. */
+  scan(stage: JobStage, options: ScanOptions): Promise<IndexPage> {
+    return scanIndex(this.directory, stagePrefix(stage), options);
+  }
+
+  /** Returns the entries of the first jobs of a stage. For a stage that is ordered by time, `upToMs` limits it. */
+  async first(stage: JobStage, limit: number, upToMs?: number): Promise<readonly IndexEntry[]> {
     if (limit <= 0) return [];
     const to = upToMs === undefined ? undefined : timeKey(upToMs + 1);
-    return (await this.directory.scan(stagePrefix(stage), { limit, to })).entries.map(({ key }) => idIn(key));
+    return (await this.scan(stage, { limit, to })).entries;
   }
 
   /**
    * Reads the jobs that exist, in order.
    *
    * @param known Returns a record to use instead of reading it. If it is outdated, a change of the job loses.
-   * @param latest The cluster's revision, if the caller has just read it.
+   * @param latest The cluster's revision, if the caller has just read it. 0 if the positions do not matter.
    */
   async load(ids: readonly string[], known?: KnownJobs, latest?: number): Promise<LoadedJob[]> {
     if (ids.length === 0) return [];
-    const { directory } = this;
     const found = ids.map((id) => known?.(id));
-    const reads: Promise<unknown>[] = [];
-    const read = async (index: number): Promise<void> => {
-      const entry = await directory.get(`job/${ids[index]}`);
-      found[index] = entry && { job: JSON.parse(entry.value), revision: entry.revision };
-    };
-    for (let index = 0; index < ids.length; index++) if (found[index] === undefined) reads.push(read(index));
-    const current = latest ?? directory.scan('paused', { limit: 0 }).then(({ revision }) => revision);
-    const [floor] = await Promise.all([current, ...reads]);
+    const [floor, read] = await Promise.all([
+      latest ?? this.directory.scan('paused', { limit: 0 }).then(({ revision }) => revision),
+      this.#read(ids.filter((_, index) => found[index] === undefined)),
+    ]);
     const now = this.now;
-    return found
-      .map((stored, index) => {
-        if (stored === undefined) return undefined;
-        const { job, revision } = stored;
-        return { job, revision, at: { now, position: positionOf(Math.max(floor, revision), index) } };
-      })
-      .filter((loaded) => loaded !== undefined);
+    const loaded: LoadedJob[] = [];
+    for (const [index, id] of ids.entries()) {
+      const stored = found[index] ?? read.get(id);
+      if (stored === undefined) continue;
+      const { job, revision, bundle } = stored;
+      loaded.push({ job, revision, bundle, at: { now, position: positionOf(Math.max(floor, revision), index) } });
+    }
+    return loaded;
+  }
+
+  /** Reads the jobs of index entries, each once. They may have left that stage. */
+  loadIndexed(entries: readonly IndexEntry[]): Promise<LoadedJob[]> {
+    const bundled = new Map(entries.map((entry) => [idIn(entry.key), entry.bundled]));
+    return this.load([...bundled.keys()], (id) => bundled.get(id));
+  }
+
+  async #read(ids: readonly string[], isRepeat = false): Promise<Map<string, StoredJob>> {
+    const { directory } = this;
+    const found = new Map<string, StoredJob>();
+    const byBundle = new Map<string, string[]>();
+    const entries = await Promise.all(ids.map((id) => directory.get(`job/${id}`)));
+    for (const [index, entry] of entries.entries()) {
+      if (entry === undefined) continue;
+      const { value, revision } = entry;
+      if (isBundleId(value)) byBundle.set(value, [...(byBundle.get(value) ?? []), ids[index]!]);
+      else found.set(ids[index]!, { job: JSON.parse(value), revision });
+    }
+    const readBundle = async ([id, wanted]: [string, string[]]): Promise<void> => {
+      const entry = await directory.get(bundleKey(id));
+      if (entry !== undefined) {
+        const bundle = bundleIn(entry.value);
+        for (const job of bundle.jobs) found.set(job.id, { job, revision: entry.revision, bundle });
+      } else if (!isRepeat) {
+        // It has just been split or deleted.
+        for (const stored of (await this.#read(wanted, true)).values()) found.set(stored.job.id, stored);
+      }
+    };
+    await Promise.all(Array.from(byBundle, readBundle));
+    return found;
   }
 
   /**
    * Changes jobs, and starts over for those that have changed meanwhile. Returns the new records.
    *
-   * @param known As for `load`, in the first attempt. `transition` must not leave such a job alone.
+   * @param known As for `load`, in the first attempt. If `transition` leaves such a job alone, the job is read.
    */
   async update(
     ids: readonly string[],
@@ -101,12 +132,23 @@ export class JobTable {
     known?: KnownJobs,
   ): Promise<Job[]> {
     const updated: Job[] = [];
-    for (let [left, conflicts] = [[...new Set(ids)], 0]; left.length > 0; conflicts++) {
+    const unconfirmed = new Set<string>();
+    const remembered: KnownJobs = (id) => {
+      const stored = known?.(id);
+      if (stored !== undefined) unconfirmed.add(id);
+      return stored;
+    };
+    let left = [...new Set(ids)];
+    for (let conflicts = 0; left.length > 0; conflicts++) {
       if (conflicts === CONFLICTS_MAX) throw contended();
-      const jobs = await this.load(left, conflicts === 0 ? known : undefined);
+      const jobs = await this.load(left, conflicts === 0 ? remembered : undefined, options.keepsOrder ? 0 : undefined);
       const { won, lost } = await this.tryUpdate(jobs, transition, options);
-      for (const { job } of won) updated.push(job);
-      left = lost;
+      for (const { job } of won) {
+        updated.push(job);
+        unconfirmed.delete(job.id);
+      }
+      left = [...new Set([...lost, ...unconfirmed])];
+      unconfirmed.clear();
     }
     return updated;
   }
@@ -117,49 +159,51 @@ export class JobTable {
     transition: Transition,
     { wakes, also, last, onlyIf, epoch }: UpdateOptions,
   ): Promise<{ readonly won: StoredJob[]; readonly lost: string[] }> {
-    const planned = jobs.flatMap((loaded) => {
-      const next = transition(loaded.job, loaded.at);
-      return next === undefined ? [] : { next, change: this.replace(loaded, next, also?.(next), onlyIf) };
-    });
+    const edits: Edit[] = [];
+    for (const before of jobs) {
+      const after = transition(before.job, before.at);
+      if (after !== undefined) edits.push({ before, after, also: also?.(after) ?? [] });
+    }
     const { directory } = this;
     const signals = [
       ...(wakes ? [this.wakeUp] : []),
-      ...(planned.some(({ next }) => isFinished(next.stage)) ? [directory.put('ended', '')] : []),
+      ...(edits.some(({ after }) => isFinished(after!.stage)) ? [directory.put('ended', '')] : []),
       ...(epoch === undefined ? [] : [directory.put(epoch.key, '')]),
     ];
     const guard = epoch === undefined ? [] : [directory.isAt(epoch.key, epoch.revision)];
-    const revisions = await this.#commitEach(
-      planned.map(({ change }) => change),
-      signals,
-      guard,
-      last,
-    );
-    const [won, lost]: [StoredJob[], string[]] = [[], []];
-    for (const [index, { next: job }] of planned.entries()) {
-      const revision = revisions[index];
-      if (revision === undefined) lost.push(job.id);
-      else won.push({ job, revision });
+    const applied = new Map<Edit, StoredJob>();
+    for (const [plan, revision] of await this.#commit(planEdits(directory, edits, onlyIf), signals, guard, last)) {
+      const { bundle } = plan;
+      for (const edit of plan.edits) applied.set(edit, { job: edit.after!, revision, bundle });
+      for (const job of plan.jobs) this.running.refresh({ job, revision, bundle });
     }
-    for (const stored of won) this.running.refresh(stored);
-    return { won, lost };
+    return {
+      won: edits.map((edit) => applied.get(edit)).filter((stored) => stored !== undefined),
+      lost: edits.filter((edit) => !applied.has(edit)).map(({ before }) => before.job.id),
+    };
   }
 
   /** Deletes the jobs that are still in one of the stages, and returns their number. */
   async delete(stages: readonly JobStage[], ids: readonly string[]): Promise<number> {
-    return this.tryDelete((await this.load(ids)).filter(({ job }) => stages.includes(job.stage)));
+    let deleted = 0;
+    let left = ids;
+    // A job can lose without having changed, if another call has split its bundle.
+    for (let conflicts = 0; left.length > 0; conflicts++) {
+      if (conflicts === CONFLICTS_MAX) throw contended();
+      const jobs = (await this.load(left)).filter(({ job }) => stages.includes(job.stage));
+      left = await this.tryDelete(jobs);
+      deleted += jobs.length - left.length;
+    }
+    return deleted;
   }
 
-  /** Deletes those of the jobs that are still as they were read, and returns their number. */
-  async tryDelete(jobs: readonly LoadedJob[]): Promise<number> {
-    const { directory } = this;
-    const changes = jobs.map(({ job, revision, at }) => {
-      const writes = [`job/${job.id}`, ...indexOf(job).keys()].map((key) => directory.delete(key));
-      writes.push(...this.valueDeletions(job));
-      if (job.turn === 'slot') writes.push(this.#hint(job, at.position));
-      return change([directory.isAt(`job/${job.id}`, revision)], writes);
-    });
-    const freesSlot = jobs.some(({ job }) => job.turn === 'slot');
-    return (await this.#commitEach(changes, freesSlot ? [this.wakeUp] : [])).filter(Boolean).length;
+  /** Deletes those of the jobs that are still as they were read. Returns the ids of the others. */
+  async tryDelete(jobs: readonly LoadedJob[]): Promise<string[]> {
+    const edits = jobs.map((before) => ({ before, after: undefined, also: this.valueDeletions(before.job) }));
+    const signals = jobs.some(({ job }) => job.turn === 'slot') ? [this.wakeUp] : [];
+    const committed = await this.#commit(planEdits(this.directory, edits), signals);
+    const applied = new Set([...committed.keys()].flatMap((plan) => plan.edits));
+    return edits.filter((edit) => !applied.has(edit)).map(({ before }) => before.job.id);
   }
 
   /** Deletes the payload, the result and the lists of a job. */
@@ -169,57 +213,27 @@ export class JobTable {
     return [directory.delete(`data/${id}`), directory.delete(`result/${id}`), ...lists];
   }
 
-  #hint({ id, key, priority }: Job, position: string): Operation {
-    return this.directory.put(`hint/${rankKey(priority)}${position}${id}`, key!);
-  }
-
-  replace(
-    { job, revision, at }: LoadedJob,
-    next: Job,
-    also: readonly Operation[] = [],
-    onlyIf: readonly Compare[] = [],
-  ): Change {
-    const writes = this.writes(job, next, at.position);
-    writes.push(...also);
-    return change([this.directory.isAt(`job/${job.id}`, revision), ...onlyIf], writes);
-  }
-
-  /** A job that enters, leaves or changes in its key's line, or frees a slot, also writes a hint. */
-  writes(before: Job | undefined, after: Job, position: string, copy?: string): Operation[] {
-    const { directory } = this;
-    const writes = [directory.put(`job/${after.id}`, JSON.stringify(after))];
-    // Most changes only move a job from one stage to another, and need no comparison of its index keys.
-    const hasMoved = before !== undefined && before.stage !== after.stage;
-    if (hasMoved && hasOneIndexKey(before) && hasOneIndexKey(after) && haveSameTerms(before, after))
-      return [...writes, directory.delete(stageKey(before)), directory.put(stageKey(after), after.claim ?? '')];
-    const [old, index] = [before && indexOf(before), indexOf(after)];
-    if (copy !== undefined) index.set(stageKey(after), copy);
-    for (const key of old?.keys() ?? []) if (!index.has(key)) writes.push(directory.delete(key));
-    for (const [key, value] of index) if (old?.get(key) !== value) writes.push(directory.put(key, value));
-    if (after.turn !== 'slot' && (after.turn ?? before?.turn) !== undefined) writes.push(this.#hint(after, position));
-    return writes;
-  }
-
   get wakeUp(): Operation {
     return this.directory.put('wake', '');
   }
 
-  /** Returns the revision of each change, or undefined if it was not applied. */
-  async #commitEach(
-    changes: readonly Change[],
-    also: readonly Operation[] = [],
+  /** Returns the plans that were applied, with their revisions. */
+  async #commit(
+    plans: readonly Plan[],
+    also: readonly Operation[],
     guard: readonly Compare[] = [],
     last: readonly Operation[] = [],
-  ): Promise<(number | undefined)[]> {
-    const revisions: (number | undefined)[] = [];
-    const requests = inRequests(changes);
+  ): Promise<Map<Plan, number>> {
+    const applied = new Map<Plan, number>();
+    const requests = inRequests(plans.map(({ change }) => change));
+    let sent = 0;
     for (const request of requests) {
       const others = request === requests.at(-1) ? [...also, ...last] : also;
       const committed = await this.directory.commit(guard, request, others);
-      revisions.push(
-        ...request.map((_, index) => (committed?.replies[index]?.succeeded ? committed.revision : undefined)),
-      );
+      for (const [index, { succeeded }] of committed?.replies.entries() ?? [])
+        if (succeeded) applied.set(plans[sent + index]!, committed!.revision);
+      sent += request.length;
     }
-    return revisions;
+    return applied;
   }
 }

@@ -19,7 +19,7 @@ import { reopened } from '../../queue-model/transitions.ts';
 import { inboxResultOf } from '../../support/inbox-results.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
 import type { Operation } from '../client.ts';
-import { CONFLICTS_MAX, contended, type JobTable, type Transition } from './job-table.ts';
+import { CONFLICTS_MAX, contended, type JobTable, type KnownJobs, type Transition } from './job-table.ts';
 import { listsPrefix } from './layout.ts';
 
 /**
@@ -32,6 +32,19 @@ const SCANS_AT_ONCE = 16;
 const positionKey = (position: number): string => hex(position, 8);
 const prefixOf = (id: string, list: JournalRead['list']): string => `${listsPrefix(id)}${list}/`;
 
+/** Only a write confirms a remembered record, so a repeated call, which writes nothing, must read its job. */
+function remembered(
+  { running }: JobTable,
+  writes: ReadonlyMap<string, JournalWrite | OutputWrite>,
+  list: 'journal' | 'output',
+): KnownJobs {
+  return (id) => {
+    const write = writes.get(id)!;
+    const stored = running.get(write);
+    return (stored?.job[list] ?? 0) === write.position ? stored : undefined;
+  };
+}
+
 export async function append(table: JobTable, writes: readonly JournalWrite[]): Promise<(number | undefined)[]> {
   const byId = new Map(writes.map((write) => [write.id, write]));
   const repeated: Job[] = [];
@@ -43,7 +56,8 @@ export async function append(table: JobTable, writes: readonly JournalWrite[]): 
     const { position, record } = byId.get(id)!;
     return [table.directory.put(prefixOf(id, 'journal') + positionKey(position), record)];
   };
-  const changed = await table.update([...byId.keys()], transition, { wakes: false, also });
+  const known = remembered(table, byId, 'journal');
+  const changed = await table.update([...byId.keys()], transition, { wakes: false, keepsOrder: true, also }, known);
   const lengths = new Map([...changed, ...repeated].map(({ id, inbox = 0 }) => [id, inbox]));
   return writes.map(({ id }) => lengths.get(id));
 }
@@ -62,8 +76,9 @@ export async function appendOutput(table: JobTable, writes: readonly OutputWrite
     const put = directory.put(prefix + positionKey(position), record);
     return dropBefore === 0 ? [put] : [put, directory.deleteBefore(prefix, positionKey(dropBefore))];
   };
-  const options = { wakes: false, also, last: [directory.put('emitted', '')] };
-  for (const { id } of await table.update([...byId.keys()], transition, options)) accepted.add(id);
+  const options = { wakes: false, keepsOrder: true, also, last: [directory.put('emitted', '')] };
+  const known = remembered(table, byId, 'output');
+  for (const { id } of await table.update([...byId.keys()], transition, options, known)) accepted.add(id);
   return writes.map(({ id }) => accepted.has(id));
 }
 

@@ -4,6 +4,8 @@
  *
  * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result. An expired job has only
  *   the first.
+ * - `bundle/<id>`, `bundled/<index key>`: the record and the index key of a bundle, which `bundles.ts` describes. They
+ *   replace those of its jobs, and `job/<id>` has only the id of the bundle.
  * - `list/<id>/`: the records of its journal, its inbox and its output.
  * - The index keys of {@link indexOf}. They change in the same transaction as their job. That of a new ready job may
  *   hold a copy of it, which `copies.ts` describes.
@@ -18,13 +20,23 @@
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
-import { claimOrder, hex, isIdle, type Job, rankKey, TIME_DIGITS, termKeys, timeKey } from '../../queue-model/job.ts';
+import {
+  claimOrder,
+  hex,
+  isIdle,
+  type Job,
+  rankKey,
+  TIME_DIGITS,
+  termKeys,
+  timeKey,
+  withoutVersion,
+} from '../../queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
 export const FORMAT = 1;
 
-const ID_LENGTH = 24;
-const POSITION_LENGTH = 18;
+export const ID_LENGTH = 24;
+export const POSITION_LENGTH = 18;
 
 /**
  * Orders events without a counter, on which all writers would conflict. `revision` comes from a read that precedes the
@@ -38,11 +50,11 @@ export const timeIn = (key: string): number =>
 
 export const idIn = (key: string): string => key.slice(-ID_LENGTH);
 
-/** Returns the position in an index key. */
-export const placeIn = (key: string): string => key.slice(-ID_LENGTH - POSITION_LENGTH, -ID_LENGTH);
-
 /** Returns the part of a claimable job's index key that orders it among the jobs of all versions. */
-export const urgencyIn = (key: string): string => key.slice(-ID_LENGTH - POSITION_LENGTH - rankKey(0).length);
+export const urgencyIn = (key: string): string => withoutVersion(key.slice(key.lastIndexOf('/') + 1));
+
+/** Returns the position in a claimable job's index key. */
+export const placeIn = (key: string): string => urgencyIn(key).slice(rankKey(0).length, -ID_LENGTH);
 
 /** The stages that count towards the limit of the backlog are under this prefix. */
 export const BACKLOG = 'open/';
@@ -81,7 +93,7 @@ export const stageKey = (job: Job): string => stagePrefix(job.stage) + orderOf(j
 export const hasOneIndexKey = (job: Job): boolean => job.turn === undefined && job.dedupe === undefined && !isIdle(job);
 
 /** Returns the index keys of a job, with their values. */
-export function indexOf(job: Job): Map<string, string> {
+export function indexOf(job: Job, withTerms: boolean = true): Map<string, string> {
   const { id, key, turn, dedupe } = job;
   const index = new Map<string, string>().set(stageKey(job), job.claim ?? '');
   if (turn === 'line') index.set(linePrefix(key!) + job.seq + id, String(job.limit));
@@ -89,6 +101,6 @@ export function indexOf(job: Job): Map<string, string> {
   if (turn === 'slot') index.set(slotPrefix(key!) + id, '');
   if (isIdle(job)) index.set(idlePrefix(key!) + id, '');
   if (dedupe !== undefined) index.set(dedupeKey(dedupe), id);
-  for (const term of termKeys(job)) index.set(TERMS + term, '');
+  if (withTerms) for (const term of termKeys(job)) index.set(TERMS + term, '');
   return index;
 }

@@ -9,8 +9,10 @@ import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { ENDED_STATES, retentionOf } from '../../support/queue-stages.ts';
 import { recoverBatches } from './adding.ts';
 import { change, type Entry, inRequests } from './directory.ts';
-import type { JobTable, LoadedJob } from './job-table.ts';
-import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, stagePrefix, timeIn } from './layout.ts';
+import type { JobTable } from './job-table.ts';
+import { changeOf } from './job-writes.ts';
+import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, timeIn } from './layout.ts';
+import type { LoadedJob } from './running-jobs.ts';
 
 /** The hints of one step. Their deletion and one assignment for each fit into one request. */
 const HINTS_MAX = 250;
@@ -22,7 +24,7 @@ export async function maintain(table: JobTable, retention: QueueRetention): Prom
       table.first('running', MAINTAIN_MAX, table.now),
       table.first('delayed', MAINTAIN_MAX, table.now),
     ]);
-    await table.tryUpdate(await table.load([...new Set(due.flat())]), advanced, { wakes: true });
+    await table.tryUpdate(await table.loadIndexed(due.flat()), advanced, { wakes: true });
     await assignSlots(table);
   };
   const remains = await Promise.all([
@@ -33,12 +35,15 @@ export async function maintain(table: JobTable, retention: QueueRetention): Prom
   return remains.includes(true);
 }
 
-export async function dueInMs({ directory, now }: JobTable): Promise<number | undefined> {
-  const [hints, ...timed] = await Promise.all(
-    ['hint/', stagePrefix('delayed'), stagePrefix('running')].map((prefix) => directory.scan(prefix, { limit: 1 })),
-  );
-  if (hints!.count > 0) return 0;
-  const times = timed.flatMap(({ entries }) => entries.map(({ key }) => timeIn(key)));
+export async function dueInMs(table: JobTable): Promise<number | undefined> {
+  const { directory, now } = table;
+  const [hints, ...timed] = await Promise.all([
+    directory.scan('hint/', { limit: 0 }),
+    table.first('delayed', 1),
+    table.first('running', 1),
+  ]);
+  if (hints.count > 0) return 0;
+  const times = timed.flat().map(({ key }) => timeIn(key));
   return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - now);
 }
 
@@ -52,9 +57,9 @@ async function assignSlots(table: JobTable): Promise<void> {
   if (hints.count === 0) return;
   const keys = [...new Set(hints.entries.map(({ value }) => value))];
   const ids = (await Promise.all(keys.map((key) => nextInLine(table, key)))).flat();
-  const assignments = (await table.load(ids)).flatMap((loaded) => {
-    const next = givenSlot(loaded.job, loaded.at);
-    return next === undefined ? [] : table.replace(loaded, next);
+  const assignments = (await table.load(ids)).flatMap((before) => {
+    const after = givenSlot(before.job, before.at);
+    return after === undefined ? [] : changeOf(directory, { before, after, also: [] });
   });
   // The hints come last, so they stay if the assignments do not all fit.
   const [request] = inRequests([
@@ -107,16 +112,17 @@ async function deleteOld(table: JobTable, state: EndedJobState, retention: Queue
   const { ms, max } = retentionOf(state, retention);
   const [old, all] = await Promise.all([
     table.first(state, MAINTAIN_MAX, table.now - ms),
-    max === undefined ? undefined : table.directory.scan(stagePrefix(state), { limit: 0 }),
+    max === undefined ? undefined : table.scan(state, { limit: 0 }),
   ]);
   const excess = all === undefined ? 0 : Math.min(all.count - max!, MAINTAIN_MAX);
-  const ids = excess > old.length ? await table.first(state, excess) : old;
-  const jobs = (await table.load(ids)).filter(({ job }) => job.stage === state);
+  const entries = excess > old.length ? await table.first(state, excess) : old;
+  const jobs = (await table.loadIndexed(entries)).filter(({ job }) => job.stage === state);
   // The deletions have a request of their own, which a full cluster still accepts.
-  await table.tryDelete(jobs.filter(({ job }) => expired(job, retention) === undefined));
+  const lost = await table.tryDelete(jobs.filter(({ job }) => expired(job, retention) === undefined));
   await table.tryUpdate(jobs, (job) => expired(job, retention), {
     wakes: false,
     also: (job) => table.valueDeletions(job),
   });
-  return ids.length === MAINTAIN_MAX;
+  // The winner may only have split their bundle.
+  return entries.length === MAINTAIN_MAX || lost.length > 0;
 }

@@ -1,5 +1,5 @@
 /**
- * Job queues in a Quorate cluster. A call reads its jobs, runs the transitions of the queue model, and writes up to 500
+ * Job queues in a Quorate cluster. A call reads its jobs, runs the transitions of the queue model, and writes many
  * jobs in one request, each on the condition that it is unchanged. `layout.ts` has the stored format.
  *
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong
@@ -41,18 +41,19 @@ import { AddBatcher } from '../../support/add-batcher.ts';
 import { ENDED_STATES } from '../../support/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
-import { claimNext, reclaim, settle, withPayloads } from './claims.ts';
-import { Directory } from './directory.ts';
+import { claimJobs, settle, withPayloads } from './claims.ts';
+import { Directory, type Entry } from './directory.ts';
 import * as index from './job-index.ts';
 import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
 import { listKey } from './keys.ts';
-import { FORMAT } from './layout.ts';
+import { FORMAT, idIn } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
 import { RunningJobs } from './running-jobs.ts';
 
 const idsOf = (jobs: readonly { readonly id: string }[]): string[] => jobs.map(({ id }) => id);
+const idsIn = (entries: readonly Entry[]): string[] => entries.map(({ key }) => idIn(key));
 
 function without(all: readonly QueueClaim[], jobs: readonly Job[]): string[] {
   const excluded = new Set(idsOf(jobs));
@@ -89,9 +90,14 @@ export class QuorateQueues implements QueueStore {
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
     const table = this.#table(queue);
-    const rejected = without(settlements, await settle(table, settlements, claim === undefined));
-    let claims = claim?.isRepeat === true ? await reclaim(table, claim) : [];
-    if (claim !== undefined && claims.length === 0) claims = await claimNext(table, claim);
+    const settling = settle(table, settlements, claim === undefined);
+    // Completions make no job claimable, so the claim does not wait for them, unless it counts the running jobs.
+    if (claim?.runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete')) await settling;
+    const claiming = claim === undefined ? [] : claimJobs(table, claim);
+    // A repeat of this call must find the jobs that it has claimed.
+    await Promise.allSettled([settling, claiming]);
+    const rejected = without(settlements, await settling);
+    const claims = await claiming;
     const [due, jobs] = await Promise.all([dueInMs(table), withPayloads(table, claims)]);
     return { jobs, rejected, dueInMs: due };
   }
@@ -99,9 +105,12 @@ export class QuorateQueues implements QueueStore {
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
     const byId = new Map(claims.map((claim) => [claim.id, claim]));
     const table = this.#table(queue);
-    const held = await table.update(idsOf(claims), (job, at) => renewed(job, byId.get(job.id)!, ttlMs, at), {
-      wakes: false,
-    });
+    const held = await table.update(
+      idsOf(claims),
+      (job, at) => renewed(job, byId.get(job.id)!, ttlMs, at),
+      { wakes: false, keepsOrder: true },
+      (id) => table.running.get(byId.get(id)!),
+    );
     return { lost: without(claims, held), cancelled: idsOf(held.filter(({ cancelling }) => cancelling)) };
   }
 
@@ -122,13 +131,13 @@ export class QuorateQueues implements QueueStore {
 
   async redrive(queue: string, which: readonly string[] | number): Promise<number> {
     const table = this.#table(queue);
-    const ids = typeof which === 'number' ? await table.first('dead', which) : which;
+    const ids = typeof which === 'number' ? idsIn(await table.first('dead', which)) : which;
     return (await table.update(ids, redriven, { wakes: true })).length;
   }
 
   async purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
     const table = this.#table(queue);
-    return table.delete([state], await table.first(state, limit));
+    return table.delete([state], idsIn(await table.first(state, limit)));
   }
 
   async update(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number> {

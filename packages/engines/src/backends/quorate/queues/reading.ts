@@ -4,8 +4,10 @@ import { beyondRank, exceeds, storedOf, timeKey } from '../../queue-model/job.ts
 import { fitting } from '../../queue-model/reading.ts';
 import { invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished, type JobStage, WAITING_STAGES } from '../../support/queue-stages.ts';
-import type { JobTable, LoadedJob } from './job-table.ts';
+import { type IndexEntry, scanIndex } from './bundles.ts';
+import type { JobTable } from './job-table.ts';
 import { BACKLOG, idIn, stagePrefix } from './layout.ts';
+import type { LoadedJob } from './running-jobs.ts';
 
 const CURSOR = /^([a-z]+)\/(v?[\da-f]+)$/;
 
@@ -14,7 +16,7 @@ export async function getJobs(
   ids: readonly string[],
   valueMaxBytes?: number,
 ): Promise<StoredQueueJob[]> {
-  return withValues(table, await table.load([...new Set(ids)]), valueMaxBytes);
+  return withValues(table, await table.load([...new Set(ids)], undefined, 0), valueMaxBytes);
 }
 
 async function withValues(
@@ -26,10 +28,11 @@ async function withValues(
   const stored = jobs.map(async ({ job, at }): Promise<StoredQueueJob[]> => {
     if (job.stage === 'expired') return [];
     if (exceeds(job, valueMaxBytes)) return [storedOf(job, undefined, at.now)];
-    // In this order, a result is missing only if the payload is too, because the job has been deleted.
-    const result =
-      job.stage === 'completed' || job.resultSize !== undefined ? await textOf(`result/${job.id}`) : undefined;
-    const data = await textOf(`data/${job.id}`);
+    const mayHaveResult = job.resultSize === undefined ? job.stage === 'completed' : job.resultSize > 0;
+    const payload = (): Promise<string | undefined> => textOf(`data/${job.id}`);
+    const [result, first] = await Promise.all([mayHaveResult ? textOf(`result/${job.id}`) : undefined, payload()]);
+    // If the result is missing because the job has just been deleted, the payload is missing by now too.
+    const data = mayHaveResult && result === undefined ? await payload() : first;
     return data === undefined ? [] : [storedOf(job, { data, result }, at.now)];
   });
   return (await Promise.all(stored)).flat();
@@ -40,8 +43,8 @@ export async function waitingMs(table: JobTable): Promise<number> {
   const dueTimes = WAITING_STAGES.map(async (stage) => {
     let since = Number.POSITIVE_INFINITY;
     for (let from = ''; ; ) {
-      const { entries } = await table.directory.scan(stagePrefix(stage), { limit: 1, from });
-      const [first] = await table.load(entries.map(({ key }) => idIn(key)));
+      const { entries } = await table.scan(stage, { limit: 1, from });
+      const [first] = await table.loadIndexed(entries);
       if (first?.job.stage === stage) since = Math.min(since, first.job.due);
       if (entries.length === 0 || stage === 'delayed' || stage === 'blocked') return since;
       from = beyondRank(entries[0]!.key.slice(stagePrefix(stage).length));
@@ -63,9 +66,9 @@ export async function listJobs(
   const first = cursor === undefined ? 0 : stages.indexOf(cursorStage as JobStage);
   if (first < 0) throw invalidCursor(cursor);
   const notDue = timeKey(table.now + 1);
-  const keys: string[] = [];
+  const entries: IndexEntry[] = [];
   for (const stage of stages.slice(first)) {
-    if (keys.length > limit) break;
+    if (entries.length > limit) break;
     const last = stage === cursorStage ? after : undefined;
     const next = last === undefined ? '' : `${last}\0`;
     const bounds = isFinished(state)
@@ -74,10 +77,10 @@ export async function listJobs(
           from: state === 'delayed' && next < notDue ? notDue : next,
           to: state === 'waiting' && stage === 'delayed' ? notDue : undefined,
         };
-    const { entries } = await table.directory.scan(stagePrefix(stage), { limit: limit + 1 - keys.length, ...bounds });
-    keys.push(...entries.map(({ key }) => key.slice(key.indexOf('/') + 1)));
+    entries.push(...(await table.scan(stage, { limit: limit + 1 - entries.length, ...bounds })).entries);
   }
-  const found = await table.load([...new Set(keys.slice(0, limit).map(idIn))]);
+  const keys = entries.map(({ key }) => key.slice(key.indexOf('/') + 1));
+  const found = await table.loadIndexed(entries.slice(0, limit));
   const page = found.slice(
     0,
     fitting(
@@ -91,9 +94,9 @@ export async function listJobs(
 }
 
 export async function countJobs({ directory, now }: JobTable, limit: number): Promise<QueueCounts> {
-  const { revision, count: open } = await directory.scan(BACKLOG, { limit: 0 });
+  const { revision, count: open } = await scanIndex(directory, BACKLOG, { limit: 0 });
   const count = async (prefix: string, from?: string): Promise<number> =>
-    (await directory.scan(prefix, { limit: 0, from, revision })).count;
+    (await scanIndex(directory, prefix, { limit: 0, from, revision })).count;
   const [delayed, running, completed, dead, cancelled, paused] = await Promise.all([
     count(stagePrefix('delayed'), timeKey(now + 1)),
     count(stagePrefix('running')),

@@ -10,7 +10,8 @@
  */
 import type { Span } from '../../queue-model/job.ts';
 import type { Operation } from '../client.ts';
-import type { Entry, Page } from './directory.ts';
+import { type IndexEntry, type IndexPage, withoutPartialBundle } from './bundles.ts';
+import type { Entry } from './directory.ts';
 import type { JobTable } from './job-table.ts';
 import { stagePrefix, urgencyIn } from './layout.ts';
 
@@ -36,7 +37,7 @@ interface Reservation {
 
 export interface Choice {
   /** The index entries of the jobs, in the order in which they should start. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly IndexEntry[];
   /** The revision of a read that has been made for it. */
   readonly revision: number;
   /** Deletes the reservation, if there is one. */
@@ -49,9 +50,10 @@ const boundsOf = (part: readonly Entry[]): Part => [
 ];
 
 /** Returns the first entries of the lists in the order in which their jobs should start. */
-function mostUrgent(lists: readonly (readonly Entry[])[], limit: number): readonly Entry[] {
-  if (lists.length === 1) return lists[0]!;
-  return lists
+function mostUrgent(lists: readonly (readonly IndexEntry[])[], limit: number): readonly IndexEntry[] {
+  const filled = lists.filter((list) => list.length > 0);
+  if (filled.length === 1) return filled[0]!;
+  return filled
     .flat()
     .sort((a, b) => (urgencyIn(a.key) < urgencyIn(b.key) ? -1 : 1))
     .slice(0, limit);
@@ -59,12 +61,12 @@ function mostUrgent(lists: readonly (readonly Entry[])[], limit: number): readon
 
 /** Reads the first jobs of a stage that have one of the wanted versions. */
 export async function scanClaimable(
-  { directory }: JobTable,
+  table: JobTable,
   stage: 'ready' | 'suspect',
   wanted: readonly Span[],
   limit: number,
-): Promise<Page> {
-  const pages = await Promise.all(wanted.map((span) => directory.scan(stagePrefix(stage), { limit, ...span })));
+): Promise<IndexPage> {
+  const pages = await Promise.all(wanted.map((span) => table.scan(stage, { limit, ...span })));
   return {
     revision: Math.max(...pages.map(({ revision }) => revision)),
     entries: mostUrgent(
@@ -140,13 +142,13 @@ function reservationsIn(
   return { epoch, spans: spans.sort(([a], [b]) => (a < b ? -1 : 1)), outdated };
 }
 
-/** Reads the first `limit` wanted jobs outside the reserved parts. Returns a list for each gap that has some. */
+/** Reads up to `limit` wanted jobs outside the reserved parts. Returns a list for each gap that has some. */
 async function readAround(
-  { directory }: JobTable,
+  table: JobTable,
   wanted: readonly Span[],
   reserved: readonly Part[],
   limit: number,
-): Promise<Entry[][]> {
+): Promise<IndexEntry[][]> {
   const gaps: Span[] = [];
   for (const span of wanted) {
     let { from } = span;
@@ -157,8 +159,9 @@ async function readAround(
     }
     if (from < span.to) gaps.push({ from, to: span.to });
   }
-  const pages = await Promise.all(gaps.map((gap) => directory.scan(READY, { limit, ...gap })));
+  const pages = await Promise.all(gaps.map((gap) => table.scan('ready', { limit, ...gap })));
   const lists = pages.map(({ entries }) => entries);
-  const chosen = new Set(mostUrgent(lists, limit));
+  const first = mostUrgent(lists, limit);
+  const chosen = new Set(first.length < RESERVED_JOBS_MIN ? first : withoutPartialBundle(first));
   return lists.map((list) => list.filter((entry) => chosen.has(entry))).filter((part) => part.length > 0);
 }

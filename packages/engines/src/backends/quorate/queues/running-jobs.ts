@@ -1,11 +1,20 @@
-/** The records of the jobs that this process has claimed, so that settling them needs no read. */
+/** The records of the jobs that this process has claimed, so that changing them needs no read. */
 import type { QueueClaim } from '../../../ports/queue-store.ts';
 import type { Job } from '../../queue-model/job.ts';
+import type { Moment } from '../../queue-model/transitions.ts';
+import type { Bundle } from './bundles.ts';
 
 /** A record, and the revision at which it was written. */
 export interface StoredJob {
   readonly job: Job;
   readonly revision: number;
+  /** Set if the record and the revision are those of a bundle. */
+  readonly bundle?: Bundle | undefined;
+}
+
+export interface LoadedJob extends StoredJob {
+  /** The moment at which to change it. */
+  readonly at: Moment;
 }
 
 /** Claims that are never settled leave their records here, until newer ones push them out. */
@@ -20,7 +29,7 @@ export class RunningJobs {
   }
 
   /**
-   * Follows a change by this process, such as a renewal. A change by another process makes the settlement lose once.
+   * Follows a change by this process, such as a renewal. A change by another process makes the next write lose once.
    */
   refresh(stored: StoredJob): void {
     const { id, claim } = stored.job;
@@ -28,11 +37,16 @@ export class RunningJobs {
     else if (this.#jobs.has(id)) this.#jobs.set(id, stored);
   }
 
-  /** Returns the record of a job under this claim, and forgets it. */
-  take({ id, claimId }: QueueClaim): StoredJob | undefined {
+  /** Returns the record of a job under this claim. */
+  get({ id, claimId }: QueueClaim): StoredJob | undefined {
     const stored = this.#jobs.get(id);
-    if (stored?.job.claim !== claimId) return undefined;
-    this.#jobs.delete(id);
+    return stored?.job.claim === claimId ? stored : undefined;
+  }
+
+  /** Like `get`, and forgets the record. */
+  take(claim: QueueClaim): StoredJob | undefined {
+    const stored = this.get(claim);
+    if (stored !== undefined) this.#jobs.delete(claim.id);
     return stored;
   }
 }

@@ -1,0 +1,136 @@
+/** Turns changes of jobs into conditional writes of their records and index keys. */
+import { haveSameTerms, type Job, rankKey } from '../../queue-model/job.ts';
+import type { Compare, Operation } from '../client.ts';
+import { type Bundle, bundleIndexKey, bundleKey, bundleText, canBundle } from './bundles.ts';
+import { copyOf } from './copies.ts';
+import { type Change, change, type Directory, fitsInRequest } from './directory.ts';
+import { indexOf, stageKey } from './layout.ts';
+import type { LoadedJob } from './running-jobs.ts';
+
+/** The change of one job. */
+export interface Edit {
+  readonly before: LoadedJob;
+  /** Undefined deletes the job. */
+  readonly after: Job | undefined;
+  /** The writes of its values and lists. */
+  readonly also: readonly Operation[];
+}
+
+/** One atomic change, and what holds if it succeeds. */
+export interface Plan {
+  readonly change: Change;
+  /** The edits that it applies. */
+  readonly edits: readonly Edit[];
+  /** The records that it writes. */
+  readonly jobs: readonly Job[];
+  /** Set if they stay a bundle. */
+  readonly bundle?: Bundle;
+}
+
+const hint = (directory: Directory, { id, key, priority }: Job, position: string): Operation =>
+  directory.put(`hint/${rankKey(priority)}${position}${id}`, key!);
+
+/** A job that enters, leaves or changes in its key's line, or frees a slot, also writes a hint. */
+export function jobWrites(
+  directory: Directory,
+  before: Job | undefined,
+  after: Job,
+  position: string,
+  copy?: string,
+): Operation[] {
+  const writes = [directory.put(`job/${after.id}`, JSON.stringify(after))];
+  const withTerms = !haveSameTerms(before, after);
+  const old = before && indexOf(before, withTerms);
+  const index = indexOf(after, withTerms);
+  if (copy !== undefined) index.set(stageKey(after), copy);
+  for (const key of old?.keys() ?? []) if (!index.has(key)) writes.push(directory.delete(key));
+  for (const [key, value] of index) if (old?.get(key) !== value) writes.push(directory.put(key, value));
+  if (after.turn !== 'slot' && (after.turn ?? before?.turn) !== undefined)
+    writes.push(hint(directory, after, position));
+  return writes;
+}
+
+/** Writes the record of a bundle and its index entry, which alone gets the payloads. */
+export function bundleWrites(directory: Directory, bundle: Bundle): Operation[] {
+  const { jobs, payloads } = bundle;
+  const record = bundleText({ jobs });
+  return [
+    directory.put(bundleKey(jobs[0]!.id), record),
+    directory.put(bundleIndexKey(jobs), payloads === undefined ? record : bundleText(bundle)),
+  ];
+}
+
+function deletions(directory: Directory, { job, at }: LoadedJob): Operation[] {
+  const writes = [`job/${job.id}`, ...indexOf(job).keys()].map((key) => directory.delete(key));
+  return job.turn === 'slot' ? [...writes, hint(directory, job, at.position)] : writes;
+}
+
+/** Returns the change of a job that has a record of its own. */
+export function changeOf(directory: Directory, { before, after, also }: Edit, onlyIf: readonly Compare[] = []): Change {
+  const { job, revision, at } = before;
+  const writes = after === undefined ? deletions(directory, before) : jobWrites(directory, job, after, at.position);
+  return change([directory.isAt(`job/${job.id}`, revision), ...onlyIf], [...writes, ...also]);
+}
+
+/** For each job of a bundle, its edit if it has one. */
+type BundleEdits = readonly (Edit | undefined)[];
+
+/** Returns undefined unless the jobs are still alike after the edits. */
+function keeping(
+  directory: Directory,
+  before: Bundle,
+  edits: BundleEdits,
+  conditions: readonly Compare[],
+): Plan | undefined {
+  const applied = edits.filter((edit) => edit !== undefined);
+  const jobs = applied.map(({ after }) => after).filter((job) => job !== undefined);
+  if (!canBundle(jobs)) return undefined;
+  const writes = bundleWrites(directory, { jobs });
+  const indexKey = bundleIndexKey(before.jobs);
+  if (bundleIndexKey(jobs) !== indexKey) writes.push(directory.delete(indexKey));
+  // The writes of each job are nested, because a list has a limited length.
+  for (const { also } of applied) if (also.length > 0) writes.push(change([], also));
+  return { change: change(conditions, writes), edits: applied, jobs, bundle: { jobs } };
+}
+
+/** Replaces a bundle with the keys of its jobs, as they are after the edits. */
+function splitting(directory: Directory, before: Bundle, edits: BundleEdits, conditions: readonly Compare[]): Plan {
+  const writes = [bundleKey(before.jobs[0]!.id), bundleIndexKey(before.jobs)].map((key) => directory.delete(key));
+  const jobs: Job[] = [];
+  for (const [index, job] of before.jobs.entries()) {
+    const { after, also } = edits[index] ?? { after: job, also: [] };
+    if (after === undefined) {
+      writes.push(change([], [directory.delete(`job/${job.id}`), ...also]));
+      continue;
+    }
+    const copy = after === job && before.payloads !== undefined ? copyOf(job, before.payloads[index]!) : undefined;
+    writes.push(change([], [...jobWrites(directory, undefined, after, after.seq, copy), ...also]));
+    jobs.push(after);
+  }
+  return { change: change(conditions, writes), edits: edits.filter((edit) => edit !== undefined), jobs };
+}
+
+/** An edit that is in none of the plans has lost a conflict, and can be repeated after a read. */
+export function planEdits(directory: Directory, edits: readonly Edit[], onlyIf: readonly Compare[] = []): Plan[] {
+  const plans: Plan[] = [];
+  const byId = new Map(edits.map((edit) => [edit.before.job.id, edit]));
+  const planned = new Set<string>();
+  for (const edit of edits) {
+    const { bundle, revision } = edit.before;
+    if (bundle === undefined) {
+      plans.push({ change: changeOf(directory, edit, onlyIf), edits: [edit], jobs: edit.after ? [edit.after] : [] });
+      continue;
+    }
+    const { id } = bundle.jobs[0]!;
+    if (planned.has(id)) continue;
+    planned.add(id);
+    const own = bundle.jobs.map((job) => byId.get(job.id));
+    // Its jobs were read at different times, and a request must not write a key twice.
+    if (own.some((each) => each !== undefined && each.before.revision !== revision)) continue;
+    const conditions = [directory.isAt(bundleKey(id), revision), ...onlyIf];
+    const plan = keeping(directory, bundle, own, conditions) ?? splitting(directory, bundle, own, conditions);
+    // Large results, for example, are written job by job after the split.
+    plans.push(fitsInRequest(plan.change) ? plan : splitting(directory, bundle, [], conditions));
+  }
+  return plans;
+}
