@@ -206,9 +206,10 @@ export class Worker<Tx> implements QueueWorker {
     return this.#phase === 'working' && this.#jobs.room > 0;
   }
 
-  /** When to ask for jobs next. */
+  /** When to ask for jobs next. While some are prefetched, every slot is busy, and the next settlement asks. */
   get #nextClaim(): number {
-    return this.#wantsJobs ? Math.max(this.#claimAt, this.#shared.rateLimits.resumesAt) : Number.POSITIVE_INFINITY;
+    if (!this.#wantsJobs || this.#jobs.hasPrefetched) return Number.POSITIVE_INFINITY;
+    return Math.max(this.#claimAt, this.#shared.rateLimits.resumesAt);
   }
 
   async #loop(): Promise<void> {
