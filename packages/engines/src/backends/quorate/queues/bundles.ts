@@ -8,7 +8,7 @@
 import { hex, type Job, rankKey, TIME_DIGITS } from '../../queue-model/job.ts';
 import type { Directory, Entry, Page, ScanOptions } from './directory.ts';
 import { BACKLOG, hasOneIndexKey, ID_LENGTH, POSITION_LENGTH, stageKey, stagePrefix } from './layout.ts';
-import type { StoredJob } from './running-jobs.ts';
+import type { Bundle, StoredJob } from './stored-job.ts';
 
 /** Every bundle has this many jobs, so counting their keys counts their jobs. It is part of the stored format. */
 export const BUNDLE_JOBS = 25;
@@ -39,12 +39,6 @@ const UNSET = {
   version: undefined,
   ending: undefined,
 } satisfies Partial<Job>;
-
-export interface Bundle {
-  readonly jobs: readonly Job[];
-  /** Set if the bundle was read from an index entry with a copy of them. */
-  readonly payloads?: readonly string[] | undefined;
-}
 
 /** The value of `bundle/<id>`, and of its index entry. */
 interface StoredBundle {

@@ -9,7 +9,7 @@ import type { Job } from '../../queue-model/job.ts';
 import { created } from '../../queue-model/transitions.ts';
 import type { IndexEntry } from './bundles.ts';
 import { idIn, placeIn } from './layout.ts';
-import type { StoredJob } from './running-jobs.ts';
+import type { StoredJob } from './stored-job.ts';
 
 /** The most characters of payload and options that are kept twice while the job waits. */
 const COPIED_LENGTH_MAX = 256;

@@ -9,7 +9,8 @@ import { bundleIn, bundleKey, type IndexEntry, type IndexPage, isBundleId, scanI
 import { type Directory, inRequests, type ScanOptions } from './directory.ts';
 import { type Edit, type Plan, planEdits } from './job-writes.ts';
 import { idIn, listsPrefix, positionOf, stagePrefix } from './layout.ts';
-import type { LoadedJob, RunningJobs, StoredJob } from './running-jobs.ts';
+import type { RunningJobs } from './running-jobs.ts';
+import type { LoadedJob, StoredJob } from './stored-job.ts';
 
 /** How often a call starts over because other processes have changed its jobs. */
 export const CONFLICTS_MAX = 20;

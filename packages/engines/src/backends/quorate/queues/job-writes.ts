@@ -1,11 +1,11 @@
 /** Turns changes of jobs into conditional writes of their records and index keys. */
 import { haveSameTerms, type Job, rankKey } from '../../queue-model/job.ts';
 import type { Compare, Operation } from '../client.ts';
-import { type Bundle, bundleIndexKey, bundleKey, bundleText, canBundle } from './bundles.ts';
+import { bundleIndexKey, bundleKey, bundleText, canBundle } from './bundles.ts';
 import { copyOf } from './copies.ts';
 import { type Change, change, type Directory, fitsInRequest } from './directory.ts';
 import { indexOf, stageKey } from './layout.ts';
-import type { LoadedJob } from './running-jobs.ts';
+import type { Bundle, LoadedJob } from './stored-job.ts';
 
 /** The change of one job. */
 export interface Edit {

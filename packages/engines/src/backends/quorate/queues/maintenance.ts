@@ -12,7 +12,7 @@ import { change, type Entry, inRequests } from './directory.ts';
 import type { JobTable } from './job-table.ts';
 import { changeOf } from './job-writes.ts';
 import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, timeIn } from './layout.ts';
-import type { LoadedJob } from './running-jobs.ts';
+import type { LoadedJob } from './stored-job.ts';
 
 /** The hints of one step. Their deletion and one assignment for each fit into one request. */
 const HINTS_MAX = 250;

@@ -7,7 +7,7 @@ import { isFinished, type JobStage, WAITING_STAGES } from '../../support/queue-s
 import { type IndexEntry, scanIndex } from './bundles.ts';
 import type { JobTable } from './job-table.ts';
 import { BACKLOG, idIn, stagePrefix } from './layout.ts';
-import type { LoadedJob } from './running-jobs.ts';
+import type { LoadedJob } from './stored-job.ts';
 
 const CURSOR = /^([a-z]+)\/(v?[\da-f]+)$/;
 

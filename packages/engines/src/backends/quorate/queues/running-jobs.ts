@@ -1,21 +1,6 @@
 /** The records of the jobs that this process has claimed, so that changing them needs no read. */
 import type { QueueClaim } from '../../../ports/queue-store.ts';
-import type { Job } from '../../queue-model/job.ts';
-import type { Moment } from '../../queue-model/transitions.ts';
-import type { Bundle } from './bundles.ts';
-
-/** A record, and the revision at which it was written. */
-export interface StoredJob {
-  readonly job: Job;
-  readonly revision: number;
-  /** Set if the record and the revision are those of a bundle. */
-  readonly bundle?: Bundle | undefined;
-}
-
-export interface LoadedJob extends StoredJob {
-  /** The moment at which to change it. */
-  readonly at: Moment;
-}
+import type { StoredJob } from './stored-job.ts';
 
 /** Claims that are never settled leave their records here, until newer ones push them out. */
 const JOBS_MAX = 10_000;
