@@ -23,7 +23,7 @@ export interface Contender {
   readonly name: string;
   readonly library: Library;
   readonly features: readonly Feature[];
-  /** Returns undefined if the server is not installed. */
+  /** Returns undefined if the server is not installed, or needs a later Node.js. */
   start(print: (text: string) => void): Promise<Site | undefined>;
 }
 
@@ -47,7 +47,9 @@ async function onOneNode(): Promise<Site> {
   return { url: `quorate://127.0.0.1:${cluster.native[0]!.port}`, stop: () => cluster.stop() };
 }
 
-async function startRestate(print: (text: string) => void): Promise<Site> {
+async function startRestate(print: (text: string) => void): Promise<Site | undefined> {
+  // Its SDK needs Node.js 22.
+  if (Number.parseInt(process.versions.node, 10) < 22) return undefined;
   const peers = installPeers(RESTATE, print);
   const directory = temporaryDirectory('quorate-bench-restate-');
   const [ingress, admin, fabric] = await freePorts(3);
