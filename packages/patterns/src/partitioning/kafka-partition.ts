@@ -14,14 +14,21 @@ const SEED = 0x9747b28c;
 const M = 0x5bd1e995;
 
 const encoder: TextEncoder = new TextEncoder();
+/** Allocating the bytes of a short key would take longer than hashing them. */
+const scratch = new Uint8Array(768);
 
 /**
  * Returns Kafka's hash of a key, from 0 to 2^31 − 1. Strings are hashed as UTF-8, as by `StringSerializer`. O(key
  * length).
  */
 export function kafkaHash(key: string | Uint8Array): number {
-  const bytes = isBytes(key) ? key : encoder.encode(textKey(key));
-  const { length } = bytes;
+  if (isBytes(key)) return murmur2(key, key.length);
+  const text = textKey(key);
+  const bytes = 3 * text.length <= scratch.length ? scratch : new Uint8Array(3 * text.length);
+  return murmur2(bytes, encoder.encodeInto(text, bytes).written);
+}
+
+function murmur2(bytes: Uint8Array, length: number): number {
   const whole = length & ~3;
   let h = SEED ^ length;
   for (let i = 0; i < whole; i += 4) {
