@@ -1,10 +1,12 @@
 /** Compares event streams with message-db and Emmett on PostgreSQL, and with Redis's own streams. */
+import { Redis } from 'ioredis';
 import { againstBestPeer, type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { startPostgres, startRedis } from '../engines/servers.ts';
+import { type Load, Pair } from './across-processes.ts';
 import { CONTENDERS, type Contender, PEERS_FOLDER, quorate } from './contenders.ts';
-import { CALLERS, measureAppends, measureLatency, measureReplay, type Site, withLog } from './on-postgres.ts';
-import { measureOnRedis, REDIS_CONTENDERS } from './on-redis.ts';
+import { IMPLEMENTATIONS, type Implementation } from './endpoints.ts';
+import { CALLERS, emptyDatabase, measureAppends, measureReplay, type Site, withLog } from './on-postgres.ts';
 
 export interface StreamBenchOptions {
   readonly runs: number;
@@ -14,16 +16,15 @@ export interface StreamBenchOptions {
 
 type Print = (text: string) => void;
 
-const ROWS = ['append', 'replay', 'scale', 'latency', 'redis'];
+const ROWS = ['append', 'replay', 'scale', 'postgres', 'redis'];
 const FULL = {
   forMs: 1000,
   events: 1_000_000,
   sample: 200_000,
   replayMaxMs: 15_000,
   latencies: 60,
-  redisEvents: 50_000,
 };
-const SHORT = { forMs: 300, events: 48_000, sample: 16_000, replayMaxMs: 3000, latencies: 20, redisEvents: 10_000 };
+const SHORT = { forMs: 300, events: 48_000, sample: 16_000, replayMaxMs: 3000, latencies: 20 };
 
 const count = (value: number): string => Math.round(value).toLocaleString('en-US');
 const rate = (label: string, target: number): Measure => ({ label, unit: 'events/s', better: 'higher', target });
@@ -42,7 +43,7 @@ async function onPostgres(
   rows: readonly string[],
   print: Print,
 ): Promise<Figure[]> {
-  const { forMs, events, sample, replayMaxMs, latencies } = options.short ? SHORT : FULL;
+  const { forMs, events, sample, replayMaxMs } = options.short ? SHORT : FULL;
   const figures: Figure[] = [];
   const compare = async (
     runs: number,
@@ -68,12 +69,8 @@ async function onPostgres(
       print(`${name}: ${cpuUs.toPrecision(2)} µs of client CPU per delivery; heap in each half: ${heap.join(', ')}`);
       return [perSecond, missing];
     });
-  if (rows.includes('latency')) {
-    const [plain, within] = await withLog(port, quorate, (site) => measureLatency(site, latencies));
-    print(
-      `From commit to the handler in another process: median ${plain!.toFixed(1)} ms, or ${within!.toFixed(1)} ms after a transaction (target: under 10)`,
-    );
-  }
+  if (rows.includes('postgres'))
+    figures.push(...(await acrossProcesses('postgres', () => emptyDatabase(port), options, print)));
   if (rows.includes('scale'))
     figures.push(await withLog(port, quorate, (site) => measureScale(site, events, sample, options.runs)));
   return figures;
@@ -95,6 +92,55 @@ async function measureScale(site: Site, events: number, sample: number, runs: nu
   return { label: `three groups read ${count(sample)} events`, unit: 'events/s', better: 'higher', samples, targets };
 }
 
+async function emptyRedis(port: number): Promise<string> {
+  const url = `redis://127.0.0.1:${port}`;
+  const client = new Redis(url);
+  await client.flushall();
+  await client.quit();
+  return url;
+}
+
+/** The rows in which one group consumes in another process. */
+function acrossProcesses(
+  server: Implementation['server'],
+  emptyServer: () => Promise<string>,
+  { runs, short }: StreamBenchOptions,
+  print: Print,
+): Promise<readonly Figure[]> {
+  const { forMs, latencies } = short ? SHORT : FULL;
+  const isRedis = server === 'redis';
+  const name = isRedis ? 'Redis' : 'PostgreSQL';
+  const loads: Record<string, Load> = {
+    [`${CALLERS} callers`]: { callers: CALLERS, size: 1 },
+    'batches of 500': { callers: 1, size: 500 },
+    ...(!isRedis && { [`${CALLERS} callers in transactions`]: { callers: CALLERS, size: 1, isTransactional: true } }),
+  };
+  const deliveries: Record<string, readonly [pauseMs: number, isTransactional: boolean]> = {
+    'back to back': [0, false],
+    'after a pause': [25, false],
+    ...(!isRedis && { 'in a transaction': [25, true] }),
+  };
+  const measures: Measure[] = [
+    ...Object.keys(loads).map((load) => rate(`${name}, two processes: ${load}`, 1)),
+    missingIn(`${name}, two processes`),
+    ...Object.keys(deliveries).map(
+      (how): Measure => ({ label: `${name}: from append to handler, ${how}`, unit: 'ms', better: 'lower' }),
+    ),
+  ];
+  const measure = async (implementation: Implementation): Promise<number[]> => {
+    const pair = await Pair.start(implementation, await emptyServer());
+    const rates: [number, number][] = [];
+    for (const load of Object.values(loads)) rates.push(await pair.rate(load, forMs));
+    const times: number[] = [];
+    for (const [pauseMs, isTransactional] of Object.values(deliveries))
+      times.push(await pair.latency(pauseMs === 0 ? 5 * latencies : latencies, pauseMs, isTransactional));
+    await pair.stop();
+    return [...rates.map(([perSecond]) => perSecond), rates.at(-1)![1], ...times];
+  };
+  const implementations = IMPLEMENTATIONS.filter((each) => each.server === server);
+  return measureAlternating(runs, measures, implementations, measure, print);
+}
+
 export async function benchStreams(options: StreamBenchOptions, print: Print): Promise<number> {
   const unknown = options.only.find((name) => !ROWS.includes(name));
   if (unknown !== undefined) {
@@ -112,22 +158,7 @@ export async function benchStreams(options: StreamBenchOptions, print: Print): P
     figures.push(...(await onPostgres(postgres.port, options, rows, print).finally(() => postgres.stop())));
   const redis = rows.includes('redis') ? await startRedis() : undefined;
   if (redis !== undefined) {
-    const label = `Redis: ${CALLERS} callers append, and one group consumes`;
-    const measures: Measure[] = [
-      rate(label, 1),
-      missingIn(label),
-      { label: `${label}: client CPU`, unit: 'µs', better: 'lower' },
-    ];
-    const { redisEvents } = options.short ? SHORT : FULL;
-    figures.push(
-      ...(await measureAlternating(
-        options.runs,
-        measures,
-        REDIS_CONTENDERS,
-        (each) => measureOnRedis(redis.port, each, redisEvents),
-        print,
-      )),
-    );
+    figures.push(...(await acrossProcesses('redis', () => emptyRedis(redis.port), options, print)));
     await redis.stop();
   }
   if (figures.length > 0) print(`\n${table(figures)}`);

@@ -1,10 +1,6 @@
 /** The workloads on PostgreSQL. */
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import pg from 'pg';
-import { killOnExit } from '../cleanup.ts';
-import { median } from '../core/report.ts';
 import { perSecond } from '../engines/measure.ts';
 import type { Contender, EventLog } from './contenders.ts';
 import { Tally } from './tally.ts';
@@ -15,11 +11,10 @@ const APPENDS_MAX = 5_000_000;
 export interface Site {
   readonly log: EventLog;
   readonly pool: pg.Pool;
-  readonly url: string;
 }
 
-/** Calls `measure` with the contender's log in a new database. */
-export async function withLog<T>(port: number, contender: Contender, measure: (site: Site) => Promise<T>): Promise<T> {
+/** Returns the URL of a new database, which replaces the previous one. */
+export async function emptyDatabase(port: number): Promise<string> {
   const admin = new pg.Client({ host: '127.0.0.1', port, user: 'postgres' });
   await admin.connect();
   for (const statement of [
@@ -30,11 +25,16 @@ export async function withLog<T>(port: number, contender: Contender, measure: (s
   ])
     await admin.query(statement);
   await admin.end();
-  const url = `postgres://postgres@127.0.0.1:${port}/bench`;
+  return `postgres://postgres@127.0.0.1:${port}/bench`;
+}
+
+/** Calls `measure` with the contender's log in a new database. */
+export async function withLog<T>(port: number, contender: Contender, measure: (site: Site) => Promise<T>): Promise<T> {
+  const url = await emptyDatabase(port);
   const pool = new pg.Pool({ connectionString: url, max: CALLERS + 4 }).on('error', () => {});
   const log = await contender.open(pool, url);
   try {
-    return await measure({ log, pool, url });
+    return await measure({ log, pool });
   } finally {
     await log.close();
     await pool.end();
@@ -95,26 +95,4 @@ export async function measureReplay({ log }: Site, after: number, to: number, ma
   await Promise.all(consuming);
   const missing = tallies.reduce((sum, tally) => sum + tally.gapsAfter(after), 0);
   return { perSecond: (count / tookMs) * 1000, missing, heapBytes, cpuUs: (user + system) / count };
-}
-
-/**
- * The median time from the commit to the handler in another process, in milliseconds, without and with a transaction.
- */
-export async function measureLatency({ log, url }: Site, events: number): Promise<number[]> {
-  const child = killOnExit(fork(new URL('./consumer-process.js', import.meta.url), [url]));
-  const medians: number[] = [];
-  for (const isTransactional of [false, true]) {
-    const samples: number[] = [];
-    for (let n = 0; n < events; n++) {
-      const handled = once(child, 'message');
-      await log.append('k', { n }, isTransactional);
-      const committedAt = process.hrtime.bigint();
-      samples.push(Number(BigInt((await handled)[0]) - committedAt) / 1e6);
-      await delay(25);
-    }
-    medians.push(median(samples));
-  }
-  child.disconnect();
-  await once(child, 'exit');
-  return medians;
 }

@@ -281,7 +281,9 @@ export type {
   NewStreamEvent,
   StoredStreamEvent,
   StreamAppend,
+  StreamExchange,
   StreamKeySearch,
+  StreamNews,
   StreamRange,
   StreamRecord,
   StreamRefusal,
@@ -290,6 +292,7 @@ export type {
   StreamState,
   StreamStore,
   StreamWrite,
+  StreamWriteResult,
 } from './ports/stream-store.ts';
 export type { Synchronous, SyncStores, SyncTransactions } from './ports/sync-transactions.ts';
 export type {

@@ -54,6 +54,15 @@ describe('a Quorate node', () => {
     await expect(unprepared.queue('mails').add(2)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
+  test('the streams of an earlier release are listed, although it kept no list', async () => {
+    await using client = await connect({ env, endpoints: [at('port')()] });
+    for (const name of ['a', 'a%2Fb'])
+      await client.put(`unlisted/stream/1/${name}/tail`, '{"head":0,"timeMs":0,"offsets":[0]}');
+    await using shared = quorate(client, { prefix: 'unlisted' });
+    await shared.stream('new').append([{ key: 'k', body: 1 }]);
+    expect(await shared.admin.streamNames()).toEqual(['a', 'a/b', 'new']);
+  });
+
   describe('through the etcd API', () =>
     testConformance({
       env,

@@ -3,7 +3,7 @@ import { sleep } from '../runtime/async/time.ts';
 import { randomId } from '../runtime/random-id.ts';
 import { expectCode, expectEqual } from './expect.ts';
 import { bodiesOf, entries, QUICK, streamCase } from './stream-world.ts';
-import type { EngineCase } from './subject.ts';
+import { type EngineCase, withClients } from './subject.ts';
 
 function refuseSecond({ body }: { readonly body: string }): void {
   if (body[1] === '2') throw Object.assign(new Error('refused'), { retryable: false });
@@ -44,6 +44,11 @@ export const streamLifeCycleCases: readonly EngineCase[] = [
     expectEqual(await stream.delete(), true, 'the result');
     expectEqual([await stream.status(), await stream.deadLetters('g').status()], [undefined, undefined], 'the streams');
     expectEqual((await store.load(name, [{ set: 'cursors/g' }, { set: 'header' }])).records, [], 'the records');
+    expectEqual(
+      (await store.names()).filter((each) => each.startsWith(name)),
+      [],
+      'the names',
+    );
     const again = client.shared.stream<string>(name, { versioned: true, partitions: 3 });
     await again.append(first, { expectedVersion: 0 });
     const { events } = await again.browse();
@@ -51,6 +56,55 @@ export const streamLifeCycleCases: readonly EngineCase[] = [
       events.map(({ position, version }) => [position, version]),
       [[1, 1]],
       'the new stream',
+    );
+  }),
+
+  streamCase(
+    'a producer gives versions to the events of a stream that has been replaced by a versioned one',
+    async ({ client, name, subject }) => {
+      const old = client.shared.stream<string>(name);
+      for (const isWithin of client.transaction === undefined ? [false] : [false, true])
+        await withClients(subject, 1, async ({ shared }) => {
+          await old.delete();
+          for (const body of ['a plain', 'b plain']) {
+            await old.append(entries(body));
+            await old.status();
+          }
+          await shared.stream(name).delete();
+          const accounts = shared.stream<string>(name, { versioned: true });
+          await accounts.append(entries('a1'));
+          await (isWithin ? client.transaction!((tx) => old.append(entries('a2'), { tx })) : old.append(entries('a2')));
+          await accounts.append(entries('a3'), { expectedVersion: 2 });
+          const { events } = await accounts.browse();
+          expectEqual(
+            events.map(({ body, version }) => `${body}:${version}`),
+            ['a1:1', 'a2:2', 'a3:3'],
+            'the versions',
+          );
+        });
+    },
+  ),
+
+  streamCase('a listing has the status of each stream', async ({ client: { shared }, name }) => {
+    const streams = [1, 2, 3].map((partitions) => shared.stream<string>(`${name} ${partitions}`, { partitions }));
+    for (const [index, stream] of streams.entries()) {
+      await stream.append(entries('a1', 'b1', 'c1', 'd1').slice(index));
+      for (let group = 1; group <= index; group++) await stream.seek(`g${group}`, group);
+    }
+    await streams[0]!.append(entries('a2'));
+    const listed = (await shared.streams()).filter((status) => status.name.startsWith(name));
+    expectEqual(
+      listed.map(({ partitions, events, groups }) => [
+        partitions,
+        events,
+        ...groups.map(({ position, lag }) => `${position} ${lag}`),
+      ]),
+      [
+        [1, 5],
+        [2, 3, '0 3'],
+        [3, 2, '0 2', '1 1'],
+      ],
+      'the streams',
     );
   }),
 

@@ -53,7 +53,11 @@ const storeCases: readonly EngineCase[] = [
   }),
 
   streamCase('keys, headers and bodies are returned unchanged', async (world) => {
-    const fields = { key: " ü '😀\n\\ ", headers: '{"a":"\\u0000"}', body: '{"b": "\\u0000\\ud800😀",  "a":1e400}' };
+    const fields = {
+      key: ' ü \'"{,}\u0001😀\n\\ ',
+      headers: '{"a":"\\u0000"}',
+      body: '{"b": "\\u0000\\ud800😀",  "a":1e400}',
+    };
     for (const hashes of [[0], [0, 0]]) await put(world, hashes, fields);
     const found = (await world.store.read(world.name, [ALL], ANY_SIZE)).map(({ key, headers, body }) => ({
       key,
@@ -150,6 +154,29 @@ const storeCases: readonly EngineCase[] = [
     expectEqual(await swap(write(1, 4, 8), write(2, 5, 8)), [true, false], 'one of two deletions');
     const rivals = await Promise.all([1, 2, 3].map((version) => swap(write(0, big - 1, version, 'w'))));
     expectEqual(rivals.filter(([isApplied]) => isApplied).length, 1, 'the winners among concurrent writes');
+  }),
+
+  streamCase('an exchange writes only under the expected header, and then reads and loads', async (world) => {
+    const { store, name } = world;
+    if (store.exchange === undefined) return;
+    await put(world, [0, 1, 0]);
+    const writes = [0, 9].map((expected, slot) => {
+      return { set: 's', slot, expected, version: 5, value: 'x', thenRead: { partition: slot, after: 1, limit: 9 } };
+    });
+    const exchange = async (headerVersion: number): Promise<unknown[]> => {
+      const { results, state } = await store.exchange!(name, {
+        headerVersion,
+        writes,
+        wakes: false,
+        selections: [{ set: 's' }],
+      });
+      const read = results.map((result) =>
+        typeof result === 'boolean' ? result : result.map(({ position }) => position),
+      );
+      return [...read, state.offsets, state.records.map(({ version }) => version)];
+    };
+    expectEqual(await exchange(1), [false, false, [2, 1], []], 'with another header');
+    expectEqual(await exchange(0), [[3], false, [2, 1], [5]], 'with the expected header');
   }),
 
   streamCase('trimming deletes the oldest events, and the numbers continue', async (world) => {

@@ -41,7 +41,7 @@ export interface StreamAppend {
   readonly partitions: number;
   /**
    * A stream is versioned if its first append has true here. All its events then get versions. False means that the
-   * caller has just seen the stream unversioned, so the store need not look.
+   * caller has seen the stream unversioned. It may have been replaced since, so this is only a hint.
    */
   readonly isVersioned?: boolean | undefined;
   /** The version that the key must have, unless every event is left out. All events then have the same key. */
@@ -123,10 +123,6 @@ export interface StreamWrite extends Omit<StreamRecord, 'value'> {
   readonly expected: number;
   /** Undefined deletes the record. */
   readonly value: string | undefined;
-  /** True if a crash of the server may undo the write, as long as it also undoes all later ones. */
-  readonly mayBeLost?: boolean;
-  /** What the caller reads if the write is applied. A store may return those events instead of true. */
-  readonly thenRead?: StreamRange | undefined;
 }
 
 /** The result of {@link StreamStore.load}. */
@@ -144,6 +140,29 @@ export interface StreamState {
   /** The selected records, in any order. They can exist without the stream. */
   readonly records: readonly StreamRecord[];
 }
+
+/** The argument of {@link StreamStore.exchange}. */
+export interface StreamExchange {
+  /** Nothing is written unless the header has this version. */
+  readonly headerVersion: number;
+  /** They concern different records. */
+  readonly writes: readonly (StreamWrite & {
+    /** True if a crash of the server may undo the write, as long as it also undoes all later ones. */
+    readonly mayBeLost?: boolean;
+    /** The events to read if the write is applied. */
+    readonly thenRead?: StreamRange | undefined;
+  })[];
+  /** Whether to wake the stream's consumers. */
+  readonly wakes: boolean;
+  /** What to load afterwards. */
+  readonly selections: readonly StreamSelection[];
+}
+
+/** Whether a write was applied. If so, it can be the first events of its range instead of true. */
+export type StreamWriteResult = boolean | readonly StoredStreamEvent[];
+
+/** The place of a new event. It is a hint, which can be outdated or concern another stream of the same name. */
+export type StreamNews = Pick<StoredStreamEvent, 'partition' | 'offset'>;
 
 /** A time at which some process should look whether a stream has something to delete. */
 export interface StreamReminder {
@@ -172,6 +191,14 @@ export interface StreamStore<Tx = never> {
   sequence?(stream: string): Promise<boolean>;
   /** Returns the counters and some records. It creates nothing. */
   load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState>;
+  /** Like `load` for up to 100 streams. A store needs it unless concurrent requests share a round trip. */
+  loadMany?(
+    calls: readonly { readonly stream: string; readonly selections: readonly StreamSelection[] }[],
+  ): Promise<readonly StreamState[]>;
+  /** The same for `read` without bodies. */
+  peekMany?(
+    calls: readonly { readonly stream: string; readonly ranges: readonly StreamRange[] }[],
+  ): Promise<readonly (readonly StoredStreamEvent[])[]>;
   /**
    * Returns the events that still exist, in the order of the ranges. Takes no locks.
    *
@@ -189,11 +216,15 @@ export interface StreamStore<Tx = never> {
    * @param writes They concern different records.
    * @param wakes Whether to wake the stream's consumers.
    */
-  swap(
+  swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]>;
+  /**
+   * Does the work of `swap`, `read` and then `load` in one request. With this method, a consumer plans its claims from
+   * the previous response and from the {@link StreamNews} of its wake-ups.
+   */
+  exchange?(
     stream: string,
-    writes: readonly StreamWrite[],
-    wakes: boolean,
-  ): Promise<readonly (boolean | readonly StoredStreamEvent[])[]>;
+    exchange: StreamExchange,
+  ): Promise<{ readonly results: readonly StreamWriteResult[]; readonly state: StreamState }>;
   /**
    * Changes an existing record if `tx` commits. Only a store that can join transactions has this method.
    *
@@ -211,7 +242,7 @@ export interface StreamStore<Tx = never> {
    * Returns whether it did.
    */
   remove(stream: string, head: number, headerVersion: number): Promise<boolean>;
-  /** Lists the streams, in any order. It may include some that no longer exist. */
+  /** Lists the streams, in any order. */
   names(): Promise<readonly string[]>;
   /** Stores a reminder, unless an equal one exists. It must work on a server that is full. */
   remind(stream: string, atMs: number): Promise<void>;
@@ -220,7 +251,7 @@ export interface StreamStore<Tx = never> {
   /** Returns the store's time, and the earliest 100 reminders of all streams in order. */
   reminders(): Promise<{ readonly nowMs: number; readonly earliest: readonly StreamReminder[] }>;
   /** Yields when there may be new events, until `signal` aborts. These are hints, and consumers also poll. */
-  wakeups?(stream: string, signal: AbortSignal): AsyncIterable<void>;
+  wakeups?(stream: string, signal: AbortSignal): AsyncIterable<StreamNews | void>;
 }
 
 /** Returns ranges that cover exactly these numbers, in their order. */

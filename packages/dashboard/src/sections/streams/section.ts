@@ -14,7 +14,7 @@ export const streamsSection: Section = {
   isSupported: ({ backend }) => backend.streams !== undefined,
   async view(shared, params) {
     if (params['stream'] === undefined) return { title: TITLE, blocks: [await streamsTable(shared, params)] };
-    if (params['group'] === undefined) return streamView(await streamIn(shared, params), params);
+    if (params['group'] === undefined) return streamView(shared, await streamIn(shared, params), params);
     return (params['show'] === 'dead' ? deadLettersView : groupView)(await groupIn(shared, params), params);
   },
   previews: PREVIEWS,
@@ -51,9 +51,9 @@ async function findEvents(shared: Shared, stream: string, key: string): Promise<
 async function streamsTable(shared: Shared, params: Params): Promise<Table> {
   const { items, footer } = pageOf(await streamNames(shared), params, (name) => [name]);
   const rows: Row[] = [];
-  // One at a time, because the pool is the application's.
-  for (const name of items) {
-    const { events = 0, groups = [] } = (await shared.stream(name).status()) ?? {};
+  const statuses = await shared.admin.streamStatuses(items);
+  for (const [index, name] of items.entries()) {
+    const { events = 0, groups = [] } = statuses[index] ?? {};
     const lag = Math.max(0, ...groups.map(({ lag }) => lag));
     const stopped = groups.reduce((sum, { stopped }) => sum + stopped, 0);
     rows.push({
@@ -72,7 +72,7 @@ async function streamsTable(shared: Shared, params: Params): Promise<Table> {
   };
 }
 
-async function streamView({ stream, status }: SelectedStream, params: Params): Promise<View> {
+async function streamView(shared: Shared, { stream, status }: SelectedStream, params: Params): Promise<View> {
   const { name, events, position, partitions, groups } = status;
   const here = { stream: name };
   if (params['event'] !== undefined) {
@@ -81,9 +81,10 @@ async function streamView({ stream, status }: SelectedStream, params: Params): P
   }
   const { items, footer } = pageBy('groups', groups, params);
   const rows: Row[] = [];
-  for (const each of items) {
+  const deadLetters = await shared.admin.streamStatuses(items.map((each) => stream.deadLetters(each.name).name));
+  for (const [index, each] of items.entries()) {
     const to = { ...here, group: each.name };
-    const dead = (await stream.deadLetters(each.name).status())?.events ?? 0;
+    const dead = deadLetters[index]?.events ?? 0;
     rows.push({
       id: each.name,
       cells: [

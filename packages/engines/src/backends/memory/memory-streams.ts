@@ -143,7 +143,7 @@ export class MemoryStreams implements StreamStore {
     return writes.map((write) => this.#swap(stream, write));
   }
 
-  #swap(stream: string, { set, slot, expected, version, value }: Omit<StreamWrite, 'thenRead'>): boolean {
+  #swap(stream: string, { set, slot, expected, version, value }: StreamWrite): boolean {
     const name = `${stream}\0${set}`;
     const records = this.#records.get(name) ?? new Map<number, StreamRecord>();
     if ((records.get(slot)?.version ?? 0) !== expected) return false;

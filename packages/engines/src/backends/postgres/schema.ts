@@ -47,7 +47,11 @@ export interface Tables {
   readonly streamReminder: string;
   /** The functions of event streams. See `streams/functions.ts`. */
   readonly streamAppend: string;
-  readonly streamSequence: string;
+  readonly streamUnnumbered: string;
+  readonly streamNumber: string;
+  readonly streamLoad: string;
+  readonly streamSwap: string;
+  readonly streamExchange: string;
   readonly streamRead: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
@@ -103,7 +107,11 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     streamId: named('stream_id'),
     streamReminder: named('stream_reminder'),
     streamAppend: named('stream_append'),
-    streamSequence: named('stream_sequence'),
+    streamUnnumbered: named('stream_unnumbered'),
+    streamNumber: named('stream_number'),
+    streamLoad: named('stream_load'),
+    streamSwap: named('stream_swap'),
+    streamExchange: named('stream_exchange'),
     streamRead: named('stream_read'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,

@@ -45,5 +45,6 @@ export function checkBeforeFirstUse<Tx>(
   protect(queues, 'add', 2);
   protect(streams, 'append', 2);
   protect(streams, 'load');
+  protect(streams, 'loadMany');
   return isKnown;
 }

@@ -33,7 +33,7 @@ export interface SubscriptionOptions {
 }
 
 export class ReleaseSubscription {
-  readonly #notifier = new Notifier();
+  readonly #notifier = new Notifier<string>();
   readonly #subscribe: Subscribe;
   readonly #clock: EngineEnv['clock'] | undefined;
   readonly #warnings: Pick<Warnings, 'emit'>;
@@ -85,9 +85,14 @@ export class ReleaseSubscription {
   }
 
   /** Yields whenever it is the turn of `attempt`. Ends with the subscription. */
-  async *of(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  of(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    return this.detailsOf(attempt, signal) as AsyncGenerator<void, void>;
+  }
+
+  /** Like `of`, and yields the text that follows a NUL in the latest message. */
+  async *detailsOf(attempt: string, signal: AbortSignal): AsyncGenerator<string | undefined, void> {
     await this.start();
-    if (this.#early.delete(attempt)) yield;
+    if (this.#early.delete(attempt)) yield undefined;
     yield* this.#notifier.listen(attempt, signal);
   }
 
@@ -118,9 +123,10 @@ export class ReleaseSubscription {
     }
   }
 
-  readonly #notify = (attempt: string): void => {
+  readonly #notify = (message: string): void => {
+    const [attempt = '', detail] = message.split('\0');
     this.#hasMissedTurn = false;
     this.#received += 1;
-    if (!this.#notifier.notify(attempt)) this.#early.set(attempt, true);
+    if (!this.#notifier.notify(attempt, detail)) this.#early.set(attempt, true);
   };
 }

@@ -2,7 +2,6 @@
 import { countFitting } from '../../ports/outbox-store.ts';
 import {
   type NewStreamEvent,
-  rangesOf,
   type StoredStreamEvent,
   type StreamAppend,
   type StreamRange,
@@ -77,34 +76,3 @@ export function fitting<T>(found: readonly T[], sizeMax: number, sizeOf: (each: 
 /** Returns the positions or offsets of a range. */
 export const numbersOf = ({ after, limit }: StreamRange): number[] =>
   Array.from({ length: limit }, (_, index) => after + 1 + index);
-
-export interface SizedEvents {
-  readonly events: readonly StoredStreamEvent[];
-  /** The size of each body in bytes. */
-  readonly sizes: readonly number[];
-}
-
-/**
- * Implements `read` on a server. Small bodies are returned by the first request. If there are larger ones, it yields
- * their sizes for a second request.
- *
- * @param fetch Returns an empty body for each one that is larger than `bodyMax`.
- */
-export async function readBounded(
-  ranges: readonly StreamRange[],
-  sizeMax: number,
-  fetch: (ranges: readonly StreamRange[], bodyMax: number) => Promise<SizedEvents>,
-): Promise<readonly StoredStreamEvent[]> {
-  const count = ranges.reduce((sum, { limit }) => sum + limit, 0);
-  const share = count === 1 && sizeMax > 0 ? ANY_BYTES : Math.floor(sizeMax / count);
-  const { events, sizes } = await fetch(ranges, share);
-  if (sizeMax === 0 || sizes.every((size) => size <= share)) return events;
-  const places = events
-    .slice(0, countFitting(sizes, sizeMax))
-    .map(({ position, partition, offset }) =>
-      ranges[0]!.partition === undefined ? { number: position } : { partition, number: offset },
-    );
-  return (await fetch(rangesOf(places), ANY_BYTES)).events;
-}
-
-const ANY_BYTES = 2 ** 30;

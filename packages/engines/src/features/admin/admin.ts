@@ -13,7 +13,7 @@ import type { Problem } from '../problems/check.ts';
 import { listProblems } from '../problems/problems.ts';
 import { Queue } from '../queue/queue.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
-import { streamNames } from '../stream/status.ts';
+import { type StreamStatus, statusesOf, streamNames } from '../stream/status.ts';
 import { Stream, type StreamAdmin } from '../stream/stream.ts';
 import { AdminWorkflow } from '../workflow/admin-workflow.ts';
 
@@ -78,6 +78,14 @@ export class Admin {
   /** Lists the names of the streams in order. Unlike `shared.streams()`, it loads nothing else about them. */
   async streamNames(options?: AdminOptions): Promise<readonly string[]> {
     return streamNames(this.#context, timeoutOf('streamNames', options));
+  }
+
+  /**
+   * Like `status()` of each of these streams, with shared requests.
+   * @internal
+   */
+  streamStatuses(names: readonly string[]): Promise<readonly (StreamStatus | undefined)[]> {
+    return statusesOf(this.#context, names);
   }
 
   /** Pauses a job on all instances, like `job.pause()`. A run in progress continues. */

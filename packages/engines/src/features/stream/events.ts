@@ -1,6 +1,7 @@
 /** Events as the application sees them, and their conversion to and from the stored form. */
 import { kafkaHash } from '@quorate/patterns/partitioning';
 import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
@@ -88,6 +89,19 @@ const ID = /^[!-~]{1,128}$/;
 const FAILURE_FIELDS = ['error', 'errorDetails'];
 const NO_HEADERS: Headers = {};
 
+/** Returns up to 65,536 ids that count from one random number, which costs much less than drawing each. */
+function idsOf(env: EngineEnv): () => string {
+  let first: string | undefined;
+  let count = 0;
+  return () => {
+    if (first === undefined) {
+      first = randomId(env);
+      return first;
+    }
+    return first.slice(0, -4) + (0x10000 + Number.parseInt(first.slice(-4), 16) + ++count).toString(16).slice(-4);
+  };
+}
+
 export function newEvents(
   { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
   entries: readonly StreamEntry[],
@@ -95,6 +109,7 @@ export function newEvents(
   if (!Array.isArray(entries)) throw invalid(`append() takes an array of { key, body }, not ${shown(entries)}`);
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
   const size = new BatchSize('the bodies of one append()');
+  const nextId = idsOf(env);
   const keysById = new Map<string, string>();
   const events = Array.from(entries, (entry: StreamEntry, index): NewStreamEvent => {
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
@@ -102,7 +117,7 @@ export function newEvents(
     const body = values.encode(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
     size.add(body);
     const { id } = entry;
-    if (id === undefined) return { id: randomId(env), key, hash: kafkaHash(key), body, headers: '' };
+    if (id === undefined) return { id: nextId(), key, hash: kafkaHash(key), body, headers: '' };
     if (typeof id !== 'string' || !ID.test(id))
       throw invalid(
         `events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`,

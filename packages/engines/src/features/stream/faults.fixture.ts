@@ -9,6 +9,7 @@ import type { Backend } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { Accounts } from './accounts.fixture.ts';
 import type { StreamEvent } from './events.ts';
+import { exchangeOn } from './exchange.fixture.ts';
 import { type Bug, LateCommits, Transaction } from './late-commits.fixture.ts';
 
 const FAULTS_UNTIL_MS = 6000;
@@ -55,11 +56,12 @@ class Run {
     this.#nodes = ['x', 'y'].map((name) => this.world.node(name));
   }
 
-  async run(bug: Bug | undefined): Promise<void> {
+  async run(bug: Bug | undefined, exchanges: boolean): Promise<void> {
     const [world, dice, server] = [this.world, this.#dice, this.#server];
     server.start(() => {});
     await world.run({ forMs: 1 });
     this.#store = new LateCommits(server.env.clock, bug);
+    if (exchanges) Object.assign(this.#store, { exchange: exchangeOn(this.#store) });
     this.#backend = Object.assign(new MemoryBackend(server.env), { streams: this.#store });
     for (const node of this.#nodes) node.start((env) => this.#main(node, env));
     for (let fault = 0; fault < 4; fault++)
@@ -237,7 +239,7 @@ class Run {
 export async function runWithFaults(seed: bigint, bug?: Bug): Promise<Coverage> {
   const run = new Run(seed);
   try {
-    await run.run(bug);
+    await run.run(bug, seed % 2n === 0n);
     return run.coverage;
   } catch (cause) {
     throw new Error(`runWithFaults(${seed}n): ${(cause as Error).message}`, { cause });

@@ -6,6 +6,7 @@ import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { inspectedEvent, type StreamEvent } from './events.ts';
 import { existing } from './groups.ts';
+import { LISTED_MAX, listingStore } from './storage/listing-store.ts';
 import { Log, streamStoreOf, trimmedError } from './storage/log.ts';
 import {
   type Cursor,
@@ -83,10 +84,7 @@ export interface StreamStatus {
   readonly groups: readonly StreamGroupStatus[];
 }
 
-/** These requests share the application's pool. */
-const LISTING_CONCURRENCY = 4;
-
-/** Sorted. It can include streams that have just been deleted. */
+/** Sorted. */
 export async function streamNames<Tx>(context: Context<Tx>, timeoutMs: number = REQUEST_TIMEOUT_MS): Promise<string[]> {
   const store = streamStoreOf(context);
   return (await withTimeout(context.env, timeoutMs, 'listing streams', () => store.names())).toSorted();
@@ -96,13 +94,23 @@ export async function listStreams<Tx>(
   context: Context<Tx>,
   timeoutMs: number = REQUEST_TIMEOUT_MS,
 ): Promise<StreamStatus[]> {
-  const names = await streamNames(context, timeoutMs);
+  const statuses = await statusesOf(context, await streamNames(context, timeoutMs), timeoutMs);
+  return statuses.filter((status) => status !== undefined);
+}
+
+/** Like `statusOf` for each name. */
+export async function statusesOf<Tx>(
+  context: Context<Tx>,
+  names: readonly string[],
+  timeoutMs: number = REQUEST_TIMEOUT_MS,
+): Promise<(StreamStatus | undefined)[]> {
+  const store = listingStore(streamStoreOf(context));
   const statuses: (StreamStatus | undefined)[] = [];
-  for (let from = 0; from < names.length; from += LISTING_CONCURRENCY) {
-    const logs = names.slice(from, from + LISTING_CONCURRENCY).map((name) => new Log(context, name, { timeoutMs }));
+  for (let from = 0; from < names.length; from += LISTED_MAX) {
+    const logs = names.slice(from, from + LISTED_MAX).map((name) => new Log(context, name, { timeoutMs }, store));
     statuses.push(...(await Promise.all(logs.map(statusOf))));
   }
-  return statuses.filter((status) => status !== undefined);
+  return statuses;
 }
 
 const setsOf = (group: string): string[] => [cursorsOf(group), renewalsOf(group)];

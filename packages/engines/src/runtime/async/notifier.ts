@@ -1,13 +1,13 @@
 /** Wakes the listeners of a name. Notifications are dropped without a listener, and coalesced while one is pending. */
-export class Notifier {
-  readonly #listeners = new Map<string, Set<() => void>>();
+export class Notifier<Detail = never> {
+  readonly #listeners = new Map<string, Set<(detail?: Detail) => void>>();
 
   #ends = 0;
 
   /** Returns whether the name has a listener. */
-  notify(name: string): boolean {
+  notify(name: string, detail?: Detail): boolean {
     const listeners = this.#listeners.get(name);
-    for (const listener of listeners ?? []) listener();
+    for (const listener of listeners ?? []) listener(detail);
     return listeners !== undefined;
   }
 
@@ -17,19 +17,22 @@ export class Notifier {
     for (const name of this.#listeners.keys()) this.notify(name);
   }
 
-  /** Yields for each notification, from the first `next()` until the signal aborts or `end` is called. */
-  async *listen(name: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  /** Yields the detail of the latest notification, from the first `next()` until the signal aborts or `end` is called. */
+  async *listen(name: string, signal: AbortSignal): AsyncGenerator<Detail | undefined, void> {
     const ends = this.#ends;
     const isOver = (): boolean => signal.aborted || this.#ends !== ends;
     let isNotified = false;
     let wake: () => void = () => {};
-    const listener = (): void => {
+    let latest: Detail | undefined;
+    const listener = (detail?: Detail): void => {
       isNotified = true;
+      latest = detail;
       wake();
     };
+    const onAbort = (): void => listener();
     const listeners = this.#listeners.get(name) ?? new Set();
     this.#listeners.set(name, listeners.add(listener));
-    signal.addEventListener('abort', listener);
+    signal.addEventListener('abort', onAbort);
     try {
       while (!isOver()) {
         if (!isNotified)
@@ -37,10 +40,10 @@ export class Notifier {
             wake = resolve;
           });
         isNotified = false;
-        if (!isOver()) yield;
+        if (!isOver()) yield latest;
       }
     } finally {
-      signal.removeEventListener('abort', listener);
+      signal.removeEventListener('abort', onAbort);
       listeners.delete(listener);
       if (listeners.size === 0 && this.#listeners.get(name) === listeners) this.#listeners.delete(name);
     }

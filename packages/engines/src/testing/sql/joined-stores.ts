@@ -143,7 +143,7 @@ export class JoinedStores implements TransactionalStore<Tx> {
   /** A transaction locks the versioned keys and the ids that it appends, as on a server. */
   async #appendToStream(stream: string, append: StreamAppend, tx: Tx | undefined): Promise<StreamRefusal | undefined> {
     const streams = this.#backend.streams as MemoryStreams;
-    const locksKeys = append.isVersioned ?? streams.inspect(stream).isVersioned;
+    const locksKeys = append.isVersioned || streams.inspect(stream).isVersioned;
     const locks = append.events
       .flatMap(({ key, id, isUnique }) => [...(locksKeys ? [`key ${key}`] : []), ...(isUnique ? [`id ${id}`] : [])])
       .map((name) => lockName(`events of ${stream}`, name));

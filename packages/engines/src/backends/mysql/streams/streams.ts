@@ -19,7 +19,7 @@ import {
   type StreamWrite,
 } from '../../../ports/stream-store.ts';
 import type { Transactions } from '../../../ports/transactions.ts';
-import { emptyTail, numbered, numbersOf, readBounded, type SizedEvents, type Tail } from '../../support/stream-log.ts';
+import { emptyTail, numbered, type Tail } from '../../support/stream-log.ts';
 import type { MysqlClient, Query, Row } from '../client.ts';
 import { underCounter } from '../counter-update.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
@@ -28,7 +28,8 @@ import { bySeq, type Given, parametersOf, tableOf } from '../queues/job-table.ts
 import type { Tables } from '../schema.ts';
 import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import type { LocalWakeups } from '../wakeups.ts';
-import { isVersionedSql, MysqlAppends, NOW_MS } from './appends.ts';
+import { MysqlAppends, NOW_MS } from './appends.ts';
+import { inOrderOf, readBounded, type Select, selectEvents, selectState, stateOf } from './reads.ts';
 import { swapRecords } from './records.ts';
 
 export interface MysqlStreamOptions {
@@ -112,52 +113,38 @@ set pos = new_pos, part = new_part, part_pos = new_offset, time_ms = new_ms, n.l
   }
 
   async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
-    const { stream: counters, streamEvent, streamRecord } = this.#tables;
-    const name = bytes(stream);
-    const conditions = selections.map(({ slots }) => (slots === undefined ? 'name = ?' : 'name = ? and slot in (?)'));
-    const wanted = selections.flatMap(({ set, slots }) =>
-      slots === undefined ? [bytes(set)] : [bytes(set), [-1, ...slots]],
-    );
-    const known = [0, ...selections.flatMap((selection) => selection.known ?? [])];
-    // The first row has the counters.
-    const sql = `${SELECT_BY_KEYS} null as name, ifnull(last, 0) as slot, ${NOW_MS} as version, offsets as value, ${isVersionedSql(this.#tables)} as versioned,
-  (select 1 from ${streamEvent} force index (by_pos) where stream = ? and pos is null limit 1) as fresh
-from (select 1) one left join ${counters} n on n.name = ?
-union all select name, slot, version, if(version in (?), '', value), null, null from ${streamRecord} ${BY_KEY}
-where stream = ? and (${['false', ...conditions].join(' or ')}) ${ALL}`;
-    const { rows } = await this.#query(sql, [name, name, name, known, name, ...wanted]);
-    const { slot: head, version: nowMs, value: offsets, versioned, fresh } = rows.find((row) => row['name'] === null)!;
-    const records = rows
-      .filter((row) => row['name'] !== null)
-      .map(({ name: set, slot, version, value }) => ({
-        set: String(set),
-        slot: Number(slot),
-        version: Number(version),
-        value: String(value),
-      }));
-    return {
-      nowMs: Number(nowMs),
-      head: Number(head),
-      offsets: JSON.parse(String(offsets ?? '[]')),
-      isVersioned: versioned !== null,
-      hasUnsequenced: fresh !== null,
-      records,
-    };
+    return (await this.loadMany([{ stream, selections }]))[0]!;
+  }
+
+  async loadMany(calls: readonly { stream: string; selections: readonly StreamSelection[] }[]): Promise<StreamState[]> {
+    const selects = calls.map(({ stream, selections }, at) => selectState(this.#tables, at, stream, selections));
+    return (await this.#selectAll(selects)).map(stateOf);
   }
 
   read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
     return readBounded(ranges, sizeMax, async (wanted, bodyMax) => {
-      const conditions = wanted.map(({ partition, after, limit }) =>
-        partition === undefined
-          ? `pos between ${after + 1} and ${after + limit}`
-          : `part = ${partition} and part_pos between ${after + 1} and ${after + limit}`,
-      );
-      const sql = `${SELECT_BY_KEYS} concat_ws(_binary' ', length(body), pos, part, part_pos, time_ms, version, id, event_key) as fields, headers,
-  if(length(body) <= ${bodyMax}, body, '') as body
-from ${this.#tables.streamEvent} force index (${wanted[0]!.partition === undefined ? 'by_pos' : 'by_part'})
-where stream = ? and (${conditions.join(' or ')}) ${ALL}`;
-      return inOrderOf(wanted, (await this.#query(sql, [bytes(stream)])).rows);
+      const [rows] = await this.#selectAll([selectEvents(this.#tables, 0, stream, wanted, bodyMax)]);
+      return inOrderOf(wanted, rows!);
     });
+  }
+
+  async peekMany(
+    calls: readonly { stream: string; ranges: readonly StreamRange[] }[],
+  ): Promise<(readonly StoredStreamEvent[])[]> {
+    const selects = calls.map(({ stream, ranges }, at) => selectEvents(this.#tables, at, stream, ranges, 0));
+    return (await this.#selectAll(selects)).map((rows, at) => inOrderOf(calls[at]!.ranges, rows).events);
+  }
+
+  /** Sends them as one statement, and returns the rows of each. */
+  async #selectAll(selects: readonly Select[]): Promise<Row[][]> {
+    const sql = `${SELECT_BY_KEYS} ${selects.map((select) => select.sql).join('\nunion all select ')} ${ALL}`;
+    const found = selects.map((): Row[] => []);
+    const { rows } = await this.#query(
+      sql,
+      selects.flatMap(({ values }) => values),
+    );
+    for (const row of rows) found[Number(row['call_at'])]!.push(row);
+    return found;
   }
 
   async find(stream: string, { hash, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
@@ -248,38 +235,3 @@ const tailOf = (head: unknown, timeMs: unknown, offsets: unknown): Tail => ({
   timeMs: Number(timeMs),
   offsets: JSON.parse(String(offsets)),
 });
-
-/** Parses `size position partition offset time version id key`. One column costs the driver much less than eight. */
-function parseRow(row: Row): { event: StoredStreamEvent; size: number } {
-  const fields = String(row['fields']);
-  let end = -1;
-  const next = (): string => {
-    const start = end + 1;
-    end = fields.indexOf(' ', start);
-    return fields.slice(start, end);
-  };
-  const size = Number(next());
-  const event = {
-    position: Number(next()),
-    partition: Number(next()),
-    offset: Number(next()),
-    timeMs: Number(next()),
-    version: Number(next()),
-    id: next(),
-    key: fields.slice(end + 1),
-    headers: String(row['headers']),
-    body: String(row['body']),
-  };
-  return { event, size };
-}
-
-function inOrderOf(ranges: readonly StreamRange[], rows: readonly Row[]): SizedEvents {
-  const isByPosition = ranges[0]!.partition === undefined;
-  const nameOf = ({ position, partition, offset }: StoredStreamEvent): string =>
-    isByPosition ? ` ${position}` : `${partition} ${offset}`;
-  const parsed = new Map(rows.map(parseRow).map((each) => [nameOf(each.event), each]));
-  const found = ranges.flatMap((range) =>
-    numbersOf(range).flatMap((number) => parsed.get(`${range.partition ?? ''} ${number}`) ?? []),
-  );
-  return { events: found.map(({ event }) => event), sizes: found.map(({ size }) => size) };
-}

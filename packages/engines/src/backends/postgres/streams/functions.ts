@@ -1,145 +1,218 @@
 /** The functions of event streams. Unlike statements, they keep their plans, also behind a pooler. */
-import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
+import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES } from '../../../ports/stream-store.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
 import { quoteLiteral, type Tables, tablesIn } from '../schema.ts';
-import { eventsIn, unsequenced } from './statements.ts';
-import { insertPlaces } from './tables.ts';
+import { eventsIn, NOW_MS } from './statements.ts';
 
 /**
- * Plans are kept while the tables grow, so they must not scan a table that was empty. A function has its caller's
- * privileges, and uses the tables beside it, whatever the caller's `search_path`.
+ * Each statement is planned once, because planning would cost more than running it. Plans are kept while the tables
+ * grow, so they must not scan a table that was empty. A function has its caller's privileges, and uses the tables
+ * beside it, whatever the caller's `search_path`.
  */
 const define = (name: string, signature: string, body: string): MigrationStep => ({
-  sql: `create or replace function ${name}${signature}
-  language plpgsql set enable_seqscan = off set jit = off as $body$
+  sql: `create or replace function ${name}${signature} language plpgsql
+  set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off as $body$
+#variable_conflict use_column
 ${body} $body$;
   execute (select format('alter function %s set search_path = %s, pg_temp', oid::regprocedure, pronamespace::regnamespace)
     from pg_proc where oid = to_regproc(${quoteLiteral(name)}));`,
 });
 
-export const streamFunctions = ({ streamAppend, streamSequence, streamRead }: Tables): MigrationStep[] => [
-  define(streamAppend, APPEND_SIGNATURE, APPEND),
-  define(streamSequence, '(text, out has_more boolean)', `begin ${sequence(tablesIn(undefined))}; end`),
-  define(
-    streamRead,
-    READ_SIGNATURE,
-    `#variable_conflict use_column\nbegin return query ${read(tablesIn(undefined))}; end`,
-  ),
+export const streamFunctions = (tables: Tables): MigrationStep[] => [
+  define(tables.streamAppend, APPEND_SIGNATURE, APPEND),
+  define(tables.streamUnnumbered, '(stream_name text) returns text stable', UNNUMBERED),
+  define(tables.streamNumber, NUMBER_SIGNATURE, NUMBER),
+  define(tables.streamLoad, '(stream_name text, selections json) returns text stable', LOAD),
+  define(tables.streamSwap, '(stream_name text, writes json) returns table (write_at int, write_ranges json)', SWAP),
+  define(tables.streamRead, '(stream_name text, ranges json, size_max int) returns text stable', READ),
+  define(tables.streamExchange, EXCHANGE_SIGNATURE, EXCHANGE),
 ];
 
+/** Each array has an element for each event. Those of `uniques` are true or null, and it is null if all would be. */
 const APPEND_SIGNATURE = `(
-    stream_name text, events json, bodies json, request_id text default null, partition_count int default 16,
-    is_versioned boolean default null, expected_version bigint default null
+    stream_name text, ids text[], uniques boolean[], keys text[], key_hashes int[], all_headers text[], bodies text[],
+    request_id text default null, partition_count int default 16, is_versioned boolean default null, expected_version bigint default null
   ) returns bigint`;
 
 /**
  * It reads after it has waited for a key, and undoes its ids after a conflict. It returns null, the key's version if
  * that is not the expected one, or -1 if the stream is not versioned.
- *
- * Bodies are passed separately, because PostgreSQL cannot extract a field from JSON that contains `\u0000`.
  */
 const APPEND = `  declare
-    has_versions boolean;
+    has_versions boolean := exists (select from quorate_stream_version where stream = stream_name);
     new_ids text[];
     first_new bigint := 1;
     versions bigint[];
     refusal bigint;
   begin
-    select versioned, case when is_versioned and not versioned then case
-        when exists (select from quorate_stream_place where stream = stream_name)
-          or exists (select from quorate_stream_pending where stream = stream_name) then -1 end end
-      into has_versions, refusal
-      from (select exists (select from quorate_stream_version where stream = stream_name) as versioned offset 0) v;
-    if refusal is not null then return refusal; end if;
-    has_versions := has_versions or is_versioned is true;
+    if is_versioned and not has_versions then
+      select case when not exists (select from quorate_stream_version where stream = stream_name) and (
+        exists (select from quorate_stream_place where stream = stream_name) or exists (select from quorate_stream_pending where stream = stream_name)
+      ) then -1 end into refusal;
+      if refusal is not null then return refusal; end if;
+      has_versions := true;
+    end if;
     if has_versions then
       -- Locks the keys, so that their events get their sequence numbers in the order of their versions.
-      insert into quorate_stream_version select distinct stream_name, key, 0 from json_to_recordset(events) as given (key text)
+      insert into quorate_stream_version select distinct stream_name, key, 0 from unnest(keys) key
         order by key on conflict (stream, key) do update set version = 0 where false;
     end if;
     if request_id is not null then
       if exists (select from quorate_stream_event where append_id = request_id) then first_new := null; end if;
     end if;
-    if first_new is not null and strpos(events::text, '"isUnique"') > 0 then
+    if first_new is not null and uniques is not null then
       with given as (
-        select * from rows from (json_to_recordset(events) as (id text, "isUnique" boolean)) with ordinality
+        select * from unnest(ids, uniques) with ordinality as given (id, is_unique, n)
       ), added as (
-        insert into quorate_stream_id select stream_name, id from given where "isUnique" order by id on conflict do nothing returning id
+        insert into quorate_stream_id select stream_name, id from given where is_unique order by id on conflict do nothing returning id
       )
-      select array(table added), min(ordinality) into new_ids, first_new from given where "isUnique" is not true or id in (table added);
+      select array(table added), min(n) into new_ids, first_new from given where is_unique is null or id in (table added);
     end if;
     if has_versions and first_new is not null then
-      select array_agg(version order by ordinality) into versions from (
-        select ordinality, (select version from quorate_stream_version v where stream = stream_name and v.key = given.key)
-          + count(*) filter (where "isUnique" is not true or id in (select unnest(new_ids))) over (partition by key order by ordinality) as version
-        from rows from (json_to_recordset(events) as (id text, "isUnique" boolean, key text)) with ordinality as given
+      select array_agg(version order by n) into versions from (
+        select n, (select version from quorate_stream_version v where stream = stream_name and v.key = given.key)
+          + count(*) filter (where is_unique is null or id in (select unnest(new_ids))) over (partition by key order by n) as version
+        from unnest(ids, uniques, keys) with ordinality as given (id, is_unique, key, n)
       ) counted;
       if versions[first_new] - 1 <> expected_version then
         refusal := versions[first_new] - 1;
         delete from quorate_stream_id where stream = stream_name and id = any (new_ids);
       else
-        insert into quorate_stream_version select stream_name, key, max(versions[ordinality])
-          from rows from (json_to_recordset(events) as (key text)) with ordinality group by key
+        insert into quorate_stream_version select stream_name, key, max(version)
+          from unnest(keys, versions) as given (key, version) group by key
           on conflict (stream, key) do update set version = excluded.version;
       end if;
     end if;
     if has_versions and (first_new is null or refusal is not null or new_ids is not null) then
-      delete from quorate_stream_version where stream = stream_name and version = 0
-        and key = any (array(select key from json_to_recordset(events) as given (key text)));
+      delete from quorate_stream_version where stream = stream_name and version = 0 and key = any (keys);
     end if;
     if first_new is null or refusal is not null then return refusal; end if;
     with inserted as (
       insert into quorate_stream_event (stream, append_id, id, is_unique, key, hash, version, headers, body)
-      select stream_name, case when n = first_new then request_id end, id, is_unique, key, hash, versions[n], headers, body::text
-      from rows from (json_to_recordset(events) as (id text, "isUnique" boolean, key text, hash int, headers text), json_array_elements(bodies))
-        with ordinality as given (id, is_unique, key, hash, headers, body, n)
-      where is_unique is not true or id in (select unnest(new_ids)) order by n returning seq, hash
+      select stream_name, case when n = first_new then request_id end, id, is_unique, key, hash, versions[n], coalesce(headers, ''), body
+      from (
+        select generate_series(1, cardinality(ids)) as n, unnest(ids) as id, unnest(uniques) as is_unique, unnest(keys) as key,
+          unnest(key_hashes) as hash, unnest(all_headers) as headers, unnest(bodies) as body
+      ) given
+      where is_unique is null or id in (select unnest(new_ids)) returning seq, hash
     )
     insert into quorate_stream_pending
-    select stream_name, min(seq), floor(extract(epoch from clock_timestamp()) * 1000), partition_count, array_agg(seq), array_agg(hash)
-    from (select *, row_number() over (order by seq) as n from inserted) numbered group by (n - 1) / 100;
+    select stream_name, min(seq), ${NOW_MS}, partition_count, array_agg(seq), array_agg(hash) from inserted group by seq / 128;
     return null;
   end`;
 
-/** It takes effect only if the counter still has the value in its snapshot, so it needs no lease. */
-function sequence(tables: Tables): string {
-  const { stream, streamKey, streamPending } = tables;
-  return `with tail as materialized (select head, time_ms, offsets from ${stream} where name = $1),
-seen as materialized (
-  select *, sum(cardinality(seqs)) over (order by seq) <= ${STREAM_PAGE_MAX} as fits from (${unsequenced(tables, '$1', '*', STREAM_PAGE_MAX)}) p
-), created as (
-  insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[partitions]) from seen
-  where not exists (select from tail) order by seq limit 1 on conflict do nothing
-), fresh as materialized (
-  select stream, e.seq, hash, part, head + row_number() over w as pos,
-    offsets[part + 1] + row_number() over (partition by part order by e.seq) as part_pos, greatest(tail.time_ms, max(seen.time_ms) over w) as time_ms
-  from tail, seen, unnest(seqs, hashes) e (seq, hash), lateral (select hash % cardinality(offsets) as part) p
-  where fits window w as (order by e.seq)
-), advanced as (
-  update ${stream} set head = (select max(pos) from fresh), time_ms = (select max(time_ms) from fresh), offsets = array(
-    select max(o) from (select o, i from unnest(offsets) with ordinality u (o, i) union all select part_pos, part + 1 from fresh) a group by i order by i)
-  where name = $1 and head = (select head from tail) and exists (select from fresh) returning 1
-), placed as (
-  ${insertPlaces(tables, '(select * from fresh where exists (select from advanced)) f')}
-), keyed as (
-  insert into ${streamKey} (hash, stream, pos) select hash, stream, pos from fresh where exists (select from advanced)
-), taken as (
-  delete from ${streamPending} where stream = $1 and seq = any (array(select seq from seen where fits)) and exists (select from advanced)
-)
-select count(*) > 0 and (count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits) or not exists (select from advanced)) into has_more from seen`;
-}
+/** Returns the counters, and the oldest pending rows that fit into a page, from one snapshot. */
+const UNNUMBERED = `  begin
+    return (
+      select json_build_object(
+        'tail', (select json_build_object('head', head, 'timeMs', time_ms, 'offsets', offsets) from quorate_stream where name = stream_name),
+        'pending', json_agg(json_build_array(seq, time_ms, partitions, seqs::text, hashes::text) order by seq) filter (where fits),
+        'hasMore', count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits))
+      from (
+        select *, sum(cardinality(seqs)) over (order by seq) <= ${STREAM_PAGE_MAX} as fits
+        from (select * from quorate_stream_pending where stream = stream_name order by seq limit ${STREAM_PAGE_MAX}) oldest
+      ) seen
+    );
+  end`;
 
-const READ_SIGNATURE = `(text, int, int, text, int) returns table (
-    positions text, partitions text, offsets text, times text, versions text, sizes text, ids text, keys text, headers text, bodies text
-  ) stable`;
+const NUMBER_SIGNATURE = `(
+    stream_name text, seen_offsets bigint[], new_offsets bigint[], new_time_ms bigint, taken bigint[], places json, key_hashes int[]
+  ) returns boolean`;
+
+/** Replaces the pending rows `taken`, unless they or the counters have changed. So numbering needs no lease. */
+const NUMBER = `  declare
+    old_head bigint;
+  begin
+    update quorate_stream set head = head + cardinality(key_hashes), time_ms = new_time_ms, offsets = new_offsets
+      where name = stream_name and offsets = seen_offsets and cardinality(taken) = (
+        select count(*) from unnest(taken) t (seq), lateral (select from quorate_stream_pending where stream = stream_name and seq = t.seq offset 0) p)
+      returning head - cardinality(key_hashes) into old_head;
+    if not found then return false; end if;
+    delete from quorate_stream_pending where ctid = any (array(
+      select p.ctid from unnest(taken) t (seq), lateral (select ctid from quorate_stream_pending where stream = stream_name and seq = t.seq offset 0) p));
+    insert into quorate_stream_place (stream, lane, last, seqs, others, times)
+      select stream_name, * from json_to_recordset(places) as given (lane int, last bigint, seqs bigint[], others bigint[], times bigint[]);
+    insert into quorate_stream_key (hash, stream, pos)
+      select unnest(key_hashes), stream_name, old_head + generate_series(1, cardinality(key_hashes));
+    return true;
+  end`;
+
+/** Returns a `StreamState`. */
+const LOAD = `  begin
+    return (
+      select json_build_object('nowMs', ${NOW_MS}, 'head', coalesce(head, 0), 'offsets', coalesce(offsets, '{}'),
+        'isVersioned', exists (select from quorate_stream_version where stream = stream_name),
+        'hasUnsequenced', exists (select from quorate_stream_pending where stream = stream_name),
+        'records', array(
+          select json_build_object('set', set, 'slot', slot, 'version', version, 'value', case when version = known then '' else value end)
+          from json_to_recordset(selections) as wanted (set text, slots int[], known bigint), lateral (
+            select * from quorate_stream_record where stream = stream_name and name = set and slots is null
+            union all
+            select r.* from unnest(slots) s (slot), lateral (
+              select * from quorate_stream_record where stream = stream_name and name = set and slot = s.slot offset 0) r
+            offset 0
+          ) found))
+      from (select) one left join quorate_stream on name = stream_name
+    );
+  end`;
+
+/** Returns the `at` and the `ranges` of the writes that it has applied. */
+const SWAP = `  begin
+    return query with given as materialized (
+      select * from json_to_recordset(writes) as g (at int, set text, slot int, expected bigint, version bigint, value text, ranges json)
+    ), locked as materialized (
+      select g.*, r.ctid as row_id from given g, lateral (
+        select ctid from quorate_stream_record where stream = stream_name and name = g.set and slot = g.slot and version = g.expected
+        for update skip locked) r
+    ), updated as (
+      update quorate_stream_record r set (version, value) = (select version, value from locked where row_id = r.ctid)
+      where ctid = any (array(select row_id from locked where value is not null))
+    ), deleted as (
+      delete from quorate_stream_record where ctid = any (array(select row_id from locked where value is null))
+    ), absent as materialized (
+      select * from given g where expected = 0
+        and not exists (select from quorate_stream_record where stream = stream_name and name = g.set and slot = g.slot offset 0)
+    ), inserted as (
+      insert into quorate_stream_record (stream, name, slot, version, value)
+      select stream_name, set, slot, version, value from absent where value is not null order by set, slot
+      on conflict do nothing returning name, slot
+    )
+    select at, ranges from locked
+    union all select at, ranges from absent where value is null or (set collate "C", slot) in (table inserted);
+  end`;
 
 /**
- * One row with a list in each column costs the server and the driver much less than a row for each event. JSON text
- * cannot contain the separator.
+ * Returns null, or one text with a list for each field, which costs the server and the driver much less than a row for
+ * each event. JSON text cannot contain the separators.
  */
-const read = (tables: Tables): string =>
-  `select array_agg(pos)::text as positions, array_agg(part)::text as partitions, array_agg(part_pos)::text as offsets,
-  array_agg(time_ms)::text as times, array_agg(coalesce(version, 0))::text as versions, array_agg(octet_length(body))::text as sizes,
-  string_agg(id, ' ') as ids, to_json(array_agg(key))::text as keys, string_agg(headers, chr(1)) as headers,
-  string_agg(case when octet_length(body) <= $5::int then body else '' end, chr(1)) as bodies
-from (select * from json_to_recordset($4::text::json) as given (lane int, after bigint, through bigint) limit $2::int) r, ${eventsIn(tables, '$3::int')}`;
+const READ = `  begin
+    return (
+      select array_agg(pos)::text || chr(2) || array_agg(part)::text || chr(2) || array_agg(part_pos)::text || chr(2)
+        || array_agg(time_ms)::text || chr(2) || array_agg(coalesce(version, 0))::text || chr(2) || string_agg(id, ' ') || chr(2)
+        || to_json(array_agg(key))::text || chr(2) || string_agg(headers, chr(1)) || chr(2)
+        || string_agg(case when size_max > 0 then body else '' end, chr(1))
+      from (
+        select *, sum(octet_length(body)) over (rows unbounded preceding) as total
+        from json_to_recordset(ranges) as r (lane int, after bigint, through bigint), ${eventsIn(tablesIn(undefined))}
+      ) found
+      where total <= size_max or total = octet_length(body) or size_max = 0
+    );
+  end`;
+
+const EXCHANGE_SIGNATURE = `(stream_name text, writes json, header_version bigint, selections json)
+  returns table (applied_at int, result text)`;
+
+/** Returns a row for each write that it has applied, with its events, and then one with the `StreamState`. */
+const EXCHANGE = `  declare
+    ranges json;
+    size int := 0;
+  begin
+    if header_version = coalesce((select version from quorate_stream_record where stream = stream_name and name = '${STREAM_HEADER}' and slot = 0), 0) then
+      for applied_at, ranges in select * from quorate_stream_swap(stream_name, writes) loop
+        result := case when ranges is not null and size < ${STREAM_READ_MAX_BYTES} then quorate_stream_read(stream_name, ranges, ${STREAM_READ_MAX_BYTES}) end;
+        size := size + coalesce(octet_length(result), 0);
+        return next;
+      end loop;
+    end if;
+    return query select null::int, quorate_stream_load(stream_name, selections);
+  end`;

@@ -3,6 +3,7 @@
 import type {
   StoredStreamEvent,
   StreamAppend,
+  StreamExchange,
   StreamKeySearch,
   StreamRange,
   StreamRefusal,
@@ -11,14 +12,15 @@ import type {
   StreamState,
   StreamStore,
   StreamWrite,
+  StreamWriteResult,
 } from '../../../ports/stream-store.ts';
-import { readBounded, type SizedEvents } from '../../support/stream-log.ts';
-import type { PostgresClient, Query, Row } from '../client.ts';
+import type { PostgresClient, Query } from '../client.ts';
 import type { QueryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import { isConcurrentUpdate } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
+import { arrayOf, numbering, numbersIn, type Unnumbered } from './numbering.ts';
 import { StreamStatements } from './statements.ts';
 
 /** A queue with this name shares the topic, which only causes needless wake-ups. */
@@ -37,32 +39,47 @@ export interface PostgresStreamOptions {
 /** An append is usually the last statement of its transaction, so the commit follows closely. */
 const AFTER_TRANSACTION_MS: readonly number[] = [1, 0, 30, 200];
 
-function eventsOf(row: Row): SizedEvents {
-  if (isNull(row['ids'])) return { events: [], sizes: [] };
-  const text = (column: string): string => row[column] as string;
-  const numbers = (column: string): number[] => JSON.parse(`[${text(column).slice(1, -1)}]`);
-  const positions = numbers('positions');
-  const partitions = numbers('partitions');
-  const offsets = numbers('offsets');
-  const versions = numbers('versions');
-  const times = numbers('times');
-  const keys: string[] = JSON.parse(text('keys'));
-  const headers = text('headers').split('\u0001');
-  const bodies = text('bodies').split('\u0001');
-  const events = text('ids')
-    .split(' ')
-    .map((id, at) => ({
-      id,
-      key: keys[at]!,
-      body: bodies[at]!,
-      headers: headers[at]!,
-      position: positions[at]!,
-      partition: partitions[at]!,
-      offset: offsets[at]!,
-      version: versions[at]!,
-      timeMs: times[at]!,
-    }));
-  return { events, sizes: numbers('sizes') };
+/** JSON text cannot contain it. */
+const SEPARATOR = '\u0001';
+
+/** The texts have no NUL, so they can be escaped together. */
+const textArrayOf = (texts: readonly string[]): string =>
+  `{"${texts.join('\0').replace(/["\\]/g, '\\$&').replaceAll('\0', '","')}"}`;
+
+const inLanes = (ranges: readonly StreamRange[]): object[] =>
+  ranges.map(({ partition = -1, after, limit }) => ({ lane: partition, after, through: after + limit }));
+
+const jsonOf = (writes: StreamExchange['writes']): string =>
+  JSON.stringify(
+    writes.map(({ set, slot, expected, version, value, thenRead }, at) => {
+      return { at, set, slot, expected, version, value, ranges: thenRead && inLanes([thenRead]) };
+    }),
+  );
+
+/** Parses the result of `quorate_stream_read`. */
+function eventsOf(found: unknown): StoredStreamEvent[] {
+  if (isNull(found)) return [];
+  const lists = (found as string).split('\u0002');
+  const positions = numbersIn(lists[0]!);
+  const partitions = numbersIn(lists[1]!);
+  const offsets = numbersIn(lists[2]!);
+  const times = numbersIn(lists[3]!);
+  const versions = numbersIn(lists[4]!);
+  const ids = lists[5]!.split(' ');
+  const keys: string[] = JSON.parse(lists[6]!);
+  const headers = lists[7]!.split(SEPARATOR);
+  const bodies = lists[8]!.split(SEPARATOR);
+  return ids.map((id, at) => ({
+    id,
+    key: keys[at]!,
+    body: bodies[at]!,
+    headers: headers[at]!,
+    position: positions[at]!,
+    partition: partitions[at]!,
+    offset: offsets[at]!,
+    version: versions[at]!,
+    timeMs: times[at]!,
+  }));
 }
 
 export class PostgresStreams implements StreamStore<PostgresClient> {
@@ -85,8 +102,12 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     const { events, expectedVersion } = append;
     const parameters = [
       stream,
-      JSON.stringify(events.map(({ id, isUnique, key, hash, headers }) => ({ id, isUnique, key, hash, headers }))),
-      `[${events.map((event) => event.body)}]`,
+      events.map(({ id }) => id).join(' '),
+      events.some(({ isUnique }) => isUnique) ? arrayOf(events.map(({ isUnique }) => isUnique)) : null,
+      textArrayOf(events.map(({ key }) => key)),
+      arrayOf(events.map(({ hash }) => hash)),
+      events.map(({ headers }) => headers).join(SEPARATOR),
+      events.map(({ body }) => body).join(SEPARATOR),
       append.mayRepeat ? append.id : null,
       append.partitions,
       append.isVersioned ? 'true' : null,
@@ -108,7 +129,15 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
   }
 
   async sequence(stream: string): Promise<boolean> {
-    return (await this.#query(this.#sql.sequence, [stream]))[0]?.['more'] === true;
+    const [row] = await this.#query(this.#sql.unnumbered, [stream]);
+    const { tail, pending, hasMore }: Unnumbered = JSON.parse(row!['found'] as string);
+    if (pending === null) return false;
+    if (tail === null) {
+      await this.create(stream, pending[0]![2]);
+      return true;
+    }
+    const [result] = await this.#query(this.#sql.number, [stream, ...numbering(tail, pending)]);
+    return result!['done'] !== true || hasMore === true;
   }
 
   async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
@@ -116,17 +145,24 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     return JSON.parse(row!['state'] as string);
   }
 
-  read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
-    return readBounded(ranges, sizeMax, async (wanted, bodyMax) => {
-      const given = wanted.map(({ partition = -1, after, limit }) => ({
-        lane: partition,
-        after,
-        through: after + limit,
-      }));
-      const longest = Math.max(...wanted.map(({ limit }) => limit));
-      const [row] = await this.#query(this.#sql.read, [stream, given.length, longest, JSON.stringify(given), bodyMax]);
-      return eventsOf(row!);
-    });
+  async loadMany(calls: readonly { stream: string; selections: readonly StreamSelection[] }[]): Promise<StreamState[]> {
+    const given = calls.map(({ stream, selections }) => ({ stream, wanted: selections }));
+    const rows = await this.#options.query(this.#sql.loadMany, [JSON.stringify(given)]);
+    return rows.map((row) => JSON.parse(row['state'] as string));
+  }
+
+  async read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
+    const [row] = await this.#query(this.#sql.read, [stream, JSON.stringify(inLanes(ranges)), sizeMax]);
+    return eventsOf(row!['found']);
+  }
+
+  async peekMany(
+    calls: readonly { stream: string; ranges: readonly StreamRange[] }[],
+  ): Promise<(readonly StoredStreamEvent[])[]> {
+    const given = calls.map(({ stream, ranges }) => ({ stream, wanted: inLanes(ranges) }));
+    return (await this.#options.query(this.#sql.peekMany, [JSON.stringify(given)])).map((row) =>
+      eventsOf(row['found']),
+    );
   }
 
   async find(stream: string, { hash, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
@@ -136,11 +172,29 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
   }
 
   async swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
-    const statement = writes.every(({ mayBeLost }) => mayBeLost) ? this.#sql.swapLazily : this.#sql.swap;
-    const rows = await this.#query(statement, [stream, JSON.stringify(writes), writes.length]);
+    const rows = await this.#query(this.#sql.swap, [stream, jsonOf(writes)]);
     if (wakes) this.#options.wakeups.notify(streamTopic(stream));
-    const applied = new Set(rows.map((row) => `${row['slot']} ${row['set']}`));
-    return writes.map(({ set, slot }) => applied.has(`${slot} ${set}`));
+    const applied = new Set(rows.map((row) => Number(row['at'])));
+    return writes.map((_, at) => applied.has(at));
+  }
+
+  async exchange(
+    stream: string,
+    { headerVersion, writes, wakes, selections }: StreamExchange,
+  ): Promise<{ results: StreamWriteResult[]; state: StreamState }> {
+    const statement = writes.every(({ mayBeLost }) => mayBeLost) ? this.#sql.exchangeLazily : this.#sql.exchange;
+    const rows = await this.#query(statement, [
+      stream,
+      jsonOf(writes),
+      String(headerVersion),
+      JSON.stringify(selections),
+    ]);
+    if (wakes) this.#options.wakeups.notify(streamTopic(stream));
+    const found = new Map(rows.map(({ at, result }) => [isNull(at) ? 'state' : at, result]));
+    const results = writes.map((_, at) =>
+      isNull(found.get(`${at}`)) ? found.has(`${at}`) : eventsOf(found.get(`${at}`)),
+    );
+    return { results, state: JSON.parse(found.get('state') as string) };
   }
 
   async swapWithin(tx: PostgresClient, stream: string, write: StreamWrite, idleMaxMs?: number): Promise<boolean> {

@@ -56,13 +56,6 @@ export const streamSchema = ({ stream, streamEvent, streamRecord }: Tables): Mig
   ),
 ];
 
-/** Inserts the places of `events`, which has `stream`, `seq`, `pos`, `part`, `part_pos` and `time_ms`. */
-export const insertPlaces = ({ streamPlace }: Tables, events: string): string =>
-  `insert into ${streamPlace} (stream, lane, last, seqs, others, times)
-  select stream, lane, max(number), array_agg(seq order by number), array_agg(other order by number), array_agg(time_ms order by number)
-  from ${events}, lateral (values (-1, pos, part_pos), (part, part_pos, pos)) lanes (lane, number, other)
-  group by stream, lane, number / ${RUN_MAX}`;
-
 /** Moves the numbers out of the events' rows, and adds versions, unique ids and reminders. */
 export function streamPlaceSchema(tables: Tables): MigrationStep[] {
   const { stream, streamEvent, streamPending, streamKey, streamReminder } = tables;
@@ -98,7 +91,10 @@ export function streamPlaceSchema(tables: Tables): MigrationStep[] {
     columns(
       streamEvent,
       ['version bigint', 'is_unique boolean'],
-      `${insertPlaces(tables, `(select * from ${streamEvent} where pos is not null) e`)};
+      `insert into ${tables.streamPlace} (stream, lane, last, seqs, others, times)
+      select stream, lane, max(number), array_agg(seq order by number), array_agg(other order by number), array_agg(time_ms order by number)
+      from ${streamEvent}, lateral (values (-1, pos, part_pos), (part, part_pos, pos)) lanes (lane, number, other)
+      where pos is not null group by stream, lane, number / ${RUN_MAX};
     insert into ${streamKey} (hash, stream, pos) select hash, stream, pos from ${streamEvent} where pos is not null;
     insert into ${streamPending} select stream, seq, time_ms, 16, array[seq], array[hash] from ${streamEvent} where pos is null;
     insert into ${streamReminder} select 0, name from ${stream};

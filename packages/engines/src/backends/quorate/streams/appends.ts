@@ -26,23 +26,36 @@ const PENDING_PAGE = 64;
 const CONDITIONS_MAX = 48;
 const CHANGES_BESIDE_CONDITIONS = 16;
 
-/** Returns `conflict` if a key that it has read has changed before its write. */
+/** What a stream's first append has decided. */
+export interface Kind {
+  /** Undefined if the stream has no events. */
+  readonly isVersioned: boolean | undefined;
+  /** Of the key `kind`, which the events of an earlier release do not have. */
+  readonly revision: number;
+}
+
+/**
+ * Returns `conflict` if the kind, or a key that it has read, has changed before its write.
+ *
+ * @param listing The operation that adds the stream to the list of names.
+ */
 export async function tryAppend(
   directory: Directory,
   append: StreamAppend,
+  kind: Kind,
+  listing: Operation,
   nowMs: number,
 ): Promise<StreamRefusal | 'conflict' | undefined> {
   const marker = `append/${append.id}`;
   const ids = append.events.flatMap(({ id, isUnique }) => (isUnique ? `id/${id}` : []));
-  const kind = append.isVersioned === false ? 'plain' : await kindOf(directory);
-  const isVersioned = kind === undefined ? append.isVersioned === true : kind === 'versioned';
+  const isVersioned = kind.isVersioned ?? append.isVersioned === true;
   const keys = [...ids, ...new Set(isVersioned ? append.events.map(({ key }) => versionKey(key)) : [])];
   // The guard is read first, so it changes if any of the others does.
   const guard = keys.length === 0 ? undefined : await directory.get('guard');
   const found = await getMany(directory, keys);
   const stored = new Map(keys.map((key, at) => [key, found[at]]));
   const admission = admit(append, {
-    isVersioned: kind === undefined ? undefined : isVersioned,
+    isVersioned: kind.isVersioned,
     hasId: (id) => stored.get(`id/${id}`) !== undefined,
     versionOf: (key) => Number(stored.get(versionKey(key))?.value ?? 0),
   });
@@ -56,26 +69,24 @@ export async function tryAppend(
     const message = 'Quorate: one append() can store about 1.3 MB, including 150 bytes for each event: split it';
     throw new EngineError('refused', message, { reason: 'too-large' });
   }
-  const conditions: Compare[] = [directory.isAt(marker, 0)];
+  const conditions: Compare[] = [directory.isAt(marker, 0), directory.isAt('kind', kind.revision)];
   const also = [directory.put(marker, ''), directory.put('wake', '')];
   if (keys.length > CONDITIONS_MAX || (keys.length > 8 && changes!.length > CHANGES_BESIDE_CONDITIONS))
     conditions.push(directory.isAt('guard', guard?.revision ?? 0));
   else for (const [key, entry] of stored) conditions.push(directory.isAt(key, entry?.revision ?? 0));
   if (keys.length > 0) also.push(directory.put('guard', ''));
-  if (kind === undefined) {
-    conditions.push(directory.isAt('kind', 0));
-    also.push(directory.put('kind', isVersioned ? 'versioned' : 'plain'));
-  }
+  if (kind.revision === 0) also.push(directory.put('kind', isVersioned ? 'versioned' : 'plain'), listing);
   return (await directory.commit(conditions, changes!, also)) ? undefined : unlessStored('conflict' as const);
 }
 
-/** Returns undefined if the stream has no events. Those of an earlier release have no `kind`. */
-async function kindOf(directory: Directory): Promise<string | undefined> {
-  const kind = (await directory.get('kind'))?.value;
-  if (kind !== undefined) return kind;
+export async function kindOf(directory: Directory): Promise<Kind> {
+  const kind = await directory.get('kind');
+  if (kind !== undefined) return { isVersioned: kind.value === 'versioned', revision: kind.revision };
   const tail = await directory.get('tail');
-  if (tail === undefined || (JSON.parse(tail.value) as StoredTail).head === 0) return undefined;
-  return (await directory.get('kind'))?.value ?? 'plain';
+  if (tail === undefined || (JSON.parse(tail.value) as StoredTail).head === 0)
+    return { isVersioned: undefined, revision: 0 };
+  const late = await directory.get('kind');
+  return { isVersioned: late?.value === 'versioned', revision: late?.revision ?? 0 };
 }
 
 function writesOf(

@@ -12,7 +12,7 @@
  * - `record/<set>/<slot>`: `<version> <value>`.
  * - `wake`: written when consumers should look again.
  *
- * Reminders are at `<prefix>/stream/due/<time>/<name>`.
+ * Reminders are at `<prefix>/stream/due/<time>/<name>`, and the list of streams at `<prefix>/stream/names/<name>`.
  */
 import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
 import { hex } from '../../queue-model/job.ts';

@@ -28,7 +28,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { emptyTail, fitting, numbersOf } from '../../support/stream-log.ts';
 import type { Compare, QuorateClient } from '../client.ts';
 import { change, Directory, inRequests } from '../queues/directory.ts';
-import { sequence, tryAppend } from './appends.ts';
+import { type Kind, kindOf, sequence, tryAppend } from './appends.ts';
 import {
   bodyKey,
   type Entry,
@@ -41,6 +41,7 @@ import {
   setPrefix,
   versionKey,
 } from './layout.ts';
+import { StreamNames } from './names.ts';
 
 const CONFLICTS_MAX = 30;
 /** An entry can have headers of many kilobytes, so a page of them is fetched in parts. */
@@ -58,13 +59,17 @@ export class QuorateStreams implements StreamStore {
   readonly #client: QuorateClient;
   readonly #root: string;
   readonly #reminders: Directory;
+  readonly #names: StreamNames;
   readonly #appendCounts = new LruMap<number>(1000);
+  /** Of the streams that were unversioned at their latest append. Each write checks that it still holds. */
+  readonly #plainKinds = new LruMap<Kind>(1000);
 
   constructor(env: EngineEnv, client: QuorateClient, prefix: string) {
     this.#env = env;
     this.#client = client;
     this.#root = `${prefix}/stream/${FORMAT}/`;
     this.#reminders = new Directory(client, `${prefix}/stream/due/`);
+    this.#names = new StreamNames(client, prefix);
   }
 
   #directory(stream: string): Directory {
@@ -74,14 +79,21 @@ export class QuorateStreams implements StreamStore {
   async create(stream: string, partitions: number): Promise<void> {
     const directory = this.#directory(stream);
     const tail: StoredTail = { ...emptyTail(partitions), hasKeys: true };
-    await directory.commit([directory.isAt('tail', 0)], [], [directory.put('tail', JSON.stringify(tail))]);
+    // While there are no streams, this is quick.
+    await this.#names.complete();
+    const writes = [directory.put('tail', JSON.stringify(tail)), this.#names.add(stream)];
+    await directory.commit([directory.isAt('tail', 0)], [], writes);
   }
 
   async append(stream: string, append: StreamAppend): Promise<StreamRefusal | undefined> {
     const directory = this.#directory(stream);
     let conflict: EngineError | undefined;
     const attempt = async (): Promise<StreamRefusal | undefined> => {
-      const result = await tryAppend(directory, append, this.#env.clock.wall());
+      const known = append.isVersioned === false && conflict === undefined ? this.#plainKinds.get(stream) : undefined;
+      const kind = known ?? (await kindOf(directory));
+      if (kind.isVersioned === false && kind.revision > 0) this.#plainKinds.set(stream, kind);
+      else this.#plainKinds.delete(stream);
+      const result = await tryAppend(directory, append, kind, this.#names.add(stream), this.#env.clock.wall());
       if (result !== 'conflict') return result;
       const message = `Quorate: too many processes are appending to the same keys of stream ${stream}`;
       conflict ??= new EngineError('unavailable', message, { reason: 'overloaded', outcome: 'not-applied' });
@@ -258,21 +270,11 @@ export class QuorateStreams implements StreamStore {
     if ((await directory.scan('new/', { limit: 0 })).count > 0) return false;
     const conditions = [guard, directory.isAt('tail', tail.revision), directory.isAt('wake', wake?.revision ?? 0)];
     const deletions = ['tail', 'kind', 'guard', 'wake', 'indexed', HEADER_KEY].map((key) => directory.delete(key));
-    return (await directory.commit(conditions, [], deletions)) !== undefined;
+    return (await directory.commit(conditions, [], [...deletions, this.#names.delete(stream)])) !== undefined;
   }
 
-  /** Jumps from one name to the next. */
-  async names(): Promise<readonly string[]> {
-    const root = new Directory(this.#client, this.#root);
-    const names: string[] = [];
-    for (let from = ''; ; ) {
-      const [first] = (await root.scan('', { limit: 1, from })).entries;
-      if (first === undefined) return names;
-      const name = first.key.slice(0, first.key.indexOf('/'));
-      names.push(decodeURIComponent(name));
-      // This digit follows the slash.
-      from = `${name}0`;
-    }
+  names(): Promise<readonly string[]> {
+    return this.#names.list();
   }
 
   async remind(stream: string, atMs: number): Promise<void> {

@@ -7,7 +7,7 @@
  * - `events:<n>`: a hash of 256 positions. Each maps to `<partition> <offset> <time> <version> <append> <unique> <id>
  *   <key>`, the headers and the body, separated by NUL, which keys and JSON text never contain. `<append>` is the id of
  *   the append that it is the first of, or `-`. The body of a large event is in the field `b<position>`.
- * - `part:<partition>:<n>`: a string with the positions of 1,024 offsets, each of 12 hexadecimal digits.
+ * - `part:<partition>:<n>`: a string with the positions of 1,024 offsets, each padded with spaces to 16 bytes.
  * - `key:<key>`: a list of the key's latest positions. A full one is renamed to `key<last position>:<key>`, and that
  *   position is added to the sorted set `keys:<key>`.
  * - `version:<key>`, `id:<id>`: the version of a key, and the mark of a unique event.
@@ -30,7 +30,7 @@ export const OUTDATED = 'outdated';
 export const streamScript = (body: string): Script =>
   scriptOf(`
 local TAIL, OLD_EVENTS, OLD_ORDER, OLD_APPENDS, RECORDS = unpack(KEYS)
-local BASE, BUCKET, PART, WIDTH, LIST_MAX, SMALL = string.sub(TAIL, 1, -5), 256, 1024, 12, 1024, 4096
+local BASE, BUCKET, PART, WIDTH, LIST_MAX, SMALL = string.sub(TAIL, 1, -5), 256, 1024, 16, 1024, 4096
 local format, floor, call = string.format, math.floor, redis.call
 local function nowMs()
   local time = call('time')
@@ -44,15 +44,20 @@ local function bucketKey(position) return format('%sevents:%d', BASE, floor(posi
 local function partKey(partition, index) return format('%spart:%d:%d', BASE, partition, index) end
 -- Without a brace in the text, the key cannot be one of another stream.
 local ESCAPES = {['%'] = '%25', ['}'] = '%7D'}
-local function named(kind, text) return BASE .. kind .. ':' .. string.gsub(text, '[%%}]', ESCAPES) end
+local function named(kind, text)
+  return BASE .. kind .. ':' .. (string.find(text, '[%%}]') and string.gsub(text, '[%%}]', ESCAPES) or text)
+end
 local function hasHeader(version) return string.match(call('hget', RECORDS, '0 header') or '0', '^%d+') == version end
 ${body}`);
 
-/** Defines `add`, which takes events in the order of their positions, and `flush`, which stores them. */
+/**
+ * Defines `add`, which takes events in the order of their positions, and `flush`, which stores them. `fields` is the
+ * text between the offset and `<unique>`.
+ */
 export const WRITER: string = `
-local buckets, parts, keys = {}, {}, {}
+local buckets, parts, firsts, keys, padding = {}, {}, {}, {}, ''
 local function add(position, partition, offset, fields, text, key)
-  local index, field = floor(position / BUCKET), format('%d', position)
+  local index, field = position - position % BUCKET, format('%d', position)
   local bucket = buckets[index] or {}
   buckets[index] = bucket
   local n = #bucket
@@ -61,19 +66,20 @@ local function add(position, partition, offset, fields, text, key)
     bucket[n + 1], bucket[n + 2] = 'b' .. field, string.sub(text, headerEnd + 1)
     text, n = string.sub(text, 1, headerEnd), n + 2
   end
-  bucket[n + 1], bucket[n + 2] = field, fields .. text
-  local part, list = parts[partition] or {first = offset - 1}, keys[key] or {}
-  parts[partition], keys[key] = part, list
-  part[#part + 1], list[#list + 1] = format('%012x', position), field
+  bucket[n + 1], bucket[n + 2] = field, format('%d %d', partition, offset) .. fields .. text
+  if #field + #padding ~= WIDTH then padding = string.rep(' ', WIDTH - #field) end
+  local part, list = parts[partition], keys[key]
+  if part then part[#part + 1] = field .. padding else parts[partition], firsts[partition] = {field .. padding}, offset - 1 end
+  if list then list[#list + 1] = field else keys[key] = {field} end
 end
 local function flush()
-  for index, bucket in pairs(buckets) do call('hset', bucketKey(index * BUCKET), unpack(bucket)) end
+  for index, bucket in pairs(buckets) do call('hset', bucketKey(index), unpack(bucket)) end
   for partition, part in pairs(parts) do
     local done = 0
     while done < #part do
-      local at = part.first + done
+      local at = firsts[partition] + done
       local last = math.min(#part, done + PART - at % PART)
-      call('setrange', partKey(partition, floor(at / PART)), at % PART * WIDTH, table.concat(part, '', done + 1, last))
+      call('setrange', partKey(partition, floor(at / PART)), format('%d', at % PART * WIDTH), table.concat(part, '', done + 1, last))
       done = last
     end
   end
@@ -92,39 +98,46 @@ end`;
 /** Defines `read`, which appends the position and the value of each event to `reply`, and returns their size. */
 export const READER: string = `
 local function addPositions(positions, partition, after, limit)
+  local n = #positions
   if partition == '' then
-    for position = after + 1, after + limit do positions[#positions + 1] = position end
+    for i = 1, limit do positions[n + i] = format('%d', after + i) end
     return
   end
   for index = floor(after / PART), floor((after + limit - 1) / PART) do
     local from, to = math.max(0, after - index * PART), math.min(PART, after + limit - index * PART)
     local text = call('getrange', partKey(tonumber(partition), index), from * WIDTH, to * WIDTH - 1)
-    for digits in string.gmatch(text, string.rep('%x', WIDTH)) do
-      positions[#positions + 1] = tonumber(string.sub(digits, 1, 6), 16) * 16777216 + tonumber(string.sub(digits, 7), 16)
+    for digits in string.gmatch(text, '%d+') do
+      n = n + 1
+      positions[n] = digits
     end
   end
 end
 local function read(reply, positions, sizeMax)
-  local size, from = 0, 1
-  while from <= #positions do
+  local size, from, n, byte = 0, 1, #reply, string.byte
+  while positions[from] do
     -- It fetches a few at a time, so that little is loaded in vain.
-    local index, fields = floor(positions[from] / BUCKET), {}
-    while #fields < 64 and positions[from] and floor(positions[from] / BUCKET) == index do
-      fields[#fields + 1], from = format('%d', positions[from]), from + 1
+    local low, to = positions[from] - positions[from] % BUCKET, from
+    while to - from < 63 and positions[to + 1] do
+      local distance = positions[to + 1] - low
+      if distance < 0 or distance >= BUCKET then break end
+      to = to + 1
     end
-    local bucket = bucketKey(index * BUCKET)
-    for i, value in ipairs(call('hmget', bucket, unpack(fields))) do
+    local bucket = bucketKey(low)
+    local values = call('hmget', bucket, unpack(positions, from, to))
+    for i = from, to do
+      local value = values[i - from + 1]
       if value then
-        local headerEnd = string.find(value, '\\0', string.find(value, '\\0', 1, true) + 1, true)
-        local isLarge = sizeMax > 0 and headerEnd == #value
-        local bodySize = isLarge and call('hstrlen', bucket, 'b' .. fields[i]) or #value - headerEnd
-        if sizeMax == 0 then value = string.sub(value, 1, headerEnd)
-        elseif size > 0 and size + bodySize > sizeMax then return size
-        elseif isLarge then value = value .. call('hget', bucket, 'b' .. fields[i]) end
-        local n = #reply
-        reply[n + 1], reply[n + 2], size = fields[i], value, size + bodySize
+        if sizeMax == 0 then value = string.match(value, '^%Z*%z%Z*%z')
+        else
+          local body = byte(value, -1) == 0 and 'b' .. positions[i]
+          size = size + (body and call('hstrlen', bucket, body) or #value)
+          if n > 0 and size > sizeMax then return size end
+          if body then value = value .. call('hget', bucket, body) end
+        end
+        reply[n + 1], reply[n + 2], n = positions[i], value, n + 2
       end
     end
+    from = to + 1
   end
   return size
 end`;

@@ -11,7 +11,8 @@ export const CREATE: Script = streamScript(`return call('hsetnx', TAIL, 'offsets
 /**
  * ARGV: the wake-up channel, the stream, the append's id, the id that it follows, the partition count, whether it is
  * versioned, the expected version, and each event's hash and text. Returns `stored`, `created`, a refusal, or the
- * version that conflicts. It reads everything before it writes, so a full server refuses it whole.
+ * version that conflicts. It reads everything before it writes, so a full server refuses it whole. Its wake-up has the
+ * partition and offset of its last event.
  */
 export const APPEND: Script = streamScript(`${UNLESS_OUTDATED}${WRITER}
 local id, follows, expected = ARGV[3], ARGV[4], tonumber(ARGV[7])
@@ -24,10 +25,11 @@ if not head then isVersioned = ARGV[6] == '1'
 elseif ARGV[6] == '1' and not isVersioned then return 'unversioned' end
 head, time = tonumber(head) or 0, format('%d', math.max(tonumber(time) or 0, nowMs()))
 local offsets, marker, versions, ids = cjson.decode(stored or zeros(tonumber(ARGV[5]))), id, {}, {}
-local first = head + 1
+local first, count, partition, fields = head + 1, #offsets, nil, nil
 for i = 8, #ARGV, 2 do
-  local unique, eventId, key = string.match(ARGV[i + 1], '^(.) (%S+) (%Z*)')
-  if unique == '-' or call('exists', named('id', eventId)) == 0 then
+  local text = ARGV[i + 1]
+  local key, eventId = string.match(text, '^. [^ ]+ (%Z*)'), string.match(text, '^u (%S+)')
+  if not eventId or call('exists', named('id', eventId)) == 0 then
     local version = 0
     if isVersioned then
       version = versions[key] or tonumber(call('get', named('version', key))) or 0
@@ -35,12 +37,12 @@ for i = 8, #ARGV, 2 do
       version = version + 1
       versions[key] = version
     end
-    if unique ~= '-' then ids[#ids + 1] = eventId end
-    local partition = tonumber(ARGV[i]) % #offsets
+    if eventId then ids[#ids + 1] = eventId end
+    if isVersioned or head <= first then fields, marker = format(' %s %d %s ', time, version, marker), '-' end
+    partition = ARGV[i] % count
     local offset = offsets[partition + 1] + 1
     head, offsets[partition + 1] = head + 1, offset
-    add(head, partition, offset, format('%d %d %s %d %s ', partition, offset, time, version, marker), ARGV[i + 1], key)
-    marker = '-'
+    add(head, partition, offset, fields, text, key)
   end
 end
 if head < first then return 'stored' end
@@ -51,7 +53,7 @@ if id ~= '-' then call('set', named('producer', producer), number) end
 if isVersioned and first == 1 then call('hset', TAIL, 'versioned', '1') end
 call('hset', TAIL, 'head', format('%d', head), 'time', time, 'offsets', cjson.encode(offsets))
 -- If this user may not publish, consumers poll.
-redis.pcall('publish', ARGV[1], ARGV[2])
+redis.pcall('publish', ARGV[1], ARGV[2] .. '\\0' .. format('%d %d', partition, offsets[partition + 1]))
 return stored and 'stored' or 'created'`);
 
 /** Moves the oldest events of format 1, as many as take a few milliseconds. Returns 1 if more are left. */
@@ -62,7 +64,7 @@ for position = head - call('hlen', OLD_ORDER) + 1, head do
   local entry = call('hget', OLD_ORDER, format('%d', position))
   local field, partition, offset, appendId = string.match(entry, '^((%d+) (%d+)) ?(.*)$')
   local time, text = string.match(call('hget', OLD_EVENTS, field), '^%d+ (%d+) (.*)$')
-  add(position, tonumber(partition), tonumber(offset), field .. ' ' .. time .. ' 0 - ', '- ' .. text, string.match(text, '^%S+ (%Z*)'))
+  add(position, tonumber(partition), tonumber(offset), ' ' .. time .. ' 0 - ', '- ' .. text, string.match(text, '^%S+ (%Z*)'))
   moved[#moved + 1], size = {format('%d', position), field, appendId}, size + #text
   if #moved == ${STREAM_PAGE_MAX} or size > ${STREAM_READ_MAX_BYTES} then break end
 end
@@ -74,28 +76,31 @@ for _, each in ipairs(moved) do
 end
 return call('exists', OLD_ORDER)`);
 
-/**
- * ARGV: the selections as JSON. Returns one text with the time, the head, the offsets, whether the stream is versioned,
- * and the field and value of each record.
- */
-export const LOAD: Script = streamScript(`${UNLESS_OUTDATED}
-local head, offsets, isVersioned = unpack(call('hmget', TAIL, 'head', 'offsets', 'versioned'))
-local reply = {format('%d', nowMs()), head or '0', offsets or '[]', isVersioned or '0'}
-for _, wanted in ipairs(cjson.decode(ARGV[1])) do
-  local fields, known = {}, format('%d ', wanted.known or 0)
-  if wanted.slots then
-    for i, slot in ipairs(wanted.slots) do fields[i] = format('%d ', slot) .. wanted.set end
-  else
-    for slot = 0, #cjson.decode(offsets or '[]') do fields[slot + 1] = format('%d ', slot) .. wanted.set end
-  end
-  for i, value in ipairs(#fields > 0 and call('hmget', RECORDS, unpack(fields)) or {}) do
-    if value then
-      reply[#reply + 1] = fields[i]
-      reply[#reply + 1] = string.sub(value, 1, #known) == known and known or value
+/** Defines `load`, which returns one text with the time, the counters, and the field and value of each record. */
+const LOADER = `
+local function load(selections)
+  local head, offsets, isVersioned = unpack(call('hmget', TAIL, 'head', 'offsets', 'versioned'))
+  local reply = {format('%d', nowMs()), head or '0', offsets or '[]', isVersioned or '0'}
+  for _, wanted in ipairs(cjson.decode(selections)) do
+    local fields, known = {}, format('%d ', wanted.known or 0)
+    if wanted.slots then
+      for i, slot in ipairs(wanted.slots) do fields[i] = format('%d ', slot) .. wanted.set end
+    else
+      for slot = 0, #cjson.decode(offsets or '[]') do fields[slot + 1] = format('%d ', slot) .. wanted.set end
+    end
+    for i, value in ipairs(#fields > 0 and call('hmget', RECORDS, unpack(fields)) or {}) do
+      if value then
+        reply[#reply + 1] = fields[i]
+        reply[#reply + 1] = string.sub(value, 1, #known) == known and known or value
+      end
     end
   end
-end
-return table.concat(reply, '\\0')`);
+  return table.concat(reply, '\\0')
+end`;
+
+/** ARGV: the selections as JSON. */
+export const LOAD: Script = streamScript(`${UNLESS_OUTDATED}${LOADER}
+return load(ARGV[1])`);
 
 /** ARGV: `sizeMax`, and each range's partition or nothing, `after` and `limit`. Returns one text. */
 export const READ: Script = streamScript(`${UNLESS_OUTDATED}${READER}
@@ -122,14 +127,15 @@ end
 return table.concat(found, ',')`);
 
 /**
- * ARGV: the wake-up channel or nothing, the stream, and each write's field, expected version, text, and range to read.
- * Returns a list with 0, 1 or the text of the events for each write.
+ * ARGV: the wake-up channel or nothing, the stream, the header's version or nothing, the selections, and each write's
+ * field, expected version, text, and range to read. Returns a list with 0, 1 or the text of the events for each write,
+ * and then the text of `load`.
  */
-export const SWAP: Script = streamScript(`${READER}
+export const EXCHANGE: Script = streamScript(`${READER}${LOADER}
 allowWhenFull()
-local results, size = {}, 0
-for i = 3, #ARGV, 4 do
-  local isExpected = string.match(call('hget', RECORDS, ARGV[i]) or '0', '^%d+') == ARGV[i + 1]
+local results, size, mayWrite = {}, 0, ARGV[3] == '' or hasHeader(ARGV[3])
+for i = 5, #ARGV, 4 do
+  local isExpected = mayWrite and string.match(call('hget', RECORDS, ARGV[i]) or '0', '^%d+') == ARGV[i + 1]
   if isExpected and ARGV[i + 2] == '' then call('hdel', RECORDS, ARGV[i])
   elseif isExpected then call('hset', RECORDS, ARGV[i], ARGV[i + 2]) end
   local reply = {}
@@ -141,6 +147,7 @@ for i = 3, #ARGV, 4 do
   results[#results + 1] = #reply > 0 and table.concat(reply, '\\0') or isExpected and '1' or '0'
 end
 if ARGV[1] ~= '' then redis.pcall('publish', ARGV[1], ARGV[2]) end
+results[#results + 1] = load(ARGV[4])
 return results`);
 
 /** ARGV: the last position, and the header's version. */

@@ -2,7 +2,9 @@
 import type {
   StoredStreamEvent,
   StreamAppend,
+  StreamExchange,
   StreamKeySearch,
+  StreamNews,
   StreamRange,
   StreamRecord,
   StreamRefusal,
@@ -11,6 +13,7 @@ import type {
   StreamState,
   StreamStore,
   StreamWrite,
+  StreamWriteResult,
 } from '../../../ports/stream-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
@@ -47,6 +50,24 @@ function eventsOf(text: string): StoredStreamEvent[] {
     });
   }
   return events;
+}
+
+function stateOf(reply: string): StreamState {
+  const [nowMs, head, offsets, isVersioned, ...rest] = reply.split('\0');
+  const records: StreamRecord[] = [];
+  for (let at = 0; at < rest.length; at += 2) {
+    const [slot, set] = splitNumber(rest[at]!);
+    const [version, value] = splitNumber(rest[at + 1]!);
+    records.push({ set, slot, version, value });
+  }
+  return {
+    nowMs: Number(nowMs),
+    head: Number(head),
+    offsets: JSON.parse(offsets!),
+    isVersioned: isVersioned === '1',
+    hasUnsequenced: false,
+    records,
+  };
 }
 
 const rangeArguments = ({ partition, after, limit }: StreamRange): string[] =>
@@ -111,22 +132,7 @@ export class RedisStreams implements StreamStore {
   }
 
   async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
-    const reply = await this.#call(scripts.LOAD, stream, [JSON.stringify(selections)]);
-    const [nowMs, head, offsets, isVersioned, ...rest] = reply.split('\0');
-    const records: StreamRecord[] = [];
-    for (let at = 0; at < rest.length; at += 2) {
-      const [slot, set] = splitNumber(rest[at]!);
-      const [version, value] = splitNumber(rest[at + 1]!);
-      records.push({ set, slot, version, value });
-    }
-    return {
-      nowMs: Number(nowMs),
-      head: Number(head),
-      offsets: JSON.parse(offsets!),
-      isVersioned: isVersioned === '1',
-      hasUnsequenced: false,
-      records,
-    };
+    return stateOf(await this.#call(scripts.LOAD, stream, [JSON.stringify(selections)]));
   }
 
   async read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
@@ -138,19 +144,25 @@ export class RedisStreams implements StreamStore {
     return JSON.parse(`[${await this.#call(scripts.FIND, stream, args)}]`);
   }
 
-  async swap(
+  async swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
+    return (await this.exchange(stream, { writes, wakes, selections: [] })).results.map(Boolean);
+  }
+
+  async exchange(
     stream: string,
-    writes: readonly StreamWrite[],
-    wakes: boolean,
-  ): Promise<readonly (boolean | readonly StoredStreamEvent[])[]> {
-    const args = [wakes ? this.#channel : '', stream];
+    { headerVersion, writes, wakes, selections }: Omit<StreamExchange, 'headerVersion'> & { headerVersion?: number },
+  ): Promise<{ results: StreamWriteResult[]; state: StreamState }> {
+    const args = [wakes ? this.#channel : '', stream, String(headerVersion ?? ''), JSON.stringify(selections)];
     for (const { set, slot, expected, version, value, thenRead } of writes) {
       args.push(`${slot} ${set}`, String(expected), value === undefined ? '' : `${version} ${value}`);
       args.push(thenRead === undefined ? '' : rangeArguments(thenRead).join(' '));
     }
-    const results = (await this.#run(scripts.SWAP, streamKeys(this.#prefix, stream), args)) as unknown[];
+    const texts = ((await this.#run(scripts.EXCHANGE, streamKeys(this.#prefix, stream), args)) as unknown[]).map(
+      String,
+    );
     if (wakes) this.#local.notify(stream);
-    return results.map(String).map((text) => (text.length === 1 ? text === '1' : eventsOf(text)));
+    const state = stateOf(texts.pop()!);
+    return { results: texts.map((text) => (text.length === 1 ? text === '1' : eventsOf(text))), state };
   }
 
   async trim(stream: string, through: number, headerVersion: number): Promise<void> {
@@ -182,12 +194,15 @@ export class RedisStreams implements StreamStore {
     return { nowMs: Number(nowMs), earliest: members.map(splitNumber).map(([atMs, stream]) => ({ stream, atMs })) };
   }
 
-  async *wakeups(stream: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  async *wakeups(stream: string, signal: AbortSignal): AsyncGenerator<StreamNews | undefined, void> {
     if (this.#subscriber === undefined) return yield* this.#local.listen(stream, signal);
     this.#subscription ??= turnsOn(this.#subscriber, this.#channel);
     await this.#subscription.start();
     // Events may have been appended before the subscription.
-    yield;
-    yield* this.#subscription.of(stream, signal);
+    yield undefined;
+    for await (const detail of this.#subscription.detailsOf(stream, signal)) {
+      const [partition, offset] = detail?.split(' ') ?? [];
+      yield offset === undefined ? undefined : { partition: Number(partition), offset: Number(offset) };
+    }
   }
 }

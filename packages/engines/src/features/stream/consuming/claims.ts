@@ -1,6 +1,6 @@
 /** Decides which partitions a consumer claims. These functions are pure. */
 import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
-import type { Cursor, Request, Versioned } from '../storage/records.ts';
+import type { Cursor, Versioned } from '../storage/records.ts';
 
 /** A partition with events that its group has not handled. */
 export type Candidate = Versioned<Cursor>;
@@ -14,13 +14,22 @@ export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consu
   return claim === undefined || claim.consumer === consumer ? retryAtMs : claim.untilMs;
 }
 
-/** Under a steady load, a partition without a full batch collects events for this long between two batches. */
-const GATHER_MS = 10;
+/**
+ * Under a steady load, a partition without a full batch is served once in each period of this length. The periods of
+ * all partitions coincide, so that they share their requests.
+ */
+const GATHER_MS = 20;
 
 /** How much longer a partition with `backlog` events should collect more. A clock that went back ends that. */
 export function gatheringMs({ servedAtMs = 0 }: Cursor, backlog: number, sizeMax: number, nowMs: number): number {
-  return backlog >= sizeMax || nowMs < servedAtMs ? 0 : Math.max(0, servedAtMs + GATHER_MS - nowMs);
+  return backlog >= sizeMax || nowMs < servedAtMs
+    ? 0
+    : Math.max(0, servedAtMs - (servedAtMs % GATHER_MS) + GATHER_MS - nowMs);
 }
+
+/** Whether a single event is waiting. It is not held back, because its producer may be waiting for its effect. */
+export const isLone = (candidates: readonly Candidate[], offsets: readonly number[]): boolean =>
+  candidates.length === 1 && offsets[candidates[0]!.slot] === candidates[0]!.value.offset + 1;
 
 /** The least recently served partition comes first. */
 export const inTurn = (candidates: readonly Candidate[]): Candidate[] =>
@@ -47,16 +56,3 @@ export function claimed(cursor: Cursor, { consumer, nowMs, ttlMs, through }: Cla
     singleThrough: cursor.singleThrough ?? (crashes >= SUSPECT_CRASHES ? through : undefined),
   };
 }
-
-/** Whether another consumer holds at least two partitions more than `held`. One could then move without harm. */
-export function isOutnumbered(candidates: readonly Candidate[], consumer: string, held: number): boolean {
-  const counts = new Map<string, number>();
-  for (const { value } of candidates)
-    if (value.claim !== undefined && value.claim.consumer !== consumer)
-      counts.set(value.claim.consumer, (counts.get(value.claim.consumer) ?? 0) + 1);
-  return Math.max(0, ...counts.values()) >= held + 2;
-}
-
-/** Whether a consumer that could hold `count` partitions must leave one of them to the author of `request`. */
-export const mustShare = (request: Request | undefined, consumer: string, count: number, nowMs: number): boolean =>
-  request !== undefined && request.consumer !== consumer && request.untilMs > nowMs && count >= request.held + 2;

@@ -1,12 +1,17 @@
 /**
  * The loop of one consumer. In each round it loads some of the group's cursors, and with one request stores the
  * outcomes of its finished batches and claims the next ones. A claim lasts for one batch, so groups have no membership
- * to rebalance.
+ * to rebalance. If the store can load with that request, the next round plans from its response.
  */
 import { after, WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
 import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
-import { STREAM_HEADER, type StoredStreamEvent, type StreamWrite } from '../../../ports/stream-store.ts';
+import {
+  STREAM_HEADER,
+  type StreamNews,
+  type StreamWrite,
+  type StreamWriteResult,
+} from '../../../ports/stream-store.ts';
 import { PendingSet } from '../../../runtime/async/pending-set.ts';
 import { backoff } from '../../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
@@ -33,8 +38,10 @@ import {
 import { removalsOf } from '../storage/removal.ts';
 import { Batch, type ConsumerConfig, rangeOf } from './batch.ts';
 import { CatchUp } from './catch-up.ts';
-import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isOutnumbered, mustShare } from './claims.ts';
+import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isLone } from './claims.ts';
 import { KnownCursors } from './known-cursors.ts';
+import { LatestSnapshot, type View } from './latest-snapshot.ts';
+import { mustShare, requestWrites } from './sharing.ts';
 
 /** A running consumer, from {@link Stream.consume} or {@link Stream.consumeBatches}. */
 export interface StreamConsumer extends AsyncDisposable {
@@ -91,6 +98,7 @@ export class Consumer<Tx> implements StreamConsumer {
   readonly #draining = new AbortController();
   readonly #done: Promise<void>;
   readonly #cursors: KnownCursors;
+  readonly #latest = new LatestSnapshot();
   /** As of the latest round. Undefined until the consumer has joined it. */
   #group: Group | undefined;
   #catchUp: CatchUp<Tx> | undefined;
@@ -129,7 +137,7 @@ export class Consumer<Tx> implements StreamConsumer {
     if (context.shutdown.phase !== 'open') this.#draining.abort();
     const stopped = new AbortController();
     const { signal } = stopped;
-    const open = (): AsyncIterable<void> | undefined => store.wakeups?.(name, signal);
+    const open = (): AsyncIterable<StreamNews | void> | undefined => store.wakeups?.(name, signal);
     void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
     this.#done = this.#loop().finally(() => {
       for (const batch of this.#batches.values()) batch.abandon();
@@ -193,7 +201,8 @@ export class Consumer<Tx> implements StreamConsumer {
     return this.#isWorking ? this.#config.settings.concurrentMax - this.#running : 0;
   }
 
-  readonly #onWakeup = (): void => {
+  readonly #onWakeup = (news?: StreamNews | void): void => {
+    if (news) this.#latest.add(news);
     this.#expectsEvents = true;
     this.#roundAt = Math.min(this.#roundAt, this.#gathersUntil);
     this.#pause.wake();
@@ -257,42 +266,79 @@ export class Consumer<Tx> implements StreamConsumer {
   async #round(): Promise<void> {
     const { log, group: name, settings } = this.#config;
     const cursors = this.#cursors;
-    const sequences = this.#expectsEvents && this.#isWorking;
+    const isWoken = this.#expectsEvents && this.#isWorking;
+    const isAnswered = this.#latest.isNew && !isWoken;
     // A wake-up that arrives during the round moves these forward again.
     this.#roundAt = Number.POSITIVE_INFINITY;
     this.#expectsEvents = false;
+    this.#latest.isNew = false;
     this.#watch?.[Symbol.dispose]();
-    if (sequences) await log.sequence();
-    const sentAt = this.#now;
+    if (isWoken) await log.sequence();
+    // The transaction of a batch changes its cursor.
+    const mustLoad = cursors.isInDoubt || [...this.#batches.values()].some((batch) => !batch.isAtLeastOnce);
+    const estimate = mustLoad ? undefined : this.#latest.estimate(log.name, this.#now, settings.ttlMs);
     const slots = cursors.choose(this.#batches.keys(), this.#room, log.nowMs);
-    const snapshot = await log.load(cursors.selections(slots));
-    const { hasUnsequenced, offsets } = snapshot.state;
-    if (hasUnsequenced && this.#isWorking) this.#onWakeup();
-    const group = snapshot.group(name);
-    if (group === undefined) return this.#onMissing(this.#group!);
-    this.#group = group;
-    if (!cursors.update(snapshot, group, slots)) return this.#onDue();
+    if (estimate !== undefined) {
+      cursors.age();
+      if (await this.#act(estimate, slots)) return;
+      if (isAnswered || this.#gathersUntil > this.#now) return this.#rest(estimate);
+    }
+    const sentAt = this.#now;
+    const view = { snapshot: await log.load(cursors.selections(slots)), sentAt };
+    if (view.snapshot.group(name) === undefined) return this.#onMissing(this.#group!);
+    if (this.#learn(view, slots) && !(await this.#act(view, slots))) this.#rest(view);
+  }
 
-    const { changes, others, wakes } = this.#plan(snapshot, group);
+  /** Returns false, and starts a round that loads everything, if the group or the stream has been replaced. */
+  #learn(view: View, slots: readonly number[] | undefined): boolean {
+    const { snapshot } = view;
+    if (snapshot.state.hasUnsequenced && this.#isWorking) this.#onWakeup();
+    const group = snapshot.group(this.#config.group);
+    if (group === undefined || !this.#cursors.update(snapshot, group, slots)) {
+      this.#onDue();
+      return false;
+    }
+    this.#group = group;
+    if (this.#config.log.store.exchange !== undefined) this.#latest.set(view, this.#now);
+    return true;
+  }
+
+  /** Stores outcomes and claims batches. Returns whether that has also loaded what the next round plans from. */
+  async #act(view: View, slots: readonly number[] | undefined): Promise<boolean> {
+    const { log, settings } = this.#config;
+    const { changes, others, wakes } = this.#plan(view.snapshot, this.#group!);
+    if (changes.length + others.length === 0) return false;
     // A claim that stores no outcome need not wait for the disk. If it is lost, its version fences the batch.
-    const writes = changes.map(({ cursor }) => ({
+    const own = changes.map(({ cursor }) => ({
       ...writeOf(log.context.env, cursor, cursor.value),
       mayBeLost: !this.#batches.has(cursor.slot),
-      thenRead: cursor.value.claim && rangeOf(cursor, offsets[cursor.slot]!, settings),
+      thenRead: cursor.value.claim && rangeOf(cursor, Number.POSITIVE_INFINITY, settings),
     }));
-    const results = await log.swap([...writes, ...others], wakes).catch((error: unknown) => {
-      for (const { turn } of changes) turn?.[Symbol.dispose]();
-      throw error;
-    });
+    const sentAt = this.#now;
+    const { results, snapshot } = await log
+      .exchange(view.snapshot.header, [...own, ...others], wakes, this.#cursors.selections(slots))
+      .catch((error: unknown) => {
+        for (const { turn } of changes) turn?.[Symbol.dispose]();
+        throw error;
+      });
+    const { header, state } = snapshot ?? view.snapshot;
     for (const [index, change] of changes.entries()) {
       const result = results[index]!;
-      if (result === false) this.#onConflict(change);
-      else this.#onWritten(change, writes[index]!, result === true ? undefined : result, snapshot.state.nowMs, sentAt);
+      if (result !== false) this.#onWritten(change, own[index]!.version, result, view, state.offsets);
+      else if (header.version === view.snapshot.header.version) this.#onConflict(change);
+      else change.turn?.[Symbol.dispose]();
     }
-    this.#catchUp?.check(snapshot, cursors.all(group));
-    if (this.#catchUp?.result !== undefined) this.drain();
     if (changes.length > 0 && this.#isWorking) this.#keepUp();
-    if (this.#room > 0 && this.#roundAt > this.#now) this.#watchFor(snapshot, sentAt);
+    if (snapshot === undefined) return false;
+    this.#latest.isNew = this.#learn({ snapshot, sentAt }, slots);
+    if (this.#latest.isNew) this.#checkCatchUp(snapshot);
+    this.#startRound();
+    return true;
+  }
+
+  #checkCatchUp(snapshot: Snapshot): void {
+    this.#catchUp?.check(snapshot, this.#cursors.all(this.#group!));
+    if (this.#catchUp?.result !== undefined) this.drain();
   }
 
   /** Joining a removed group again would replay the whole stream, which the operator cannot have meant. */
@@ -323,7 +369,10 @@ export class Consumer<Tx> implements StreamConsumer {
         if (cursor.value.offset < offsets[cursor.slot]! && !group.isPaused) unread.push(cursor);
       } else if (this.#isCurrent(cursor)) this.#warn('has fallen behind keepMaxMs and has missed events: seek or skip');
     }
-    const ready = inTurn(unread.filter((cursor) => this.#isReady(cursor, snapshot)));
+    const free = unread.filter((cursor) => this.#isClaimable(cursor, nowMs));
+    // In process there are no requests to save, and tests with fake timers would have to advance them.
+    const gathers = log.context.backend.isInProcess !== true && !isLone(free, offsets);
+    const ready = inTurn(gathers ? free.filter((cursor) => this.#hasGathered(cursor, snapshot)) : free);
     const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
     const most = Math.min(this.#room, ready.length);
     const shares = most === ready.length && most > 0 && mustShare(request.value, this.#id, this.#running + most, nowMs);
@@ -342,7 +391,13 @@ export class Consumer<Tx> implements StreamConsumer {
     }
     // The consumer that has asked may be gone.
     if (shares) this.#isDue(request.value!.untilMs - nowMs);
-    const others = this.#requestWrites(request, this.#room > claims ? unread : [], this.#running + claims, nowMs);
+    const demand = {
+      consumer: this.#id,
+      held: this.#running + claims,
+      wanted: this.#room > claims ? unread : [],
+      nowMs,
+    };
+    const others = requestWrites(log.context.env, settings, request, demand);
     const wakes = changes.size > claims && ready.length > claims && (shares || !this.#isWorking);
     return { changes: [...changes.values()], others, wakes };
   }
@@ -373,15 +428,14 @@ export class Consumer<Tx> implements StreamConsumer {
     return false;
   }
 
-  #isReady(cursor: Candidate, { state: { nowMs, offsets } }: Snapshot): boolean {
-    const { slot, value } = cursor;
-    const { log, settings } = this.#config;
-    if (!this.#isDue(claimableAtMs(value, this.#id) - nowMs)) return false;
+  #isClaimable(cursor: Candidate, nowMs: number): boolean {
+    if (!this.#isDue(claimableAtMs(cursor.value, this.#id) - nowMs)) return false;
     // A renewal does not change the cursor, so the write of a takeover would not conflict with it.
-    if (value.claim !== undefined && !this.#isCurrent(cursor)) return false;
-    // Such a backend has no requests to save, and tests with fake timers would have to advance them.
-    if (log.context.backend.isInProcess === true) return true;
-    const waitMs = gatheringMs(value, offsets[slot]! - value.offset, settings.sizeMax, nowMs);
+    return cursor.value.claim === undefined || this.#isCurrent(cursor);
+  }
+
+  #hasGathered({ slot, value }: Candidate, { state: { nowMs, offsets } }: Snapshot): boolean {
+    const waitMs = gatheringMs(value, offsets[slot]! - value.offset, this.#config.settings.sizeMax, nowMs);
     if (waitMs > 0 && this.#gathersUntil < this.#now) this.#gathersUntil = this.#now + waitMs;
     return this.#isDue(waitMs);
   }
@@ -392,34 +446,23 @@ export class Consumer<Tx> implements StreamConsumer {
     return inMs <= 0;
   }
 
-  /** A busy consumer claims its partitions again as it releases them, so one that gets none has to ask. */
-  #requestWrites(
-    request: Versioned<Request | undefined>,
-    wanted: readonly Candidate[],
-    held: number,
-    nowMs: number,
-  ): StreamWrite[] {
-    const { log, settings } = this.#config;
-    const current = request.value !== undefined && request.value.untilMs > nowMs ? request.value : undefined;
-    const isOwn = current?.consumer === this.#id;
-    if (!isOutnumbered(wanted, this.#id, held)) return isOwn ? [writeOf(log.context.env, request, undefined)] : [];
-    if (current !== undefined && (isOwn ? current.held === held : current.held <= held)) return [];
-    const untilMs = nowMs + 2 * Math.max(1000, Math.min(settings.pollMs, settings.ttlMs));
-    return [writeOf(log.context.env, request, { consumer: this.#id, held, untilMs })];
-  }
-
+  /** @param offsets The latest that are known. */
   #onWritten(
     { cursor: planned, turn }: Change,
-    { version, thenRead: range }: StreamWrite,
-    events: readonly StoredStreamEvent[] | undefined,
-    nowMs: number,
-    sentAt: Instant,
+    version: number,
+    result: Exclude<StreamWriteResult, false>,
+    { snapshot, sentAt }: View,
+    offsets: readonly number[],
   ): void {
     const cursor = { ...planned, version };
     this.#cursors.set(cursor);
-    if (this.#batches.delete(cursor.slot) || range !== undefined) this.#workedAt = this.#now;
-    if (range === undefined) return;
-    const claim = { cursor, sentAt, nowMs, range, events, notBeforeMs: this.#group!.notBeforeMs, turn };
+    this.#batches.delete(cursor.slot);
+    const range = cursor.value.claim && rangeOf(cursor, offsets[cursor.slot]!, this.#config.settings);
+    // After a wrong wake-up there are no events, and the next round releases the claim.
+    if (range === undefined || range.limit < 1) return turn?.[Symbol.dispose]();
+    const events = result === true ? undefined : result;
+    const { notBeforeMs } = this.#group!;
+    const claim = { cursor, sentAt, nowMs: snapshot.state.nowMs, range, events, notBeforeMs, turn };
     this.#batches.set(cursor.slot, new Batch(this.#config, claim, this.#draining.signal, this.#startRound));
   }
 
@@ -431,7 +474,11 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#roundAt = Number.NEGATIVE_INFINITY;
   }
 
-  #watchFor({ header, state }: Snapshot, since: number): void {
+  /** Ends a round, and waits for changes unless another is due. */
+  #rest({ snapshot, sentAt: since }: View): void {
+    this.#checkCatchUp(snapshot);
+    if (this.#room <= 0 || this.#roundAt <= this.#now) return;
+    const { header, state } = snapshot;
     const { log, group, settings } = this.#config;
     const records = this.#group!.isPaused
       ? { set: STREAM_HEADER, versions: header.version }

@@ -43,6 +43,16 @@ export class KnownCursors {
     return this.#stored.reduce((sum, { version }) => sum + version, 0);
   }
 
+  /** Whether the next round has to load before it plans. */
+  get isInDoubt(): boolean {
+    return this.#scope !== 'likely';
+  }
+
+  /** Starts a round that plans without loading. */
+  age(): void {
+    this.#round += 1;
+  }
+
   /** Makes the next round load more, because what is known may be wrong. */
   doubt(scope: Exclude<Scope, 'likely'>): void {
     if (this.#scope !== 'all') this.#scope = scope;

@@ -6,10 +6,13 @@ import {
   STREAM_READ_MAX_BYTES,
   type StoredStreamEvent,
   type StreamAppend,
+  type StreamExchange,
   type StreamRange,
   type StreamSelection,
+  type StreamState,
   type StreamStore,
   type StreamWrite,
+  type StreamWriteResult,
 } from '../../../ports/stream-store.ts';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
@@ -17,18 +20,21 @@ import type { Context } from '../../../runtime/context.ts';
 import { isOutage } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { hasRetention, PARTITIONS_DEFAULT, type StreamSettings } from '../options.ts';
-import { type Header, Snapshot, writeOf } from './records.ts';
+import { type Header, Snapshot, type Versioned, writeOf } from './records.ts';
 
 /** With their pauses, these take about ten seconds. */
 const CONFLICTS_MAX = 60;
 /** Groups that start together conflict over the header, and each attempt lets one of them in. These need no pause. */
 const CONFLICTS_WITHOUT_PAUSE = 10;
 const CONFLICT: unique symbol = Symbol('conflict');
-/** Another process can delete the stream and start a versioned one. A busy producer loads it more often than this. */
-const UNVERSIONED_MS = 15_000;
 
 /** The name of a set of records, or some of them. */
 export type Wanted = string | StreamSelection;
+
+const withHeader = (wanted: readonly Wanted[], known: Versioned<Header> | undefined): StreamSelection[] => [
+  ...wanted.map((each) => (typeof each === 'string' ? { set: each } : each)),
+  { set: STREAM_HEADER, slots: [0], known: known?.version },
+];
 
 export function streamStoreOf<Tx>({ backend }: Context<Tx>): StreamStore<Tx> {
   if (backend.streams !== undefined) return backend.streams;
@@ -55,10 +61,15 @@ export class Log<Tx> {
   #opening: Promise<void> | undefined;
   #latest: Batcher<undefined, Snapshot> | undefined;
 
-  constructor(context: Context<Tx>, name: string, settings: StreamSettings) {
+  constructor(
+    context: Context<Tx>,
+    name: string,
+    settings: StreamSettings,
+    store: StreamStore<Tx> = streamStoreOf(context),
+  ) {
     this.context = context;
     this.name = name;
-    this.store = streamStoreOf(context);
+    this.store = store;
     this.settings = settings;
   }
 
@@ -75,8 +86,7 @@ export class Log<Tx> {
   /** As {@link StreamAppend.isVersioned} defines it. */
   get isVersioned(): StreamAppend['isVersioned'] {
     if (this.settings.versioned) return true;
-    const isRecent = this.context.env.clock.monotonic() - this.#loadedAt < UNVERSIONED_MS;
-    return isRecent && this.#last?.isVersioned === false ? false : undefined;
+    return this.#last?.isVersioned === false ? false : undefined;
   }
 
   /** Whether appends lock their keys. */
@@ -135,9 +145,24 @@ export class Log<Tx> {
   /** Loads the counters, the header and the wanted records. The stream need not exist. */
   async load(wanted: readonly Wanted[] = []): Promise<Snapshot> {
     const known = this.#last?.header;
-    const selections = wanted.map((each) => (typeof each === 'string' ? { set: each } : each));
-    selections.push({ set: STREAM_HEADER, slots: [0], known: known?.version });
-    const snapshot = new Snapshot(this.name, await this.request((store) => store.load(this.name, selections)), known);
+    return this.#snapshotOf(await this.request((store) => store.load(this.name, withHeader(wanted, known))), known);
+  }
+
+  /** Applies writes that were planned with `header`. If the store can, the same request reads and loads. */
+  async exchange(
+    header: Versioned<Header>,
+    writes: StreamExchange['writes'],
+    wakes: boolean,
+    wanted: readonly Wanted[],
+  ): Promise<{ results: readonly StreamWriteResult[]; snapshot?: Snapshot }> {
+    if (this.store.exchange === undefined) return { results: await this.swap(writes, wakes) };
+    const exchange = { headerVersion: header.version, writes, wakes, selections: withHeader(wanted, header) };
+    const { results, state } = await this.request((store) => store.exchange!(this.name, exchange));
+    return { results, snapshot: this.#snapshotOf(state, header) };
+  }
+
+  #snapshotOf(state: StreamState, known: Versioned<Header> | undefined): Snapshot {
+    const snapshot = new Snapshot(this.name, state, known);
     const { header, partitions, isVersioned, keepMs } = snapshot;
     // The stream has been deleted, or a failover has lost it.
     if (!snapshot.exists || (header.version === 0 && (known?.version ?? 0) !== 0)) this.#isOpen = false;

@@ -1,0 +1,42 @@
+/** A busy consumer claims its partitions again as it releases them, so one that gets none has to ask. */
+import type { StreamWrite } from '../../../ports/stream-store.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import type { ConsumeSettings } from '../options.ts';
+import { type Request, type Versioned, writeOf } from '../storage/records.ts';
+import type { Candidate } from './claims.ts';
+
+/** Whether another consumer holds at least two partitions more than `held`. One could then move without harm. */
+function isOutnumbered(candidates: readonly Candidate[], consumer: string, held: number): boolean {
+  const counts = new Map<string, number>();
+  for (const { value } of candidates)
+    if (value.claim !== undefined && value.claim.consumer !== consumer)
+      counts.set(value.claim.consumer, (counts.get(value.claim.consumer) ?? 0) + 1);
+  return Math.max(0, ...counts.values()) >= held + 2;
+}
+
+/** Whether a consumer that could hold `count` partitions must leave one of them to the author of `request`. */
+export const mustShare = (request: Request | undefined, consumer: string, count: number, nowMs: number): boolean =>
+  request !== undefined && request.consumer !== consumer && request.untilMs > nowMs && count >= request.held + 2;
+
+/** What a consumer has, and what it has room for. */
+interface Demand {
+  readonly consumer: string;
+  readonly held: number;
+  readonly wanted: readonly Candidate[];
+  readonly nowMs: number;
+}
+
+/** Returns the write that makes, changes or withdraws a consumer's request, if any. */
+export function requestWrites(
+  env: EngineEnv,
+  { pollMs, ttlMs }: ConsumeSettings,
+  request: Versioned<Request | undefined>,
+  { consumer, held, wanted, nowMs }: Demand,
+): StreamWrite[] {
+  const current = request.value !== undefined && request.value.untilMs > nowMs ? request.value : undefined;
+  const isOwn = current?.consumer === consumer;
+  if (!isOutnumbered(wanted, consumer, held)) return isOwn ? [writeOf(env, request, undefined)] : [];
+  if (current !== undefined && (isOwn ? current.held === held : current.held <= held)) return [];
+  const untilMs = nowMs + 2 * Math.max(1000, Math.min(pollMs, ttlMs));
+  return [writeOf(env, request, { consumer, held, untilMs })];
+}
