@@ -10,6 +10,7 @@ import {
   withTimeout,
 } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
+import { isNodeRuntime, withNodeIo } from '@quorate/env/node';
 import { FailingActors } from './failing-actors.ts';
 
 /** The options of `startActors`, with their defaults. */
@@ -83,9 +84,9 @@ export function createScope(context: Context<unknown>, given: Settings, stopped:
   const { backend, serverClock, warnings, crashDetector } = context;
   const settings = { ...given, leaseMs: crashDetector?.leaseMs ?? given.leaseMs };
   const store = storeOf(context);
-  if (!('net' in context.env && 'tasks' in context.env))
+  const env = isNodeRuntime(context.env) ? withNodeIo(context.env) : (context.env as Env);
+  if (!('net' in env && 'tasks' in env))
     throw invalid('startActors needs a coordinator whose env is complete, with net and tasks');
-  const env = context.env as Env;
   const requestMs = Math.min(Math.max(settings.leaseMs / 2, 1000), 5000);
   const reservation = backend.reserveConnection === undefined ? '' : randomId(env);
   const throttle = new WarningThrottle(env.clock, WARNING_INTERVAL_MS);

@@ -1,7 +1,7 @@
 import type { CacheOptions } from '../features/cache/options.ts';
 import type { IdsOptions } from '../features/ids/ids.ts';
 import type { LockOptions } from '../features/lock/lock.ts';
-import { READ_WRITE_LOCK, type ReadWriteLockOptions } from '../features/lock/read-write-lock.ts';
+import type { ReadWriteLockOptions } from '../features/lock/read-write-lock.ts';
 import type { OnceOptions } from '../features/once/once.ts';
 import type { RateLimiterOptions } from '../features/rate-limit/options.ts';
 import type { InstancesOptions } from '../features/registry/instances.ts';
@@ -33,7 +33,7 @@ const FOLLOW = { onChange: true, pollMs: true, signal: true } as const;
 const KNOWN: { readonly [Call in keyof Known]: Names<Known[Call]> } = {
   lock: LOCK,
   lockAll: LOCK,
-  readWriteLock: READ_WRITE_LOCK,
+  readWriteLock: { ...LOCK, readersMax: true },
   semaphore: { ...LOCK, size: true },
   limit: { perSecond: true, burst: true, max: true, windowMs: true, timeoutMs: true, onFailure: true },
   once: { body: true, tx: true, ttlMs: true, timeoutMs: true, keepMs: true },

@@ -1,15 +1,11 @@
 import type { Env } from '../env.ts';
-import { checkSuspend, NodeClock, NodeEventLoop } from './clock.ts';
 import type { Credentials } from './credentials.ts';
 import { NodeDisk } from './disk.ts';
 import { NodeLog, type NodeLogOptions } from './log.ts';
-import { native } from './native-timers.ts';
 import { NodeNet } from './net.ts';
-import { NodeRandom } from './random.ts';
+import { createNodeRuntime, type NodeRuntime } from './runtime.ts';
 import type { SharedKeys } from './shared-keys.ts';
 import { SyncMode } from './sync-mode.ts';
-import { NodeTimers } from './timers.ts';
-import { Turn } from './turn.ts';
 
 export interface NodeEnvOptions {
   /** Makes the random streams reproducible. Default: a random seed. */
@@ -42,26 +38,24 @@ export interface NodeEnv extends Env, Disposable {
 
 /** Creates the Node.js implementation of `Env`. One per process is enough, but several can coexist. */
 export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
-  const clock = new NodeClock();
-  const turn = new Turn();
-  const timers: NodeTimers = new NodeTimers(clock, () => loop.wake());
-  const probed = (): void => {
-    checkSuspend();
-    timers.catchUp();
-  };
-  const loop = new NodeEventLoop(clock, native, probed, () => options.restsWhenIdle === true && timers.size === 0);
+  return withNodeIo(createNodeRuntime(options), options);
+}
+
+/** Returns a complete environment: `runtime` with a network, a disk and a log. */
+export function withNodeIo(runtime: NodeRuntime, options: NodeEnvOptions = {}): NodeEnv {
+  const { clock, timers, tasks, loop, random } = runtime;
   const disk = new NodeDisk({
     mode: new SyncMode(options.slowSyncMs ?? 0.5),
     now: () => clock.monotonic(),
-    beforeBlocking: () => turn.flush(),
+    beforeBlocking: () => tasks.flush(),
   });
-  const net = new NodeNet(turn, options.highWaterBytes ?? 1024 * 1024);
+  const net = new NodeNet(tasks, options.highWaterBytes ?? 1024 * 1024);
   const env: NodeEnv = {
     clock,
     timers,
-    tasks: turn,
+    tasks,
     loop,
-    random: new NodeRandom(options.seed),
+    random,
     net,
     disk,
     log: new NodeLog(options.log),
@@ -73,7 +67,7 @@ export function createNodeEnv(options: NodeEnvOptions = {}): NodeEnv {
         env[Symbol.dispose]();
       },
     }),
-    [Symbol.dispose]: () => loop[Symbol.dispose](),
+    [Symbol.dispose]: () => runtime[Symbol.dispose](),
   };
   return env;
 }

@@ -16,7 +16,7 @@ import {
   withWaitLimit,
 } from './wait-limit.ts';
 
-export const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
+const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
 const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
 /** Options of `shared.readWriteLock()`. */

@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import { createNodeEnv } from '@quorate/env/node';
+import { createNodeRuntime } from '@quorate/env/node';
 import type { EngineEnv } from '../async/time.ts';
 import { markAsProcessEnv } from './real-env.ts';
 
@@ -9,6 +9,6 @@ let env: ProcessEnv | undefined;
 
 /** The clock, timers and random source of this process. Backends use it unless they are given another `env`. */
 export function processEnv(): ProcessEnv {
-  env ??= markAsProcessEnv(createNodeEnv({ restsWhenIdle: true }));
+  env ??= markAsProcessEnv(createNodeRuntime({ restsWhenIdle: true }));
   return env;
 }
