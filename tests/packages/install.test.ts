@@ -117,17 +117,48 @@ describe('on Node.js', () => {
       if (name.endsWith('.js')) visit(`dist/chunks/${name}`, []);
   });
 
-  test('importing retry loads two files', async () => {
+  /** Runs a program, and returns the files of the package that it imports. */
+  async function loadedBy(program: string): Promise<string[]> {
     project.write(
       'hook.mjs',
       `import { writeSync } from 'node:fs';
       export function load(url, context, next) { writeSync(1, url + '\\n'); return next(url, context); }`,
     );
     project.write('log.mjs', "import { register } from 'node:module'; register('./hook.mjs', import.meta.url);");
-    const program = "import { retry } from 'quorate'; await retry(() => 1);";
-    const urls = (await project.node('retry.mjs', program, '--import', './log.mjs')).split('\n');
-    const ours = urls.flatMap((url) => url.split('/node_modules/quorate/')[1] ?? []);
-    expect(ours).toEqual(['dist/index.js', 'dist/chunks/main.js']);
+    const urls = (await project.node('loaded.mjs', program, '--import', './log.mjs')).split('\n');
+    return urls.flatMap((url) => url.split('/node_modules/quorate/')[1] ?? []);
+  }
+
+  test('importing retry loads three files', async () => {
+    expect((await loadedBy("import { retry } from 'quorate'; await retry(() => 1);")).sort()).toEqual([
+      'dist/chunks/base.js',
+      'dist/chunks/main.js',
+      'dist/index.js',
+    ]);
+  });
+
+  test.each(['postgres', 'mysql', 'redis', 'sqlite', 'quorate', 'etcd'])(
+    'importing the backend %s loads less than 20 files and 1 MB',
+    async (name) => {
+      const loaded = await loadedBy(`import 'quorate/engines/${name}';`);
+      expect(loaded).toContain('dist/chunks/coordinator.js');
+      expect(loaded.length).toBeLessThan(20);
+      expect(loaded.map(installed).join('').length).toBeLessThan(1_000_000);
+    },
+  );
+
+  test('a feature loads when it is first used, and shares its classes with the ES modules', async () => {
+    const program = `
+      import { createRequire } from 'node:module';
+      import { memory } from 'quorate/engines/memory';
+      const isLoaded = (name) => Object.keys(createRequire(import.meta.url).cache).some((path) => path.includes(name));
+      const shared = memory();
+      console.log(isLoaded('feature-'));
+      const error = await shared.queue('mail').add(1, { delayMs: 'soon' }).catch((error) => error);
+      console.log(isLoaded('feature-queue.'), isLoaded('feature-stream.'));
+      const { EngineError } = await import('quorate/engines');
+      console.log(error.constructor === EngineError, /at Queue\\.add .*feature-queue/.test(error.stack));`;
+    expect(await project.node('on-demand.mjs', program)).toBe('false\ntrue false\ntrue true');
   });
 
   test.each([
@@ -234,6 +265,23 @@ describe('a bundler', () => {
     const { code } = await bundle("export * from 'quorate';", { from: project.directory });
     const { connect } = await runInBrowserRealm(code, WEB_GLOBALS);
     await expect(connect()).rejects.toThrow(/^connect needs the sockets of Node.js/);
+  });
+
+  test.each(['esm', 'cjs'] as const)('includes the features that load on demand, as %s', async (format) => {
+    const contents = `
+      import { memory } from 'quorate/engines/memory';
+      const shared = memory();
+      const orders = shared.workflow('orders', (wf) => wf.step('pay', () => 'paid'));
+      orders.work();
+      shared.cron('report', { cron: '0 3 * * *' }, () => {})
+        .then(() => orders.start('a'))
+        .then(() => orders.result('a'))
+        .then(console.log)
+        .then(() => shared.close());`;
+    const stdin = { contents, resolveDir: project.directory };
+    const built = await build({ stdin, bundle: true, platform: 'node', format, write: false });
+    const file = format === 'esm' ? 'app.mjs' : 'app.cjs';
+    expect(await createProject(`features-${format}`).node(file, built.outputFiles[0]!.text)).toBe('paid');
   });
 
   test('can put an application with a node into one file', async () => {

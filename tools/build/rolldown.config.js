@@ -2,14 +2,18 @@
  * The bundles that Quorate ships. All of them are made from the compiler's output in `packages/NAME/dist`, which is
  * the code that the tests run. docs/decisions/0007-one-package.md explains the layout.
  */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { isAbsolute, join, relative } from 'node:path';
 import { rolldown } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
+import { asciiOnly } from './ascii.js';
+import { backendChunks, COORDINATOR_CHUNK, FEATURE_PREFIX } from './backend-chunks.js';
 import { esmDeclarations, stripInternalMembers } from './declarations.js';
 import { ROOT, subpaths } from './entries.js';
 import { fileUrls } from './file-urls.js';
 import { licenseFile } from './licenses.js';
+import { moduleGraph, reachableFrom } from './module-graph.js';
+import { onDemand } from './on-demand.js';
 import { pureInitializers } from './pure-initializers.js';
 import { chunksOf, selfContainedModules } from './self-contained.js';
 
@@ -79,6 +83,15 @@ const entryPoints = (extension) => ({
   ),
 });
 
+/** Returns, for each backend, the compiled entry points that an application imports to use it. */
+function backendEntries() {
+  const entries = entryPoints('.js');
+  return readdirSync(join(ROOT, 'packages/engines/src/backends'))
+    .filter((name) => `subpaths/engines/${name}` in entries)
+    .map((name) => [`engines/${name}`, ...(name === 'quorate' ? ['cluster/client'] : [])])
+    .map((names) => names.flatMap((name) => entries[`subpaths/${name}`] ?? []));
+}
+
 /**
  * The `quorate` command of a checkout. It is a bundle, split by subcommand, because loading hundreds of small files
  * takes longer than most subcommands run.
@@ -131,15 +144,6 @@ const externalSites = {
  * @returns {Promise<Bundle[]>}
  */
 export async function library() {
-  const eager = await eagerModules();
-  /** @type {OutputOptions & { dir: string }} */
-  const common = {
-    dir: DIST,
-    comments: false,
-    minify: false,
-    minifyInternalExports: false,
-    codeSplitting: groupBy((id) => (eager.has(id) ? 'main' : chunkOf(id))),
-  };
   const entries = {
     ...entryPoints('.js'),
     index: join(COMPILED, 'entry/node.js'),
@@ -148,18 +152,35 @@ export async function library() {
   };
   /** @type {InputOptions} */
   const input = { input: entries, platform: 'node', external: isForeign, preserveEntrySignatures: 'allow-extension' };
+  /** @type {InputOptions} */
+  const withCommand = {
+    ...input,
+    input: { ...entries, command: COMMAND },
+    external: (id, importer = '') => (isOutsideLibrary(importer) ? isForeignToCommand(id) : isForeign(id)),
+  };
+  const eager = await eagerModules();
+  const graph = await moduleGraph({ ...withCommand, plugins: [fileUrls()] });
+  const ofBackends = backendChunks(graph, backendEntries(), eager);
+  // `quorate --version` must not load a large chunk for one function.
+  for (const id of reachableFrom(graph, [COMMAND])) if (ofBackends.has(id)) ofBackends.set(id, 'startup');
+  /** @type {OutputOptions & { dir: string }} */
+  const common = {
+    dir: DIST,
+    comments: false,
+    minify: false,
+    minifyInternalExports: false,
+    codeSplitting: groupBy((id) => ofBackends.get(id) ?? (eager.has(id) ? 'main' : chunkOf(id))),
+  };
   return [
     {
-      ...input,
-      input: { ...entries, command: COMMAND },
-      external: (id, importer = '') => (isOutsideLibrary(importer) ? isForeignToCommand(id) : isForeign(id)),
+      ...withCommand,
       plugins: [fileUrls(), licenseFile()],
       output: [
         {
           ...common,
           format: 'esm',
           chunkFileNames: 'chunks/[name].js',
-          plugins: [pureInitializers()],
+          plugins: [pureInitializers(), asciiOnly(), onDemand(COORDINATOR_CHUNK, FEATURE_PREFIX)],
         },
       ],
     },
@@ -175,7 +196,7 @@ export async function library() {
           // Jest rejects import() unless it runs with an experimental flag.
           dynamicImportInCjs: false,
           // Node.js and bundlers load the ES modules, so this second copy of the code need not be readable.
-          minify: { compress: false, mangle: { keepNames: true } },
+          minify: { compress: false, mangle: { keepNames: true }, codegen: { asciiOnly: true } },
         },
       ],
     },
@@ -221,7 +242,7 @@ export async function declarations() {
  */
 const groupBy = (name) => ({ includeDependenciesRecursively: false, groups: [{ debugName: 'group', name }] });
 
-/** Returns the modules that `import 'quorate'` evaluates. They share a chunk, to keep that import fast. */
+/** Returns the modules that `import 'quorate'` evaluates. They share few chunks, to keep that import fast. */
 async function eagerModules() {
   const build = await rolldown({
     input: join(COMPILED, 'entry/browser.js'),
