@@ -8,6 +8,7 @@ import { benchDashboard } from './dashboard/main.ts';
 import { benchEmbedded } from './embedded/main.ts';
 import { benchEngines } from './engines/main.ts';
 import { benchGroups } from './groups/main.ts';
+import { benchImport } from './import/main.ts';
 import { benchKv } from './kv/main.ts';
 import { benchMembers } from './members/main.ts';
 import { benchPartitioning } from './partitioning/main.ts';
@@ -34,6 +35,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   embedded           the in-process store compared with ioredis and a local Redis
   engines            locks, rate limits, the outbox and cron jobs compared with npm packages; needs Redis or PostgreSQL
   groups             a hundred Raft groups on three nodes compared with one group
+  import             time and memory to import the package, compared with graphile-worker, BullMQ and the drivers
   kv                 key-value transactions compared with etcd and replicated PostgreSQL
   members            failure detection time and false positives among up to 1,000 simulated members
   partitioning       balance, key movement and lookup cost of the key placement methods
@@ -54,6 +56,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for streams: append, replay, scale, postgres, redis;
                for backends: runs, alone, signal, late-signal, jobs, job-latency, events, event-latency, actors,
                  small, large, postgres, redis, sqlite, cluster, mariadb, restate, dbos, bee-queue, redis-streams;
+               for import: postgres, redis, mysql, others;
                for core: writes;
                for services: proxy, fetch, dns, health;
                for workflows: throughput, alone, signal, output, chunks, children, sleeping;
@@ -140,6 +143,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
       );
     case 'groups':
       return benchGroups({ runs, seconds: short ? 2 : 5 }, print);
+    case 'import':
+      return benchImport({ runs: asked ?? (short ? 1 : 11), only }, print);
     case 'kv':
       return benchKv({ runs, short, only }, print);
     case 'members':
