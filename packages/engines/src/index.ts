@@ -203,6 +203,7 @@ export type {
   Fence,
   Guarantees,
   HeldLease,
+  KeyPage,
   LeaseStore,
   LogStore,
   PoolLimits,

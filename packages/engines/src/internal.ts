@@ -21,6 +21,7 @@ export { ServerDrain } from './integrations/http/server-drain.ts';
 export { OpenError, parseBackendUrl, withoutSecrets } from './open/url.ts';
 export { INTAKE_PREFIX } from './ports/queue-intake.ts';
 export { PendingSet } from './runtime/async/pending-set.ts';
+export { readRecords } from './runtime/async/read-records.ts';
 export { backoff, backoffSeconds, retry } from './runtime/async/retry.ts';
 export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts';
 export { IDLE_POLL_MS, type WaitLoop } from './runtime/async/wait-loop.ts';

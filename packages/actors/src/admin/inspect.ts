@@ -1,5 +1,5 @@
 import type { Coordinator, ListOptions } from '@quorate/engines';
-import { attach, type Context, timeOfList, withTimeout } from '@quorate/engines/internal';
+import { attach, type Context, readRecords, timeOfList, withTimeout } from '@quorate/engines/internal';
 import { partitionOf } from '@quorate/patterns/partitioning';
 import { type ActorProcessStatus, decodeDirectory } from '../directory/directory.ts';
 import { decodeLease } from '../directory/process-lease.ts';
@@ -99,11 +99,15 @@ export async function inspectGroup(
   const stored = await records.get(directoryKey(name));
   if (stored === undefined) return [];
   const { members, shards, types: formerTypes = [] } = decodeDirectory(stored.value);
-  const leases = await Promise.all(members.map(({ id }) => records.get(leaseKey(name, id))));
+  const leases = await readRecords(
+    records,
+    members.map(({ id }) => leaseKey(name, id)),
+  );
   const processes: ActorProcess[] = [];
   const hotActors: HotActor[] = [];
-  for (const [index, { id, address, status, types, leaseMs }] of members.entries()) {
-    const lease = leases[index] && decodeLease(leases[index].value);
+  for (const { id, address, status, types, leaseMs } of members) {
+    const record = leases.get(leaseKey(name, id));
+    const lease = record && decodeLease(record.value);
     const load = lease !== undefined && now - lease.renewedAt < leaseMs ? lease : undefined;
     processes.push({
       id,

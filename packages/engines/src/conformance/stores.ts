@@ -67,6 +67,14 @@ export const storeCases: readonly EngineCase[] = [
         );
         const [only] = await records.list('l%🎈');
         expectEqual(only?.revision, (await records.get('l%🎈'))?.revision, 'revision in the listing');
+        const page = (await records.list('l%', { from: 'l%/b', limit: 2 })).map(({ key }) => key);
+        expectEqual(page, page.length === keys.length ? keys : ['l%/b', 'l%_'], 'keys of a page');
+        if (records.getEach === undefined) return;
+        expectEqual(
+          (await records.getEach(['l%🎈', 'l%?', 'l', 'l%🎈'])).map((record) => record && text(record.value)),
+          ['l%🎈', undefined, 'l', 'l%🎈'],
+          'records read together',
+        );
       }),
   },
   {
@@ -131,8 +139,14 @@ export const storeCases: readonly EngineCase[] = [
         );
         expectEqual((await logs.read('log', 5n, 3)).length, 0, 'entries past the end');
         expectEqual((await logs.read('another log', 0n, 3)).length, 0, 'entries of an unused log');
-        if (logs.remove === undefined) return;
         await logs.append('log 2', 0n, bytes('stays'));
+        if (logs.readEach !== undefined)
+          expectEqual(
+            (await logs.readEach(['log 2', 'another log', 'log'], 3)).map((entries) => entries.map(text)),
+            [['stays'], [], ['0', '1', '2']],
+            'logs read together',
+          );
+        if (logs.remove === undefined) return;
         const former = { name: 'log', token: 1n };
         await expectCode(() => logs.remove!('log', former), 'lease-lost', 'removal under a lease that was never held');
         await first!.shared.lock('log').run(async () => {

@@ -10,7 +10,7 @@ import type { StreamStore } from './stream-store.ts';
 import type { SyncTransactions } from './sync-transactions.ts';
 import type { Transactions } from './transactions.ts';
 
-export type { Fence, LogStore, RecordStore, StoredRecord } from './record-store.ts';
+export type { Fence, KeyPage, LogStore, RecordStore, StoredRecord } from './record-store.ts';
 
 /** What a backend guarantees. Read it from `Coordinator.guarantees`. */
 export interface Guarantees {

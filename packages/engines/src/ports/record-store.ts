@@ -37,6 +37,14 @@ export interface RecordBatches {
   replaceEach(writes: readonly RecordReplacement[]): Promise<readonly (bigint | undefined)[]>;
 }
 
+/** A part of a listing of keys. */
+export interface KeyPage {
+  /** The smallest key of interest. */
+  readonly from: string;
+  /** The number of keys of interest. */
+  readonly limit: number;
+}
+
 /** A key-value store with compare-and-set. */
 export interface RecordStore extends Partial<RecordBatches> {
   /** True if common server configurations evict records or lose them on restart. */
@@ -62,8 +70,11 @@ export interface RecordStore extends Partial<RecordBatches> {
      */
     expiry?: 'kept' | number,
   ): Promise<{ readonly stored: boolean; readonly revision: bigint; readonly ttlApplied?: true }>;
-  /** Lists the keys that start with `prefix` and their revisions, sorted by their UTF-8 bytes. */
-  list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
+  /**
+   * Lists the keys that start with `prefix` and their revisions, sorted by their UTF-8 bytes. With `page`, the caller
+   * needs only the first `limit` keys that are not less than `from`, which starts with `prefix`. A store may ignore it.
+   */
+  list(prefix: string, page?: KeyPage): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
   /** Lists only the keys, in any order. Implement it if reading revisions is expensive. */
   keys?(prefix: string): Promise<readonly string[]>;
   /** Returns the smallest key that is not less than `from`, in byte order. Lets callers skip large key ranges. */
@@ -102,6 +113,8 @@ export interface LogStore {
   append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean>;
   /** Reads up to `limit` entries, starting at position `from`. */
   read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]>;
+  /** Like `read` from position `0n`, for each of several logs, in one request. */
+  readEach?(logs: readonly string[], limit: number): Promise<readonly (readonly Uint8Array[])[]>;
   /** Deletes a log, so that its next position is `0n`. Without this method, the journals of finished sagas stay. */
   remove?(log: string, under?: Fence): Promise<void>;
 }

@@ -30,7 +30,7 @@ export interface SyncStores {
   /** See {@link RecordStore}. */
   readonly records: Synchronous<Pick<RecordStore, 'get' | 'put' | 'removeIfOver'>>;
   /** See {@link LogStore}. */
-  readonly logs: Synchronous<LogStore>;
+  readonly logs: Synchronous<Omit<LogStore, 'readEach'>>;
   /** The writes of `OutboxStore`. */
   readonly outboxes: {
     /** Stores messages in order. */

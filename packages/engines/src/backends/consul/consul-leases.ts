@@ -142,13 +142,12 @@ export class ConsulLeases implements LeaseStore {
 
   async held(prefix: string): Promise<readonly HeldLease[]> {
     const start = this.keyOf('');
-    const present = (await this.#client.readAll(start)).filter(({ Session }) => Session !== undefined);
+    const present = (await this.#client.readAll(this.keyOf(prefix))).filter(({ Session }) => Session !== undefined);
     return present
       .map(({ Key, ModifyIndex }) => ({
         name: decodeURIComponent(Key.slice(start.length)),
         token: BigInt(ModifyIndex),
       }))
-      .filter(({ name }) => name.startsWith(prefix))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 

@@ -140,11 +140,12 @@ export class KeyspaceLeases implements LeaseStore {
   async held(prefix: string): Promise<readonly HeldLease[]> {
     const start = `${this.#prefix}/lock/`;
     const held = new Map<string, { name: string; token: bigint; waiting: number }>();
-    for (const { key, createRevision } of (await this.#keyspace.txn([], [keysOf(start)])).found[0]!) {
+    for (const { key, createRevision } of (await this.#keyspace.txn([], [keysOf(start + encodeURIComponent(prefix))]))
+      .found[0]!) {
       const name = decodeURIComponent(key.slice(start.length, key.lastIndexOf('/')));
       const first = held.get(name);
       if (first !== undefined) first.waiting += 1;
-      else if (name.startsWith(prefix)) held.set(name, { name, token: createRevision, waiting: 0 });
+      else held.set(name, { name, token: createRevision, waiting: 0 });
     }
     return [...held.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }

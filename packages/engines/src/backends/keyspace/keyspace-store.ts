@@ -1,6 +1,6 @@
 /** Records and logs. A fenced write is one transaction that also checks that the lease's key still exists. */
 
-import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { Fence, KeyPage, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
 import { isNewWorkEntry, isNewWorkRecord } from '../support/new-work.ts';
@@ -56,9 +56,19 @@ export class KeyspaceRecords implements RecordStore {
   }
 
   async get(key: string): Promise<StoredRecord | undefined> {
-    const { found } = await this.#parts.keyspace.txn([], [one(this.#prefix + key)]);
-    const [stored] = found[0]!;
-    return stored && { value: stored.value, revision: stored.modRevision };
+    return (await this.getEach([key]))[0];
+  }
+
+  async getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
+    const ranges = keys.map((key) => one(this.#prefix + key));
+    try {
+      const { found } = await this.#parts.keyspace.txn([], ranges);
+      return found.map(([stored]) => stored && { value: stored.value, revision: stored.modRevision });
+    } catch (error) {
+      if (keys.length === 1 || !isTooLarge(error)) throw error;
+    }
+    const half = Math.floor(keys.length / 2);
+    return [...(await this.getEach(keys.slice(0, half))), ...(await this.getEach(keys.slice(half)))];
   }
 
   async put(
@@ -100,15 +110,16 @@ export class KeyspaceRecords implements RecordStore {
     return first && this.#nameOf(first.key);
   }
 
-  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
+  async list(prefix: string, page?: KeyPage): Promise<readonly { key: string; revision: bigint }[]> {
     const within = this.#prefix + prefix;
+    const limit = Math.min(PAGE, page?.limit ?? PAGE);
     const records: { key: string; revision: bigint }[] = [];
-    for (let from = within; ; ) {
-      const range = { kind: 'range', from, within, keysOnly: true, limit: PAGE } as const;
-      const page = (await this.#parts.keyspace.txn([], [range])).found[0]!;
-      for (const { key, modRevision } of page) records.push({ key: this.#nameOf(key), revision: modRevision });
-      if (page.length < PAGE) return records;
-      from = `${page.at(-1)!.key}\0`;
+    for (let from = this.#prefix + (page?.from ?? prefix); ; ) {
+      const range = { kind: 'range', from, within, keysOnly: true, limit } as const;
+      const found = (await this.#parts.keyspace.txn([], [range])).found[0]!;
+      for (const { key, modRevision } of found) records.push({ key: this.#nameOf(key), revision: modRevision });
+      if (found.length < limit || records.length >= (page?.limit ?? Number.POSITIVE_INFINITY)) return records;
+      from = `${found.at(-1)!.key}\0`;
     }
   }
 
@@ -206,6 +217,17 @@ export class KeyspaceLogs implements LogStore {
     return first.length < half ? first : [...first, ...(await this.read(log, from + BigInt(half), limit - half))];
   }
 
+  async readEach(logs: readonly string[], limit: number): Promise<(readonly Uint8Array[])[]> {
+    if (limit < 1) return logs.map(() => []);
+    const ranges = logs.map((log) => ({ kind: 'range', from: this.#log(log), within: this.#log(log), limit }) as const);
+    try {
+      return (await this.#parts.keyspace.txn([], ranges)).found.map((entries) => entries.map(({ value }) => value));
+    } catch (error) {
+      if (!isTooLarge(error)) throw error;
+    }
+    return Promise.all(logs.map((log) => this.read(log, 0n, limit)));
+  }
+
   async remove(log: string, under?: Fence): Promise<void> {
     const within = this.#log(log);
     await write(this.#parts, [], { kind: 'delete', key: within, within }, under);
@@ -216,9 +238,11 @@ export class KeyspaceLogs implements LogStore {
   }
 }
 
-/** Quorate limits the size of its responses. */
-const isTooLarge = (error: unknown): boolean =>
-  (error as { cause?: { code?: unknown } }).cause?.code === 'request-too-large';
+/** Quorate limits the size of its responses, and etcd the number of operations in a request. */
+const isTooLarge = (error: unknown): boolean => {
+  const { cause, message = '' } = error as { cause?: { code?: unknown }; message?: string };
+  return cause?.code === 'request-too-large' || message.includes('too many operations');
+};
 
 /** Zero-pads a position, so that keys sort in log order. */
 const digits = (position: bigint): string => String(position).padStart(20, '0');

@@ -38,6 +38,10 @@ class MemoryLogs implements LogStore {
     return (this.#logs.get(log) ?? []).slice(start, start + limit).map((entry) => entry.slice());
   }
 
+  readEach(logs: readonly string[], limit: number): Promise<(readonly Uint8Array[])[]> {
+    return Promise.all(logs.map((log) => this.read(log, 0n, limit)));
+  }
+
   async remove(log: string, under?: Fence): Promise<void> {
     this.#leases.check(under);
     this.#logs.delete(log);

@@ -1,5 +1,5 @@
 import type { Clock } from '@quorate/env';
-import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { Fence, KeyPage, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
@@ -60,6 +60,10 @@ export class MemoryRecords implements RecordStore {
     return stored && { ...stored, value: stored.value.slice() };
   }
 
+  getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
+    return Promise.all(keys.map((key) => this.get(key)));
+  }
+
   async put(
     key: string,
     value: Uint8Array | undefined,
@@ -84,8 +88,9 @@ export class MemoryRecords implements RecordStore {
     return putResult(true, this.#revision, expiry);
   }
 
-  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    return this.#under(prefix).sort((a, b) => compareBytes(a.key, b.key));
+  async list(prefix: string, page?: KeyPage): Promise<readonly { key: string; revision: bigint }[]> {
+    const all = this.#under(prefix).sort((a, b) => compareBytes(a.key, b.key));
+    return page === undefined ? all : all.filter(({ key }) => compareBytes(key, page.from) >= 0).slice(0, page.limit);
   }
 
   #under(prefix: string): { key: string; revision: bigint }[] {

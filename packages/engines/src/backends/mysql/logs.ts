@@ -1,6 +1,6 @@
 import type { Fence, LogStore } from '../../ports/backend.ts';
 import type { Query } from './client.ts';
-import { bytes, withoutSafeUpdates } from './expressions.ts';
+import { ALL, bytes, withoutSafeUpdates } from './expressions.ts';
 import { checkHeld, conditionalWrite, whileHeld } from './fencing.ts';
 import type { Tables } from './schema.ts';
 
@@ -36,5 +36,14 @@ where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? -
     const read = `select entry from ${this.#tables.log} where name = ? and pos >= ? order by pos limit ?`;
     const { rows } = await this.#query(read, [bytes(log), Number(from), Math.max(0, limit)]);
     return rows.map(({ entry }) => new Uint8Array(entry as Buffer));
+  }
+
+  async readEach(logs: readonly string[], limit: number): Promise<Uint8Array[][]> {
+    if (logs.length === 0) return [];
+    const read = `select name, entry from ${this.#tables.log} where name in (${logs.map(() => '?')}) and pos < ? order by name, pos ${ALL}`;
+    const { rows } = await this.#query(read, [...logs.map(bytes), limit]);
+    return logs.map((log) =>
+      rows.filter(({ name }) => String(name) === log).map(({ entry }) => new Uint8Array(entry as Buffer)),
+    );
   }
 }

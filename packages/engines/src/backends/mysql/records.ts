@@ -1,4 +1,4 @@
-import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { Fence, KeyPage, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { inProgress } from '../../runtime/errors/engine-error.ts';
 import { type Query, type Result, type Row, returnedId } from './client.ts';
 import type { MysqlExpiry } from './expiry.ts';
@@ -31,6 +31,14 @@ export class MysqlRecords implements RecordStore {
   async get(key: string): Promise<StoredRecord | undefined> {
     const { rows } = await this.#query(`select value, rev from ${this.#tables.record} where name = ?`, [bytes(key)]);
     return recordIn(rows);
+  }
+
+  async getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
+    if (keys.length === 0) return [];
+    const select = `select name, value, rev from ${this.#tables.record} where name in (${keys.map(() => '?')}) ${ALL}`;
+    const { rows } = await this.#query(select, keys.map(bytes));
+    const found = new Map(rows.map((row) => [String(row['name']), recordIn([row])]));
+    return keys.map((key) => found.get(key));
   }
 
   async put(
@@ -100,9 +108,14 @@ export class MysqlRecords implements RecordStore {
     return (await this.#query(first, [bytes(from)])).rows.map(({ name }) => String(name))[0];
   }
 
-  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    const list = `select name, rev from ${this.#tables.record} where name >= ? and name < ? order by name ${ALL}`;
-    const { rows } = await this.#query(list, rangeOf(prefix));
+  async list(prefix: string, page?: KeyPage): Promise<readonly { key: string; revision: bigint }[]> {
+    const list = `select name, rev from ${this.#tables.record} where name >= ? and name < ? order by name limit ?`;
+    const [, end] = rangeOf(prefix);
+    const { rows } = await this.#query(list, [
+      bytes(page?.from ?? prefix),
+      end!,
+      page?.limit ?? Number.MAX_SAFE_INTEGER,
+    ]);
     return rows.map(({ name, rev }) => ({ key: String(name), revision: BigInt(rev as number) }));
   }
 }

@@ -1,6 +1,6 @@
 /** Records in a table. Their expiry times are in a second table, and each new expiry deletes a few expired records. */
 
-import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { Fence, KeyPage, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import type { RecordReplacement } from '../../ports/record-store.ts';
 import { inProgress } from '../../runtime/errors/engine-error.ts';
@@ -252,11 +252,13 @@ returning ${given(0)} as n, rev::text as rev`;
     return row?.['key'] as string | undefined;
   }
 
-  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
+  async list(prefix: string, page?: KeyPage): Promise<readonly { key: string; revision: bigint }[]> {
     const [begins, bounds] = prefixCondition('key', prefix);
+    const from = `$${bounds.length + 1}`;
+    const limit = `$${bounds.length + 2}`;
     const rows = await this.#query(
-      `select key, rev::text as rev from ${this.#record} where ${begins} order by key`,
-      bounds,
+      `select key, rev::text as rev from ${this.#record} where ${begins} and key >= ${from} order by key limit ${limit}::bigint`,
+      [...bounds, page?.from ?? prefix, page?.limit ?? Number.MAX_SAFE_INTEGER],
     );
     return rows.map(({ key, rev }) => ({ key: key as string, revision: BigInt(rev as string) }));
   }

@@ -3,7 +3,7 @@
  * and the second execution must not report a conflict with the first.
  */
 
-import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { Fence, KeyPage, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
 import { CONTINUING_PREFIXES, SMALL_BYTES } from '../support/new-work.ts';
@@ -110,21 +110,25 @@ redis.call('zrem', KEYS[3], ARGV[1])
 redis.call('zrem', KEYS[4], ARGV[1])
 return redis.call('hdel', KEYS[1], ARGV[1])`);
 
-/** KEYS: revisions, values. ARGV: key. */
+/** KEYS: revisions, values. ARGV: keys. Returns for each its revision and value, or an empty list. */
 const GET = scriptOf(`
-local revision = redis.call('hget', KEYS[1], ARGV[1])
-return revision and {string.match(revision, '^%d+'), redis.call('hget', KEYS[2], ARGV[1])}`);
+local found = {}
+for at, key in ipairs(ARGV) do
+  local revision = redis.call('hget', KEYS[1], key)
+  found[at] = revision and {string.match(revision, '^%d+'), redis.call('hget', KEYS[2], key)} or {}
+end
+return found`);
 
 /** Bounds a listing, because the server is blocked while a script runs. */
 const PAGE = 5000;
 
 /**
- * KEYS: revisions, index. ARGV: prefix, lower bound. Returns keys and revisions alternately. UTF-8 never contains the
- * byte 255.
+ * KEYS: revisions, index. ARGV: prefix, lower bound, limit. Returns keys and revisions alternately. UTF-8 never
+ * contains the byte 255.
  */
 const LIST = scriptOf(`
 local found = {}
-for _, key in ipairs(redis.call('zrangebylex', KEYS[2], ARGV[2], '(' .. ARGV[1] .. '\\255', 'limit', 0, ${PAGE})) do
+for _, key in ipairs(redis.call('zrangebylex', KEYS[2], ARGV[2], '(' .. ARGV[1] .. '\\255', 'limit', 0, ARGV[3])) do
   found[#found + 1] = key
   found[#found + 1] = string.match(redis.call('hget', KEYS[1], key), '^%d+')
 end
@@ -149,8 +153,11 @@ return 1`);
 const REMOVE = scriptOf(`if ${LOST} then return -1 end
 return redis.call('del', KEYS[2])`);
 
-/** KEYS: log. ARGV: first and last position. */
-const READ = scriptOf(`return redis.call('lrange', KEYS[1], ARGV[1], ARGV[2])`);
+/** KEYS: logs. ARGV: first and last position. */
+const READ = scriptOf(`
+local found = {}
+for at, log in ipairs(KEYS) do found[at] = redis.call('lrange', log, ARGV[1], ARGV[2]) end
+return found`);
 
 function checkHeld(result: unknown, under: Fence | undefined): void {
   if (under !== undefined && Number(result) === -1) throw leaseLost(under);
@@ -174,9 +181,15 @@ export class RedisRecords implements RecordStore {
   }
 
   async get(key: string): Promise<StoredRecord | undefined> {
+    return (await this.getEach([key]))[0];
+  }
+
+  async getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
     const { revisions, values } = this.#keys;
-    const found = (await this.#run(GET, [revisions, values], [key])) as [unknown, unknown] | null;
-    return found === null ? undefined : { value: fromText(String(found[1])), revision: BigInt(String(found[0])) };
+    const found = (await this.#run(GET, [revisions, values], [...keys])) as unknown[][];
+    return found.map(([revision, value]) =>
+      revision === undefined ? undefined : { value: fromText(String(value)), revision: BigInt(String(revision)) },
+    );
   }
 
   async put(
@@ -206,14 +219,15 @@ export class RedisRecords implements RecordStore {
     return Number(await this.#run(REMOVE_IF_OVER, [revisions, values, index, expiry], [key])) === 1;
   }
 
-  async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
+  async list(prefix: string, page?: KeyPage): Promise<readonly { key: string; revision: bigint }[]> {
     const { revisions, index } = this.#keys;
     const listed: { key: string; revision: bigint }[] = [];
-    for (let from = `[${prefix}`; ; from = `(${listed.at(-1)!.key}`) {
-      const found = (await this.#run(LIST, [revisions, index], [prefix, from])) as unknown[];
+    const limit = Math.min(PAGE, page?.limit ?? PAGE);
+    for (let from = `[${page?.from ?? prefix}`; ; from = `(${listed.at(-1)!.key}`) {
+      const found = (await this.#run(LIST, [revisions, index], [prefix, from, String(limit)])) as unknown[];
       for (let at = 0; at < found.length; at += 2)
         listed.push({ key: String(found[at]), revision: BigInt(String(found[at + 1])) });
-      if (found.length < 2 * PAGE) return listed;
+      if (found.length < 2 * limit || listed.length >= (page?.limit ?? Number.POSITIVE_INFINITY)) return listed;
     }
   }
 
@@ -247,13 +261,18 @@ export class RedisLogs implements LogStore {
   }
 
   async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
+    return (await this.readEach([log], limit, from))[0]!;
+  }
+
+  async readEach(logs: readonly string[], limit: number, from: bigint = 0n): Promise<Uint8Array[][]> {
     // To the server, -1 means the end of the list.
-    if (limit < 1) return [];
+    if (limit < 1 || logs.length === 0) return logs.map(() => []);
     const range = [String(from), String(from + BigInt(limit) - 1n)];
-    const entries = (await this.#run(READ, [this.#keys.log(log)], range)) as unknown[];
-    return entries.map((entry) => {
-      const text = String(entry);
-      return fromText(text.slice(text.indexOf(' ') + 1));
-    });
+    const found = (await this.#run(
+      READ,
+      logs.map((log) => this.#keys.log(log)),
+      range,
+    )) as unknown[][];
+    return found.map((entries) => entries.map(String).map((text) => fromText(text.slice(text.indexOf(' ') + 1))));
   }
 }

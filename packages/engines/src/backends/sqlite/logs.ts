@@ -28,5 +28,6 @@ export function removeLog(sql: Sql, log: string, under?: Fence): void {
 export const sqliteLogs = (read: Runner, write: Runner): LogStore => ({
   append: (log, position, entry, under) => write((sql) => appendToLog(sql, log, position, entry, under)),
   read: (log, from, limit) => read((sql) => readLog(sql, log, from, limit)),
+  readEach: (logs, limit) => read((sql) => logs.map((log) => readLog(sql, log, 0n, limit))),
   remove: (log, under) => write((sql) => removeLog(sql, log, under)),
 });

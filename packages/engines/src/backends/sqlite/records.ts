@@ -1,5 +1,5 @@
 /** Records with compare-and-set. The functions serve both the private connection and the application's transactions. */
-import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { Fence, KeyPage, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import type { Database } from './access/database.ts';
 import { nextValue } from './counters.ts';
@@ -54,9 +54,9 @@ const isOver = (sql: Sql, key: string): boolean =>
 export const removeIfOver = (sql: Sql, key: string): boolean =>
   isOver(sql, key) && sql.run('delete from quorate_record where key = ?', key) > 0;
 
-export function listRecords(sql: Sql, prefix: string, limit: number = -1): Listed[] {
+export function listRecords(sql: Sql, prefix: string, limit: number = -1, from: string = prefix): Listed[] {
   const text = `select key, revision from quorate_record where ${startsWith('key')} order by key limit ?`;
-  const rows = sql.all<{ key: string; revision: number }>(text, prefix, prefix, limit);
+  const rows = sql.all<{ key: string; revision: number }>(text, from, prefix, limit);
   return rows.map(({ key, revision }) => ({ key, revision: BigInt(revision) }));
 }
 
@@ -73,6 +73,10 @@ export class SqliteRecords implements RecordStore {
     return this.#read((sql) => getRecord(sql, key));
   }
 
+  getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
+    return this.#read((sql) => keys.map((key) => getRecord(sql, key)));
+  }
+
   put(
     key: string,
     value: Uint8Array | undefined,
@@ -83,8 +87,8 @@ export class SqliteRecords implements RecordStore {
     return this.#write((sql) => putRecord(sql, key, value, ifRevision, under, expiry));
   }
 
-  list(prefix: string): Promise<readonly Listed[]> {
-    return this.#read((sql) => listRecords(sql, prefix));
+  list(prefix: string, page?: KeyPage): Promise<readonly Listed[]> {
+    return this.#read((sql) => listRecords(sql, prefix, page?.limit, page?.from));
   }
 
   firstKey(from: string): Promise<string | undefined> {

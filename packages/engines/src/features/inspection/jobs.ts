@@ -1,4 +1,4 @@
-import { readEach } from '../../runtime/async/read-each.ts';
+import { recordsUnder } from '../../runtime/async/read-records.ts';
 import type { Context } from '../../runtime/context.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { type ScheduleOptions, scheduleOf } from '../cron/calendar.ts';
@@ -33,14 +33,14 @@ export async function listJobs(
 ): Promise<readonly JobStatus[]> {
   const records = withTimeouts(env, backend.records, timeoutMs);
   const rules = new StoredRules();
-  return readEach(await records.list(JOB_PREFIX), async ({ key }): Promise<JobStatus | undefined> => {
-    const name = key.slice(JOB_PREFIX.length);
-    const stored = await records.get(key);
+  const jobs: JobStatus[] = [];
+  for (const [key, { value }] of await recordsUnder(records, JOB_PREFIX)) {
     // Some tools create empty keys to represent folders.
-    if (stored === undefined || stored.value.length === 0) return undefined;
-    const record = decodeRecord(values, stored.value);
-    return { name, ...statusOf(record, await rules.of(record), env.clock.wall()) };
-  });
+    if (value.length === 0) continue;
+    const record = decodeRecord(values, value);
+    jobs.push({ name: key.slice(JOB_PREFIX.length), ...statusOf(record, await rules.of(record), env.clock.wall()) });
+  }
+  return jobs;
 }
 
 function statusOf(record: JobRecord, rules: JobRules, now: number): Omit<JobStatus, 'name'> {

@@ -4,7 +4,7 @@
  */
 import { after } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { readEach } from '../../runtime/async/read-each.ts';
+import { recordsUnder } from '../../runtime/async/read-records.ts';
 import type { Context } from '../../runtime/context.ts';
 import { truncate } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
@@ -192,12 +192,11 @@ function withError<T extends ProcessTask>(task: T, convert: (error: string) => s
 export async function listProcesses(context: Context<unknown>, timeoutMs?: number): Promise<ProcessInfo[]> {
   const { env, backend, serverClock, values } = context;
   const records = withTimeouts(env, backend.records, timeoutMs);
-  const [keys] = await Promise.all([records.list(PREFIX), serverClock.refresh()]);
-  const found = await readEach(keys, async ({ key }): Promise<ProcessInfo | undefined> => {
-    const record = await records.get(key);
-    if (record === undefined || record.value.length === 0) return undefined;
+  const [stored] = await Promise.all([recordsUnder(records, PREFIX), serverClock.refresh()]);
+  const found = [...stored].flatMap(([key, record]): ProcessInfo | [] => {
+    if (record.value.length === 0) return [];
     const { host, pid, seenAtMs, workers, tasks = [] }: Report = JSON.parse(new TextDecoder().decode(record.value));
-    if (backend.isInProcess !== true && serverClock.now() - seenAtMs > SILENCE_MAX_MS) return undefined;
+    if (backend.isInProcess !== true && serverClock.now() - seenAtMs > SILENCE_MAX_MS) return [];
     const process = { host, pid, seenAt: new Date(seenAtMs) };
     return {
       ...process,

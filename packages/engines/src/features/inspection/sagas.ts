@@ -1,13 +1,12 @@
 import type { SagaRecord } from '@quorate/patterns/transactions';
 import type { RecordStore } from '../../ports/backend.ts';
-import { readEach } from '../../runtime/async/read-each.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
-import { type BegunEntry, JOURNALS_AT_A_TIME, readJournal } from '../saga/journal.ts';
+import { type BegunEntry, describeJournals, readJournal } from '../saga/journal.ts';
 import { errorAt } from '../saga/saga-errors.ts';
 import { SagaKeys } from '../saga/saga-keys.ts';
 import { CRASHED, STEP_STALL_MS, unfinishedAttempts } from '../saga/saga-reporter.ts';
@@ -41,7 +40,7 @@ export interface SagaStatus {
 
 /** Options of {@link Coordinator.openSagas}. */
 export interface SagaListOptions extends ListOptions {
-  /** The maximum number of sagas, each of which costs a request. Stuck ones then come first. Unlimited by default. */
+  /** The maximum number of sagas. Stuck ones then come first. Unlimited by default. */
   readonly limit?: number | undefined;
   /** Lists only the sagas whose name or id contains this text, ignoring case. */
   readonly search?: string | undefined;
@@ -131,22 +130,18 @@ export async function listSagaIds(
 }
 
 export function readSagas(
-  { env, backend, values }: Context<unknown>,
+  context: Context<unknown>,
   ids: readonly SagaId[],
   timeoutMs?: number,
 ): Promise<SagaStatus[]> {
-  const logs = withTimeouts(env, backend.logs, timeoutMs);
-  return readEach(
+  return describeJournals(
+    context,
     ids,
-    async ({ name, id }) => {
-      const journal = await readJournal(values, 'inspect', (from, limit) =>
-        logs.read(`saga/${name}/log/${id}`, from, limit),
-      );
-      // It has ended since it was listed, or its process crashed before writing the first entry.
-      if (journal.length === 0) return undefined;
-      return { name, id, ...progressOf(journal, env.clock.wall()) };
-    },
-    JOURNALS_AT_A_TIME,
+    ({ name, id }) => `saga/${name}/log/${id}`,
+    // Without a journal, it has ended since it was listed, or its process crashed before writing the first entry.
+    ({ name, id }, journal) =>
+      journal.length === 0 ? undefined : { name, id, ...progressOf(journal, context.env.clock.wall()) },
+    timeoutMs,
   );
 }
 

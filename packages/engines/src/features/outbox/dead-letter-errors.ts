@@ -4,6 +4,7 @@
  */
 import type { OutboxMessage } from '../../ports/outbox-store.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
+import { readRecords } from '../../runtime/async/read-records.ts';
 import type { Context } from '../../runtime/context.ts';
 import { type ErrorDetails, errorDetailsOf, parseErrorDetails } from '../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
@@ -36,12 +37,17 @@ export async function withErrors<T extends MessageId>(
   letters: readonly T[],
   timeoutMs: number | undefined,
 ): Promise<readonly (T & { readonly errorDetails?: ErrorDetails })[]> {
-  const records = recordsOf(context, timeoutMs);
-  return readEach(letters, async (letter) => {
-    const stored = await records.get(prefixOf(outbox, letter.key) + letter.id);
-    const errorDetails = stored && parseErrorDetails(context.values.inspect(new TextDecoder().decode(stored.value)));
-    return { ...letter, ...(errorDetails && { errorDetails }) };
-  }).catch(() => letters);
+  const keyOf = ({ id, key }: T): string => prefixOf(outbox, key) + id;
+  try {
+    const found = await readRecords(recordsOf(context, timeoutMs), letters.map(keyOf));
+    return letters.map((letter) => {
+      const stored = found.get(keyOf(letter));
+      const errorDetails = stored && parseErrorDetails(context.values.inspect(new TextDecoder().decode(stored.value)));
+      return { ...letter, ...(errorDetails && { errorDetails }) };
+    });
+  } catch {
+    return letters;
+  }
 }
 
 /**

@@ -1,6 +1,7 @@
 import { Instant } from '@quorate/patterns/base';
 import { ServiceRegistry } from '@quorate/patterns/discovery';
-import type { RecordStore } from '../../ports/backend.ts';
+import type { RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { readRecords } from '../../runtime/async/read-records.ts';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -136,11 +137,17 @@ export class Instances<V> implements AsyncDisposable {
     );
     const unobservedMs = this.#count(begunAt);
     const now = this.#looked;
+    const changed: string[] = [];
     for (const [id, revision] of found) {
-      const [before, heartbeat] = [this.#seen.get(id), alive.get(id) ?? 0n];
-      if (before?.state === 'hidden' && (before.heartbeat !== heartbeat || before.revision !== revision))
+      const before = this.#seen.get(id);
+      if (before?.state === 'hidden' && (before.heartbeat !== (alive.get(id) ?? 0n) || before.revision !== revision))
         this.#seen.delete(id);
-      if (this.#seen.get(id)?.revision !== revision) await this.#read(id, revision, now);
+      if (this.#seen.get(id)?.revision !== revision) changed.push(values + id);
+    }
+    const stored = await readRecords(this.#records, changed);
+    for (const [id, revision] of found) {
+      const heartbeat = alive.get(id) ?? 0n;
+      this.#update(id, revision, stored.get(values + id), now);
       const seen = this.#seen.get(id);
       if (seen === undefined || seen.state === 'hidden') continue;
       if (seen.heartbeat !== heartbeat) seen.state = undefined;
@@ -202,10 +209,9 @@ export class Instances<V> implements AsyncDisposable {
   }
 
   /** Reads a changed value. The change also counts as a heartbeat. */
-  async #read(id: string, revision: bigint, now: Instant): Promise<void> {
-    const stored = await this.#records.get(valuesOf(this.service) + id);
+  #update(id: string, revision: bigint, stored: StoredRecord | undefined, now: Instant): void {
     const registered = stored && registeredIn<V>(this.#values, stored);
-    // It was deleted meanwhile, or edited by hand.
+    // It is unchanged, was deleted meanwhile, or was edited by hand.
     if (registered === undefined) return;
     const { value, ttlMs } = registered;
     const before = this.#seen.get(id);

@@ -1,3 +1,4 @@
+import { readRecords } from '../../runtime/async/read-records.ts';
 import type { Context } from '../../runtime/context.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { heldLocks } from '../inspection/locks.ts';
@@ -12,7 +13,6 @@ export interface RegistryEntry {
   readonly lease: 'none' | 'held' | 'expired';
 }
 
-const CONCURRENT_READS = 16;
 const VALUE_KEY = /^instances\/([^/]+)\/value\/(.+)$/s;
 
 /** Returns whether the records of a service can be read now. */
@@ -36,16 +36,12 @@ export async function listRegistered<Tx>(
   const held =
     backend.leases.held &&
     new Set((await heldLocks(env, backend as never, INSTANCES, timeoutMs)).map(({ name }) => name));
-  const read = async (key: string): Promise<RegistryEntry[]> => {
-    const stored = await records.get(key);
-    const registered = stored && registeredIn(values, stored);
+  return [...(await readRecords(records, keys))].flatMap(([key, stored]): RegistryEntry[] => {
+    const registered = registeredIn(values, stored);
     if (registered === undefined) return [];
     const [, service, id] = VALUE_KEY.exec(key)!;
     const lease =
       registered.ttlMs === Number.POSITIVE_INFINITY ? 'none' : held?.has(key) === false ? 'expired' : 'held';
     return [{ service: service!, id: id!, value: registered.value, lease }];
-  };
-  const entries: RegistryEntry[] = [];
-  while (keys.length > 0) entries.push(...(await Promise.all(keys.splice(0, CONCURRENT_READS).map(read))).flat());
-  return entries;
+  });
 }

@@ -7,7 +7,7 @@ import { retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { DENIED_MS, isDenied, isTransient } from '../../runtime/errors/classify.ts';
-import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
 import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { type Reading, readableError, readableText, type Values } from '../../runtime/values/values.ts';
@@ -61,7 +61,7 @@ export function decode<T>(values: Values, bytes: Uint8Array, reading: Reading = 
 }
 
 /** A listing holds this many journals in memory. Each contains its saga's input and results. */
-export const JOURNALS_AT_A_TIME = 8;
+const JOURNALS_AT_A_TIME = 8;
 
 /** Reads a whole journal, page by page. */
 export async function readJournal<I, R>(
@@ -75,6 +75,29 @@ export async function readJournal<I, R>(
     for (const entry of page) entries.push(decode(values, entry, reading));
     if (page.length < ENTRIES_PER_READ) return entries;
   }
+}
+
+/** Reads the journals of a listing. Returns what `describe` makes of each, in order, without the undefined results. */
+export async function describeJournals<Item, T>(
+  { env, backend, values }: Context<unknown>,
+  items: readonly Item[],
+  logOf: (item: Item) => string,
+  describe: (item: Item, entries: readonly SagaRecord<unknown, unknown>[]) => T | undefined,
+  timeoutMs?: number,
+): Promise<T[]> {
+  const logs = withTimeouts(env, backend.logs, timeoutMs);
+  const found: (T | undefined)[] = [];
+  for (let at = 0; at < items.length; at += JOURNALS_AT_A_TIME) {
+    const some = items.slice(at, at + JOURNALS_AT_A_TIME);
+    const firstPages = await logs.readEach?.(some.map(logOf), ENTRIES_PER_READ);
+    const describeOne = async (item: Item, index: number): Promise<T | undefined> => {
+      const readPage = async (from: bigint, limit: number): Promise<readonly Uint8Array[]> =>
+        (from === 0n ? firstPages?.[index] : undefined) ?? logs.read(logOf(item), from, limit);
+      return describe(item, await readJournal(values, 'inspect', readPage));
+    };
+    found.push(...(await Promise.all(some.map(describeOne))));
+  }
+  return found.filter((each) => each !== undefined);
 }
 
 /**

@@ -120,11 +120,11 @@ export async function findResult<Tx, I, R>(
 }
 
 /** Reads the journal, because the index is outdated if a process crashed after resuming, or a write arrived late. */
-export async function findStuck<Tx, I, R>(
-  definition: SagaDefinition<Tx, I, R>,
-  id: string,
-): Promise<Stuck | undefined> {
-  const entries = await journalOf(definition, id, 'inspect');
+async function findStuck<Tx, I, R>(definition: SagaDefinition<Tx, I, R>, id: string): Promise<Stuck | undefined> {
+  return stuckIn(await journalOf(definition, id, 'inspect'));
+}
+
+export function stuckIn<I, R>(entries: readonly SagaRecord<I, R>[]): Stuck | undefined {
   const last = entries.at(-1);
   if (last?.kind !== 'stuck') return undefined;
   const stuck: Stuck = { kind: 'stuck', step: last.step, direction: last.direction, why: last.why };

@@ -1,7 +1,6 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import { resumeSaga, type SagaRecord, settleSaga } from '@quorate/patterns/transactions';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
-import { readEach } from '../../runtime/async/read-each.ts';
 import { backoff } from '../../runtime/async/retry.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -16,10 +15,10 @@ import { deserialise, serialise } from '../../runtime/values/format.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { outsideAll, whileAwaited } from '../lock/scopes.ts';
 import { recoverByDefault } from './default-recovery.ts';
-import { type BegunEntry, type Claim, JOURNALS_AT_A_TIME } from './journal.ts';
+import { type BegunEntry, type Claim, describeJournals } from './journal.ts';
 import { planFor } from './plan.ts';
 import { SagaRecovery } from './recovery.ts';
-import { checkInput, findResult, findStuck, OtherInputError, type SagaResult } from './results.ts';
+import { checkInput, findResult, OtherInputError, type SagaResult, stuckIn } from './results.ts';
 import { checkSagaId, SagaDefinition, type SagaOptions } from './saga-definition.ts';
 import { SagaSlots } from './slots.ts';
 import type { Step } from './steps.ts';
@@ -170,16 +169,16 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   async stuck(): Promise<readonly StuckSaga[]> {
     const prefix = this.#definition.keys.stuck('');
     const records = withTimeouts(this.#context.env, this.#context.backend.records);
-    return readEach(
-      await records.list(prefix),
-      async ({ key }) => {
-        const id = key.slice(prefix.length);
-        const stuck = await findStuck(this.#definition, id);
+    return describeJournals(
+      this.#context as Context<unknown>,
+      (await records.list(prefix)).map(({ key }) => key.slice(prefix.length)),
+      (id) => this.#definition.keys.log(id),
+      (id, entries) => {
+        const stuck = stuckIn(entries);
         if (stuck === undefined) return undefined;
         const { step, direction, why, errorDetails } = stuck;
         return { id, step, direction, why, ...(errorDetails && { errorDetails }) };
       },
-      JOURNALS_AT_A_TIME,
     );
   }
 

@@ -103,7 +103,8 @@ export class Schedules<I = unknown, Tx = never> {
     if (cursor !== undefined && !checkId(cursor, 'cursor').startsWith(prefix))
       throw invalid(`cursor must be the next of a page with the same prefix, not ${shown(cursor)}`);
     const ids = await this.#store.ids(prefix, cursor, limit + 1);
-    const schedules = await readEach(ids.slice(0, limit), (id) => this.get(id));
+    const found = await this.#store.readEach(ids.slice(0, limit));
+    const schedules = found.map(([id, record]) => this.#infoOf(id, record));
     return { schedules, next: ids.length > limit ? ids[limit - 1] : undefined };
   }
 

@@ -6,6 +6,7 @@
 
 import type { NewQueueJob, QueueStore } from '../../ports/queue-store.ts';
 import type { StoredRecord } from '../../ports/record-store.ts';
+import { readRecords } from '../../runtime/async/read-records.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -75,6 +76,17 @@ export class ScheduleStore<Tx> {
     return this.#found(id, await this.#request(() => records.get(this.#prefix + id), tx));
   }
 
+  /** Returns the records of those schedules that exist, in the order of `ids`. */
+  async readEach(ids: readonly string[]): Promise<[id: string, record: ScheduleRecord][]> {
+    const { env, backend } = this.context;
+    const keys = ids.map((id) => this.#prefix + id);
+    const found = await readRecords(withTimeouts(env, backend.records, this.#timeoutMs), keys);
+    return [...found].map(([key, stored]) => {
+      const id = key.slice(this.#prefix.length);
+      return [id, this.#found(id, stored).record!];
+    });
+  }
+
   /** @param known Saves the first read. */
   async change(id: string, change: Change, tx?: Tx, known?: Found): Promise<Changed> {
     const { clock } = this.context.env;
@@ -123,21 +135,11 @@ export class ScheduleStore<Tx> {
   async ids(prefix: string, after: string | undefined, limit: number): Promise<string[]> {
     const { records } = this.context.backend;
     const within = this.#prefix + prefix;
-    const keys: string[] = [];
-    if (records.firstKey === undefined) {
-      const all = (await this.#request(() => records.list(within))).map(({ key }) => key);
-      const start = after === undefined ? 0 : all.findIndex((key) => isBehind(key, this.#prefix + after));
-      if (start >= 0) keys.push(...all.slice(start, start + limit));
-    } else {
-      // No id contains NUL, so this is the smallest key behind another.
-      let from = after === undefined ? within : `${this.#prefix}${after}\u0001`;
-      while (keys.length < limit) {
-        const key = await this.#request(() => records.firstKey!(from));
-        if (key?.startsWith(within) !== true) break;
-        keys.push(key);
-        from = `${key}\u0001`;
-      }
-    }
+    // No id contains NUL, so this is the smallest key behind another.
+    const from = after === undefined ? within : `${this.#prefix}${after}\u0001`;
+    const listed = (await this.#request(() => records.list(within, { from, limit }))).map(({ key }) => key);
+    const start = after === undefined ? 0 : listed.findIndex((key) => isBehind(key, this.#prefix + after));
+    const keys = start < 0 ? [] : listed.slice(start, start + limit);
     return keys.map((key) => key.slice(this.#prefix.length));
   }
 
@@ -200,11 +202,10 @@ export class ScheduleStore<Tx> {
 /** Returns the queues that have schedules. It reads one record of each. */
 export async function scheduleOwners({ env, backend }: Context<unknown>, timeoutMs: number): Promise<string[]> {
   const records = withTimeouts(env, backend.records, timeoutMs);
-  const all = records.firstKey === undefined ? await records.list(RECORD_PREFIX) : undefined;
   const queues: string[] = [];
   for (let from = RECORD_PREFIX; ; ) {
-    const key = all === undefined ? await records.firstKey!(from) : all.find((each) => each.key >= from)?.key;
-    if (key?.startsWith(RECORD_PREFIX) !== true) return queues;
+    const key = (await records.list(RECORD_PREFIX, { from, limit: 1 })).find((each) => each.key >= from)?.key;
+    if (key === undefined) return queues;
     const stored = await records.get(key);
     if (stored !== undefined) queues.push(JSON.parse(decoder.decode(stored.value)).queue);
     // "0" follows the slash that ends the hash.
