@@ -1,0 +1,139 @@
+/** Runs the operations of all scenes at two sizes, and reports those whose cost grows faster than it may. */
+import { type Backend, Coordinator } from '@quorate/engines';
+import type { Env } from '@quorate/env';
+import type { Growth, Scene } from './scene.fixture.ts';
+import { SCENES } from './scenes.fixture.ts';
+
+/**
+ * - `requests` and `bytes`: the calls of the backend's ports, with their arguments and results.
+ * - `statements` and `received`: the requests that reach the server, and the bytes that it returns.
+ * - `work`: what the server does for them, in pages, rows or commands.
+ */
+type Unit = 'requests' | 'bytes' | 'statements' | 'received' | 'work';
+export type Cost = Partial<Record<Unit, number>>;
+
+/** An empty and prepared backend. */
+export interface Site {
+  readonly env: Env;
+  connect(): Backend<unknown>;
+  /** Returns the server's running totals. */
+  totals?(): Promise<Cost>;
+  /** Runs after each scene has been filled. */
+  settle?(): Promise<unknown>;
+}
+
+export interface GrowthSubject {
+  /** The smaller number of items in the scenes with `many`. Default 100. */
+  readonly many?: number;
+  /** Operations that may grow faster on this backend than their scene says. */
+  readonly exceptions?: Readonly<Record<string, Growth>>;
+  /** Calls `use` with a site that shares no data with that of another `name`. */
+  withSite(name: string, use: (site: Site) => Promise<void>): Promise<void>;
+}
+
+const FACTOR = 10;
+const FEW = 10;
+/** A paged operation handles at least this many items for each request. */
+const PAGE_MIN = 5;
+/** Room for background requests, and for the depth of indexes. */
+const SLACK: Required<Cost> = { requests: 3, statements: 5, bytes: 1000, received: 2000, work: 60 };
+
+export function sizeOf(value: unknown): number {
+  if (typeof value === 'string') return value.length;
+  if (ArrayBuffer.isView(value)) return value.byteLength;
+  if (typeof value !== 'object' || value === null) return 1;
+  const isData = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
+  return isData ? Object.values(value).reduce((sum: number, each) => sum + sizeOf(each), 0) : 1;
+}
+
+/** Returns a view of `target` that reports each asynchronous call, with the size of its arguments and its result. */
+export function observed<T extends object>(
+  target: T,
+  report: (bytes: number) => void,
+  nested: readonly string[] = [],
+): T {
+  const get = (_: object, name: string): unknown => {
+    const member: unknown = Reflect.get(target, name);
+    if (nested.includes(name) && member !== undefined) return observed(member as object, report);
+    if (typeof member !== 'function') return member;
+    return (...args: unknown[]) => {
+      const result: unknown = member.apply(target, args);
+      if (result instanceof Promise)
+        result.then(
+          (value) => report(sizeOf([args, value])),
+          () => report(0),
+        );
+      return result;
+    };
+  };
+  return new Proxy({}, { get, has: (_, name) => name in target }) as T;
+}
+
+const PORTS = ['leases', 'records', 'logs', 'meters', 'queues', 'streams', 'outboxes', 'actors'];
+
+async function measure(site: Site, scene: Scene, size: number, costs: Map<string, Cost>): Promise<void> {
+  const { env } = site;
+  const coordinator = (backend: Backend<unknown>): Coordinator<unknown> =>
+    new Coordinator(backend, env, undefined, { onWarning() {}, handleSignals: false });
+  const subjectOf = (shared: Coordinator<unknown>) => ({ ...(scene.open(shared) as object), shared, env, size });
+  {
+    await using filling = coordinator(site.connect());
+    if (scene.needs !== undefined && !filling.capabilities.includes(scene.needs)) return;
+    await scene.fill(subjectOf(filling));
+  }
+  await site.settle?.();
+
+  const ports = { requests: 0, bytes: 0 };
+  const report = (bytes: number): void => {
+    ports.requests += 1;
+    ports.bytes += bytes;
+  };
+  await using shared = coordinator(observed(site.connect(), report, PORTS));
+  const subject = subjectOf(shared);
+  const totals = async (): Promise<Cost> => ({ ...ports, ...(await site.totals?.()) });
+  for (const [name, { run }] of Object.entries(scene.operations)) {
+    const before = await totals();
+    await run(subject).catch((cause: unknown) => {
+      throw new Error(`${name} failed: ${cause}`, { cause });
+    });
+    const after = Object.entries(await totals());
+    costs.set(name, Object.fromEntries(after.map(([unit, total]) => [unit, total - before[unit as Unit]!])));
+  }
+}
+
+/** Returns the most that an operation may cost at the larger size. `added` is the number of further items. */
+function allowed(growth: Growth, unit: Unit, small: number, added: number): number {
+  if (growth === 'flat') return 2 * small + SLACK[unit];
+  if (growth === 'paged' && (unit === 'requests' || unit === 'statements')) return small + added / PAGE_MIN;
+  // A larger table has deeper indexes and other plans. A quadratic cost would be a hundred times as much.
+  return 3 * FACTOR * small + SLACK[unit];
+}
+
+/** Returns a line for each operation and unit that has grown too fast. */
+export async function excessiveGrowth(
+  { many = 100, exceptions = {}, withSite }: GrowthSubject,
+  scenes: readonly Scene[] = SCENES,
+): Promise<string[]> {
+  const baseOf = (scene: Scene): number => (scene.size === 'many' ? many : FEW);
+  async function costsAt(factor: number): Promise<Map<string, Cost>> {
+    const costs = new Map<string, Cost>();
+    await withSite(`times${factor}`, async (site) => {
+      for (const scene of scenes) await measure(site, scene, factor * baseOf(scene), costs);
+    });
+    return costs;
+  }
+  const small = await costsAt(1);
+  const large = await costsAt(FACTOR);
+  return scenes.flatMap((scene) =>
+    Object.entries(scene.operations).flatMap(([name, operation]) => {
+      const growth = exceptions[name] ?? operation.growth;
+      return (Object.entries(large.get(name) ?? {}) as [Unit, number][]).flatMap(([unit, cost]) => {
+        // Among so few rows, a database prefers to scan, and the bounded sweeps of old rows have not reached their bound.
+        if (unit === 'work' && scene.size === 'few') return [];
+        const before = small.get(name)![unit]!;
+        const isAllowed = cost <= allowed(growth, unit, before, (FACTOR - 1) * baseOf(scene));
+        return isAllowed ? [] : `${name} is not ${growth}: ${before} and ${cost} ${unit}`;
+      });
+    }),
+  );
+}
