@@ -328,6 +328,7 @@ export class Consumer<Tx> implements StreamConsumer {
       else if (header.version === view.snapshot.header.version) this.#onConflict(change);
       else change.turn?.[Symbol.dispose]();
     }
+    if (changes.length > 0) this.#workedAt = this.#now;
     if (changes.length > 0 && this.#isWorking) this.#keepUp();
     if (snapshot === undefined) return false;
     this.#latest.isNew = this.#learn({ snapshot, sentAt }, slots);
