@@ -183,6 +183,20 @@ export function testQueues(connect: () => Promise<Client>): void {
       expect([await append(2), await append(3)]).toEqual([[undefined], [undefined]]);
     });
 
+    test('endings name the finished jobs, unless they are many', async () => {
+      const shared = await open();
+      const store = shared.backend.queues!;
+      const ids = await shared.queue<number>('named').addMany(numbers(0, 300).map((data) => ({ data })));
+      const stop = new AbortController();
+      onTestFinished(() => stop.abort());
+      const endings = store.endings!('named', stop.signal)[Symbol.asyncIterator]();
+      await endings.next();
+      await store.cancel('named', ids.slice(0, 2));
+      expect((await endings.next()).value).toEqual(ids.slice(0, 2));
+      await store.cancel('named', ids.slice(2));
+      expect(await endings.next()).toEqual({ done: false, value: undefined });
+    });
+
     test('a job that was changed in place is claimed in its turn, as it is now', async () => {
       const shared = await open();
       const store = shared.backend.queues!;

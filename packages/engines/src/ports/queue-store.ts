@@ -277,6 +277,9 @@ export interface KeyedJobs {
   readonly next: string | undefined;
 }
 
+/** Yields when jobs may have changed, with their ids if the store knows them. */
+export type AnnouncementStream = AsyncIterable<void> | AsyncIterable<readonly string[] | undefined>;
+
 /** The number of jobs in each state, and whether the queue is paused. */
 export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly isPaused: boolean };
 
@@ -388,7 +391,7 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   wakeups?(queue: string, signal: AbortSignal): AsyncIterable<void>;
   /**
    * Yields once it is listening, and then when jobs may have finished, until `signal` aborts. These are hints. If the
-   * store cannot listen, it never yields.
+   * store cannot listen, it never yields. If it yields ids, the hint concerns only those jobs.
    */
-  endings?(queue: string, signal: AbortSignal): AsyncIterable<void>;
+  endings?(queue: string, signal: AbortSignal): AnnouncementStream;
 }

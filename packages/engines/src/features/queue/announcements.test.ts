@@ -63,6 +63,30 @@ test('a caller does not read at every announcement of a busy queue', () =>
     expect(reads.mock.calls.length).toBeLessThan(150);
   }));
 
+test('an announcement that names jobs wakes only their callers', () =>
+  simulated(async (open, env) => {
+    const { queue, backend } = open();
+    const other = open().queue;
+    const [quick, slow] = await other.addMany([{ data: 400 }, { data: 5000 }]);
+    const endings = async function* (_queue: string, signal: AbortSignal) {
+      yield undefined;
+      await sleep(env, 401);
+      yield [quick!];
+      await sleep(env, 60_000, signal);
+    };
+    Object.assign(backend.queues, { endings });
+    other.work(({ data }) => sleep(env, data as number));
+    const startedAt = env.clock.monotonic();
+    const last = queue.result(slow!);
+    const first = queue.result(quick!);
+    await sleep(env, 390);
+    const reads = vi.spyOn(backend.queues, 'get');
+    await first;
+    expect(env.clock.monotonic() - startedAt).toBeLessThan(410);
+    expect(reads.mock.calls.flatMap(([, ids]) => ids)).toEqual([quick]);
+    await last;
+  }));
+
 test('without announcements, many callers poll at the same times', () =>
   simulated(async (open, env) => {
     const { queue, backend } = open();

@@ -1,6 +1,7 @@
 /** Lets the callers of one coordinator wait for changes that a store announces, such as the end of a job. */
 import { WakeableWait } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
+import type { AnnouncementStream } from '../../ports/queue-store.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { followWakeups } from '../../runtime/async/wakeups.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -29,8 +30,10 @@ const SUBSCRIBED_POLL_MS = 16;
 
 export interface AnnouncementOptions {
   /** Opens the store's stream, which yields once it is listening. Returns undefined if the store has none. */
-  open(signal: AbortSignal): AsyncIterable<void> | undefined;
-  /** An announcement does not name its job, so all listeners read. Each adds this to the pause between two rounds. */
+  open(signal: AbortSignal): AnnouncementStream | undefined;
+  /** Is called instead of the listeners for an announcement that names its jobs. */
+  onNamed?(ids: readonly string[]): void;
+  /** If an announcement names no job, all listeners read. Each adds this to the pause between two rounds. */
   readonly gapPerListenerMs: number;
   /** Called when it has neither a listener nor a subscription. */
   onUnused?(): void;
@@ -42,7 +45,8 @@ export class Announcements {
   readonly #options: AnnouncementOptions;
   readonly #listeners = new Set<() => void>();
   #subscription: AbortController | undefined;
-  #isListening = false;
+  /** Set while announcements arrive. */
+  #listeningSince: number | undefined;
   #lastLeftAt = 0;
   #isLingering = false;
   #isAnnounced = false;
@@ -59,7 +63,12 @@ export class Announcements {
 
   /** Whether announcements arrive. */
   get isListening(): boolean {
-    return this.#isListening;
+    return this.#listeningSince !== undefined;
+  }
+
+  /** Since when announcements have been arriving, if they do. */
+  get listeningSince(): number | undefined {
+    return this.#listeningSince;
   }
 
   /** Adds a listener. It is called only while there is a subscription. */
@@ -77,19 +86,22 @@ export class Announcements {
     if (this.#subscription !== undefined) return;
     this.#subscription = new AbortController();
     const { signal } = this.#subscription;
-    const open = (): AsyncIterable<void> | undefined => {
-      this.#isListening = false;
+    const open = (): AsyncIterable<unknown> | undefined => {
+      this.#listeningSince = undefined;
       return this.#options.open(signal);
     };
-    const onWakeup = (): void => {
-      if (!signal.aborted) void this.#wakeAll();
+    const { onNamed } = this.#options;
+    const onWakeup = (ids: unknown): void => {
+      if (signal.aborted) return;
+      if (onNamed !== undefined && Array.isArray(ids)) onNamed(ids);
+      else void this.#wakeAll();
     };
     void followWakeups(this.#context.env, { open, onWakeup, retryMs: RESUBSCRIBE_MS, signal });
   }
 
   async #wakeAll(): Promise<void> {
     const { env, shutdown } = this.#context;
-    this.#isListening = true;
+    this.#listeningSince ??= env.clock.monotonic();
     this.#isAnnounced = true;
     if (this.#isWaking) return;
     this.#isWaking = true;
@@ -107,7 +119,7 @@ export class Announcements {
     this.#lastLeftAt = env.clock.monotonic();
     if (this.#isLingering) return;
     // Subscribing within this process costs nothing, and a timer would outlast the application's test.
-    this.#isLingering = this.#isListening && backend.isInProcess !== true;
+    this.#isLingering = this.isListening && backend.isInProcess !== true;
     while (this.#isLingering && this.#listeners.size === 0 && !shutdown.closing.aborted) {
       const leftMs = this.#lastLeftAt + LINGER_MS - env.clock.monotonic();
       if (leftMs <= 0) break;
@@ -117,7 +129,7 @@ export class Announcements {
     if (this.#listeners.size > 0) return;
     this.#subscription?.abort();
     this.#subscription = undefined;
-    this.#isListening = false;
+    this.#listeningSince = undefined;
     this.#options.onUnused?.();
   }
 }
@@ -199,12 +211,12 @@ export class ReadPacer implements Disposable {
   }
 
   #nextPollAt(hasRead: boolean): number {
-    const { isListening, listenerCount } = this.#announcements;
+    const { listeningSince, listenerCount } = this.#announcements;
     const minMs = CROWDED_POLLS.find(({ callers }) => listenerCount >= callers)?.ms ?? POLL_MIN_MS;
     let pollMs = Math.min(POLL_MAX_MS, Math.max(minMs, POLL_FRACTION * this.waitedMs));
-    if (isListening && hasRead) {
+    if (listeningSince !== undefined && hasRead) {
       const slowMs = Math.max(LISTENING_POLL_MIN_MS, LISTENING_SLOWDOWN * pollMs);
-      pollMs = Math.min(slowMs, Math.max(SUBSCRIBED_POLL_MS, pollMs, this.waitedMs));
+      pollMs = Math.min(slowMs, Math.max(SUBSCRIBED_POLL_MS, pollMs, this.waitedMs, this.#now - listeningSince));
     }
     if (this.#context.sandbox?.isSkipping === true)
       pollMs = Math.max(pollMs, this.#options.skippingFraction * this.waitedMs);

@@ -123,6 +123,9 @@ export class Results {
       this.#byQueue.get(queue) ??
       new Announcements(this.#context, {
         open: (signal) => this.#context.backend.queues?.endings?.(queue, signal),
+        onNamed: (ids) => {
+          for (const id of ids) for (const { pacer } of this.#byJob.get(id) ?? []) pacer.wake();
+        },
         gapPerListenerMs: GAP_PER_CALLER_MS,
         onUnused: () => this.#byQueue.delete(queue),
       });

@@ -152,8 +152,13 @@ export class Directory {
 
   /** Yields for each change of a key after `revision`, until the watch ends. */
   async *changes(key: string, revision: number, signal: AbortSignal): AsyncGenerator<void, void> {
-    for await (const _ of this.#client.watch({ prefix: this.#prefix + key }, { fromRevision: revision + 1, signal }))
-      yield;
+    for await (const _ of this.values(key, revision, signal)) yield;
+  }
+
+  /** Like `changes`, with the values that the key has had since the previous yield. */
+  async *values(key: string, revision: number, signal: AbortSignal): AsyncGenerator<string[], void> {
+    const batches = this.#client.watch({ prefix: this.#prefix + key }, { fromRevision: revision + 1, signal });
+    for await (const { events } of batches) yield events.map(({ kv }) => text(kv.value));
   }
 
   /** Holds if the key was last written at `revision`. That of a missing key is 0. */

@@ -15,6 +15,9 @@ import type { LoadedJob, StoredJob } from './stored-job.ts';
 /** How often a call starts over because other processes have changed its jobs. */
 export const CONFLICTS_MAX = 20;
 
+/** The value of `ended` names at most this many jobs, because each of its versions stays in the history. */
+const ENDED_IDS_MAX = 250;
+
 export const contended = (): EngineError =>
   new EngineError('unavailable', 'Quorate: other processes keep changing the same jobs', { reason: 'overloaded' });
 
@@ -166,9 +169,10 @@ export class JobTable {
       if (after !== undefined) edits.push({ before, after, also: also?.(after) ?? [] });
     }
     const { directory } = this;
+    const ended = edits.filter(({ after }) => isFinished(after!.stage)).map(({ after }) => after!.id);
     const signals = [
       ...(wakes ? [this.wakeUp] : []),
-      ...(edits.some(({ after }) => isFinished(after!.stage)) ? [directory.put('ended', '')] : []),
+      ...(ended.length > 0 ? [directory.put('ended', ended.length > ENDED_IDS_MAX ? '' : ended.join())] : []),
       ...(epoch === undefined ? [] : [directory.put(epoch.key, '')]),
     ];
     const guard = epoch === undefined ? [] : [directory.isAt(epoch.key, epoch.revision)];

@@ -14,7 +14,7 @@
  * - `claims`: written with each claim that has a `runningMax`, for the same reason.
  * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. `reserved/` is written with each of them.
  *   They are only advice. See `reservations.ts`.
- * - `ended`: written when jobs may have finished. Callers that wait for a result watch it.
+ * - `ended`: written when jobs may have finished, with their ids unless they are many. Callers of `result()` watch it.
  * - `emitted`: written with each record of an output. Readers watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
  * - `paused`: exists while the queue is paused.

@@ -94,12 +94,14 @@ export class QuorateQueues implements QueueStore {
     // Completions make no job claimable, so the claim does not wait for them, unless it counts the running jobs.
     if (claim?.runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete')) await settling;
     const claiming = claim === undefined ? [] : claimJobs(table, claim);
+    // Settlements change what is due. The claim only adds its own expiry, so it need not be awaited.
+    const nextDue = settling.then(() => dueInMs(table));
     // A repeat of this call must find the jobs that it has claimed.
-    await Promise.allSettled([settling, claiming]);
+    await Promise.allSettled([nextDue, claiming]);
     const rejected = without(settlements, await settling);
-    const claims = await claiming;
-    const [due, jobs] = await Promise.all([dueInMs(table), withPayloads(table, claims)]);
-    return { jobs, rejected, dueInMs: due };
+    const due = await nextDue;
+    const jobs = await withPayloads(table, await claiming);
+    return { jobs, rejected, dueInMs: jobs.length === 0 ? due : Math.min(due ?? Infinity, claim!.ttlMs) };
   }
 
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
@@ -226,23 +228,25 @@ export class QuorateQueues implements QueueStore {
     }
   }
 
-  wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
-    return this.#watch(queue, 'wake', signal);
+  async *wakeups(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    for await (const _ of this.#watch(queue, 'wake', signal)) yield;
   }
 
-  endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
+  endings(queue: string, signal: AbortSignal): AsyncIterable<readonly string[] | undefined> {
     return this.#watch(queue, 'ended', signal);
   }
 
-  outputs(queue: string, signal: AbortSignal): AsyncIterable<void> {
-    return this.#watch(queue, 'emitted', signal);
+  async *outputs(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    for await (const _ of this.#watch(queue, 'emitted', signal)) yield;
   }
 
-  async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  /** Yields the ids in the values of the key, or undefined if a write has named none. */
+  async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<string[] | undefined, void> {
     const { directory } = this.#table(queue);
     const { revision } = await directory.scan(key, { limit: 0 });
     // The key may have been written before this revision.
-    yield;
-    yield* directory.changes(key, revision, signal);
+    yield undefined;
+    for await (const values of directory.values(key, revision, signal))
+      yield values.includes('') ? undefined : values.flatMap((value) => value.split(','));
   }
 }
