@@ -38,7 +38,7 @@ export class Pair {
   /** Returns the events per second until the last is consumed, and how many are missing. */
   async rate(load: Load, forMs: number): Promise<[number, number]> {
     // Warm up the JIT compiler.
-    await this.#flow(load, forMs / 2);
+    await this.#flow(load, forMs);
     const before = this.#count;
     const startedAt = performance.now();
     const missing = await this.#flow(load, forMs);

@@ -98,7 +98,7 @@ export type {
 } from './features/schedule/options.ts';
 export type { Schedules, SchedulesWithin } from './features/schedule/schedules.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
-export type { StreamConsumer } from './features/stream/consuming/consumer.ts';
+export type { StreamConsumer } from './features/stream/consuming/stream-consumer.ts';
 export type {
   StreamBatch,
   StreamBatchHandler,

@@ -75,6 +75,15 @@ const storeCases: readonly EngineCase[] = [
     expectEqual([await sizes(0), await sizes(2), await sizes(2, 0)], [[1, 1], [2 ** 20], [2 ** 20]], 'the sizes');
   }),
 
+  streamCase('large and small bodies keep their order', async ({ store, name, subject }) => {
+    const bodies = [5000, 1, 6000, 7000, 2].map((length) => JSON.stringify('ü'.repeat(length)));
+    const events = bodies.map((body) => ({ id: randomId(subject.env), key: 'k', hash: 0, body, headers: '' }));
+    await store.append(name, { id: randomId(subject.env), mayRepeat: false, partitions: 1, events });
+    while (await store.sequence?.(name));
+    const read = async (sizeMax: number) => (await store.read(name, [ALL], sizeMax)).map(({ body }) => body);
+    expectEqual([await read(ANY_SIZE), await read(0)], [bodies, ['', '', '', '', '']], 'the bodies');
+  }),
+
   streamCase('ranges are read in their order, and a key is found in both directions', async (world) => {
     const { store, name } = world;
     await put(world, Array(1100).fill(0));
@@ -106,7 +115,16 @@ const storeCases: readonly EngineCase[] = [
       [2002, 1203],
       'whole pages',
     );
-    for (const through of [1000, 1101]) await store.trim(name, through, 0);
+    await store.trim(name, 1000, 0);
+    expectEqual(
+      [await find(0, false), await find(1003, true)],
+      [
+        [1001, 1002, 1003],
+        [1002, 1001],
+      ],
+      'after a page',
+    );
+    await store.trim(name, 1101, 0);
     expectEqual([await find(0, false), await find(1104, true)], [[1103, 1104, 1105], [1103]], 'after trimming');
   }),
 

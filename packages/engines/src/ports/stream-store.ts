@@ -4,7 +4,7 @@
  * docs/decisions/0057-stream-life-cycle-and-versions.md.
  */
 
-/** The most events that one request reads, numbers or trims. */
+/** The most events that one request reads or trims. */
 export const STREAM_PAGE_MAX = 1000;
 /** The bodies of one read stop at this size. */
 export const STREAM_READ_MAX_BYTES: number = 2 ** 20;

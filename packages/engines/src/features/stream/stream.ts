@@ -12,7 +12,8 @@ import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { ConsumerConfig } from './consuming/batch.ts';
-import { Consumer, type StreamConsumer } from './consuming/consumer.ts';
+import { Consumer } from './consuming/consumer.ts';
+import type { StreamConsumer } from './consuming/stream-consumer.ts';
 import {
   eventOf,
   inspectedEvent,

@@ -101,6 +101,9 @@ const APPEND = `  declare
     return null;
   end`;
 
+/** The most events that one request numbers. In a larger page, more events of a key share their row. */
+const NUMBERED_MAX = 5000;
+
 /** Returns the counters, and the oldest pending rows that fit into a page, from one snapshot. */
 const UNNUMBERED = `  begin
     return (
@@ -109,31 +112,29 @@ const UNNUMBERED = `  begin
         'pending', json_agg(json_build_array(seq, time_ms, partitions, seqs::text, hashes::text) order by seq) filter (where fits),
         'hasMore', count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits))
       from (
-        select *, sum(cardinality(seqs)) over (order by seq) <= ${STREAM_PAGE_MAX} as fits
+        select *, sum(cardinality(seqs)) over (order by seq) <= ${NUMBERED_MAX} as fits
         from (select * from quorate_stream_pending where stream = stream_name order by seq limit ${STREAM_PAGE_MAX}) oldest
       ) seen
     );
   end`;
 
 const NUMBER_SIGNATURE = `(
-    stream_name text, seen_offsets bigint[], new_offsets bigint[], new_time_ms bigint, taken bigint[], places json, key_hashes int[]
+    stream_name text, seen_offsets bigint[], new_offsets bigint[], new_head bigint, new_time_ms bigint, taken bigint[], places json,
+    key_hashes int[], key_lasts bigint[], key_lists text[]
   ) returns boolean`;
 
 /** Replaces the pending rows `taken`, unless they or the counters have changed. So numbering needs no lease. */
-const NUMBER = `  declare
-    old_head bigint;
-  begin
-    update quorate_stream set head = head + cardinality(key_hashes), time_ms = new_time_ms, offsets = new_offsets
+const NUMBER = `  begin
+    update quorate_stream set head = new_head, time_ms = new_time_ms, offsets = new_offsets
       where name = stream_name and offsets = seen_offsets and cardinality(taken) = (
-        select count(*) from unnest(taken) t (seq), lateral (select from quorate_stream_pending where stream = stream_name and seq = t.seq offset 0) p)
-      returning head - cardinality(key_hashes) into old_head;
+        select count(*) from unnest(taken) t (seq), lateral (select from quorate_stream_pending where stream = stream_name and seq = t.seq offset 0) p);
     if not found then return false; end if;
     delete from quorate_stream_pending where ctid = any (array(
       select p.ctid from unnest(taken) t (seq), lateral (select ctid from quorate_stream_pending where stream = stream_name and seq = t.seq offset 0) p));
     insert into quorate_stream_place (stream, lane, last, seqs, others, times)
       select stream_name, * from json_to_recordset(places) as given (lane int, last bigint, seqs bigint[], others bigint[], times bigint[]);
-    insert into quorate_stream_key (hash, stream, pos)
-      select unnest(key_hashes), stream_name, old_head + generate_series(1, cardinality(key_hashes));
+    insert into quorate_stream_key (hash, stream, pos, positions)
+      select unnest(key_hashes), stream_name, unnest(key_lasts), unnest(key_lists)::bigint[];
     return true;
   end`;
 

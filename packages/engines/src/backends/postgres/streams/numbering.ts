@@ -1,4 +1,4 @@
-/** Turns pending rows into `place` rows. Sorting and counting in SQL would cost several times as much. */
+/** Turns pending rows into `place` and `key` rows. Sorting and counting in SQL would cost several times as much. */
 import { numbered, type Tail } from '../../support/stream-log.ts';
 import { RUN_MAX } from './tables.ts';
 
@@ -9,14 +9,6 @@ export interface Unnumbered {
     | readonly (readonly [seq: number, timeMs: number, partitions: number, seqs: string, hashes: string])[]
     | null;
   readonly hasMore: boolean | null;
-}
-
-interface Run {
-  readonly lane: number;
-  last: number;
-  readonly seqs: number[];
-  readonly others: number[];
-  readonly times: number[];
 }
 
 export const arrayOf = (values: readonly (number | true | undefined)[]): string =>
@@ -32,37 +24,47 @@ export function numbering(seen: Tail, pending: NonNullable<Unnumbered['pending']
   }
   events.sort((a, b) => a.seq - b.seq);
   const { places, tail } = numbered(seen, events, ({ timeMs }) => timeMs);
-  const runs: Run[] = [];
-  const latest = new Map<number, Run>();
-  const add = (lane: number, number: number, seq: number, other: number, timeMs: number): void => {
-    let run = latest.get(lane);
-    if (run === undefined || run.seqs.length === RUN_MAX) {
-      run = { lane, last: number, seqs: [], others: [], times: [] };
-      latest.set(lane, run);
-      runs.push(run);
-    }
-    run.last = number;
-    run.seqs.push(seq);
-    run.others.push(other);
-    run.times.push(timeMs);
+  const indexes = [...events.keys()];
+  const placeRow = (lane: number, run: readonly number[]): object => {
+    const own = lane === -1 ? 'position' : 'offset';
+    const other = lane === -1 ? 'offset' : 'position';
+    return {
+      lane,
+      last: places[run.at(-1)!]![own],
+      seqs: arrayOf(run.map((at) => events[at]!.seq)),
+      others: arrayOf(run.map((at) => places[at]![other])),
+      times: arrayOf(run.map((at) => places[at]!.timeMs)),
+    };
   };
-  for (const [at, { position, partition, offset, timeMs }] of places.entries()) {
-    add(-1, position, events[at]!.seq, offset, timeMs);
-    add(partition, offset, events[at]!.seq, position, timeMs);
-  }
-  const rows = runs.map(({ lane, last, seqs, others, times }) => ({
-    lane,
-    last,
-    seqs: arrayOf(seqs),
-    others: arrayOf(others),
-    times: arrayOf(times),
-  }));
+  const lanes = [...runsOf(indexes, () => -1), ...runsOf(indexes, (at) => places[at]!.partition)];
+  const keys = runsOf(indexes, (at) => events[at]!.hash);
+  const positionOf = (at: number): number => places[at]!.position;
   return [
     arrayOf(seen.offsets),
     arrayOf(tail.offsets),
+    String(tail.head),
     String(tail.timeMs),
     arrayOf(pending.map(([seq]) => seq)),
-    JSON.stringify(rows),
-    arrayOf(events.map(({ hash }) => hash)),
+    JSON.stringify(lanes.map(({ group, run }) => placeRow(group, run))),
+    arrayOf(keys.map(({ group }) => group)),
+    arrayOf(keys.map(({ run }) => positionOf(run.at(-1)!))),
+    keys.map(({ run }) => (run.length === 1 ? '' : arrayOf(run.map(positionOf)))).join(' '),
   ];
+}
+
+/** Groups the indexes in their order, in runs that fit into a row. */
+function runsOf(indexes: readonly number[], groupOf: (at: number) => number): { group: number; run: number[] }[] {
+  const runs: { group: number; run: number[] }[] = [];
+  const latest = new Map<number, number[]>();
+  for (const at of indexes) {
+    const group = groupOf(at);
+    let run = latest.get(group);
+    if (run === undefined || run.length === RUN_MAX) {
+      run = [];
+      latest.set(group, run);
+      runs.push({ group, run });
+    }
+    run.push(at);
+  }
+  return runs;
 }

@@ -61,18 +61,24 @@ where not exists (select from ${stream} where name = $1) on conflict do nothing`
     this.append = `select ${tables.streamAppend}($1::text, string_to_array($2::text, ' '), $3::text::boolean[], $4::text::text[], $5::text::int[],
   string_to_array($6::text, chr(1)), string_to_array($7::text, chr(1)), $8::text, $9::int, $10::text::boolean, $11::text::bigint)::text as refusal`;
     this.unnumbered = `select ${tables.streamUnnumbered}($1::text) as found`;
-    this.number = `select ${tables.streamNumber}($1::text, $2::text::bigint[], $3::text::bigint[], $4::text::bigint, $5::text::bigint[],
-  $6::text::json, $7::text::int[]) as done`;
+    this.number = `select ${tables.streamNumber}($1::text, $2::text::bigint[], $3::text::bigint[], $4::text::bigint, $5::text::bigint,
+  $6::text::bigint[], $7::text::json, $8::text::int[], $9::text::bigint[], string_to_array($10::text, ' ', '')) as done`;
     this.load = `select ${tables.streamLoad}($1::text, $2::text::json) as state`;
     const calls =
       'rows from (json_to_recordset($1::text::json) as (stream text, wanted json)) with ordinality as calls';
     this.loadMany = `select ${tables.streamLoad}(stream, wanted) as state from ${calls} order by ordinality`;
     this.peekMany = `select ${tables.streamRead}(stream, wanted, 0) as found from ${calls} order by ordinality`;
     this.read = `select ${tables.streamRead}($1::text, $2::text::json, $3::int) as found`;
-    const find = (direction: string): string => `select to_json(array(
-  select pos from ${streamKey} where hash = $2::int and stream = $1 and pos ${direction} limit $4::int))::text as positions`;
-    this.findAfter = find('> $3::bigint order by pos');
-    this.findBefore = find('< $3::bigint order by pos desc');
+    const keyRows = `select coalesce(positions, array[pos]) as list from ${streamKey} where hash = $2::int and stream = $1`;
+    this.findAfter = `select to_json(array(
+  select found from (${keyRows} and pos > $3::bigint order by pos limit $4::int) k, unnest(list) found
+  where found > $3::bigint limit $4::int))::text as positions`;
+    this.findBefore = `select to_json(array(
+  select list[n] from (
+    (${keyRows} and pos >= $3::bigint order by pos limit 1)
+    union all (${keyRows} and pos < $3::bigint order by pos desc limit $4::int) limit $4::int + 1
+  ) k, generate_subscripts(list, 1, true) n
+  where list[n] < $3::bigint limit $4::int))::text as positions`;
     this.swap = `select write_at::text as at from ${tables.streamSwap}($1::text, $2::text::json)`;
     this.exchange = `select applied_at::text as at, result from ${tables.streamExchange}($1::text, $2::text::json, $3::text::bigint, $4::text::json)`;
     this.exchangeLazily = `${this.exchange} union all select 'lazy', ${tables.asyncCommit}`;
@@ -92,6 +98,12 @@ returning case when current_setting(${timeout})::interval not between '1ms' and 
   select -1 as lane, min(pos) as low, max(pos) as high from old union all select part, min(part_pos), max(part_pos) from old group by part
 ), places as (${deleteFound(streamPlace, 't.lane = lanes.lane and last between low and high', 'lanes')}),
 keys as (${deleteFound(streamKey, 't.hash = old.hash and t.pos = old.pos')}),
+shortened as (
+  update ${streamKey} set positions = array(select kept from unnest(positions) kept where kept > $2::bigint) where ctid = any (array(
+    select t.ctid from (select distinct hash from old) h, lateral (
+      select ctid, positions from ${streamKey} where hash = h.hash and stream = $1 and pos > $2::bigint order by pos limit 1) t
+    where t.positions[1] <= $2::bigint))
+),
 ids as (${deleteFound(streamId, 'is_unique and t.id = old.id')}),
 versions as (${deleteFound(streamVersion, 'old.version is not null and t.key = old.key and t.version = old.version')})
 delete from ${streamEvent} where seq = any (array(select seq from old))`;

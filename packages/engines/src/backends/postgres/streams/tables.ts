@@ -7,6 +7,8 @@
  *
  * A `place` row lists up to {@link RUN_MAX} consecutive events of a lane, and ends at the number `last`. Lane -1 is the
  * whole stream, and its `others` are offsets. Any other lane is a partition, and its `others` are positions.
+ *
+ * A `key` row lists as many consecutive `positions` of one hash, and ends at `pos`. With only that one, it has no list.
  */
 import { type MigrationStep, unqualified } from '../../sql/migrations.ts';
 import { columns, index, table } from '../migrations/steps.ts';
@@ -80,7 +82,10 @@ export function streamPlaceSchema(tables: Tables): MigrationStep[] {
       times bigint[] not null,
       primary key (stream, lane, last)`,
     ),
-    table(streamKey, 'hash int,\nstream text collate "C",\npos bigint,\nprimary key (hash, stream, pos)'),
+    table(
+      streamKey,
+      'hash int,\nstream text collate "C",\npos bigint,\npositions bigint[],\nprimary key (hash, stream, pos)',
+    ),
     table(
       tables.streamVersion,
       'stream text collate "C",\nkey text collate "C",\nversion bigint not null,\nprimary key (stream, key)',

@@ -24,13 +24,16 @@ import { type Script, scriptOf } from '../client.ts';
 export const streamKeys = (prefix: string, stream: string): string[] =>
   ['tail', 'events', 'order', 'appends', 'records'].map((suffix) => `{${prefix}/stream/${stream}}:${suffix}`);
 
+/** A longer body is stored and sent by itself, because Lua copies and hashes every string that it builds. */
+export const SMALL_BODY_LENGTH = 4096;
+
 /** What a script returns instead of working on events of format 1. */
 export const OUTDATED = 'outdated';
 
 export const streamScript = (body: string): Script =>
   scriptOf(`
 local TAIL, OLD_EVENTS, OLD_ORDER, OLD_APPENDS, RECORDS = unpack(KEYS)
-local BASE, BUCKET, PART, WIDTH, LIST_MAX, SMALL = string.sub(TAIL, 1, -5), 256, 1024, 16, 1024, 4096
+local BASE, BUCKET, PART, WIDTH, LIST_MAX = string.sub(TAIL, 1, -5), 256, 1024, 16, 1024
 local format, floor, call = string.format, math.floor, redis.call
 local function nowMs()
   local time = call('time')
@@ -52,20 +55,16 @@ ${body}`);
 
 /**
  * Defines `add`, which takes events in the order of their positions, and `flush`, which stores them. `fields` is the
- * text between the offset and `<unique>`.
+ * text between the offset and `<unique>`. A large body is passed as `body` instead of in `text`.
  */
 export const WRITER: string = `
 local buckets, parts, firsts, keys, padding = {}, {}, {}, {}, ''
-local function add(position, partition, offset, fields, text, key)
+local function add(position, partition, offset, fields, text, key, body)
   local index, field = position - position % BUCKET, format('%d', position)
   local bucket = buckets[index] or {}
   buckets[index] = bucket
   local n = #bucket
-  if #text > SMALL then
-    local headerEnd = string.find(text, '\\0', string.find(text, '\\0', 1, true) + 1, true)
-    bucket[n + 1], bucket[n + 2] = 'b' .. field, string.sub(text, headerEnd + 1)
-    text, n = string.sub(text, 1, headerEnd), n + 2
-  end
+  if body then bucket[n + 1], bucket[n + 2], n = 'b' .. field, body, n + 2 end
   bucket[n + 1], bucket[n + 2] = field, format('%d %d', partition, offset) .. fields .. text
   if #field + #padding ~= WIDTH then padding = string.rep(' ', WIDTH - #field) end
   local part, list = parts[partition], keys[key]
@@ -95,7 +94,10 @@ local function flush()
   end
 end`;
 
-/** Defines `read`, which appends the position and the value of each event to `reply`, and returns their size. */
+/**
+ * Defines `read`, which returns the position and the value of each event in one list, the large bodies in another, and
+ * their size.
+ */
 export const READER: string = `
 local function addPositions(positions, partition, after, limit)
   local n = #positions
@@ -112,8 +114,8 @@ local function addPositions(positions, partition, after, limit)
     end
   end
 end
-local function read(reply, positions, sizeMax)
-  local size, from, n, byte = 0, 1, #reply, string.byte
+local function read(positions, sizeMax)
+  local reply, bodies, size, from, n, byte = {}, {}, 0, 1, 0, string.byte
   while positions[from] do
     -- It fetches a few at a time, so that little is loaded in vain.
     local low, to = positions[from] - positions[from] % BUCKET, from
@@ -131,13 +133,13 @@ local function read(reply, positions, sizeMax)
         else
           local body = byte(value, -1) == 0 and 'b' .. positions[i]
           size = size + (body and call('hstrlen', bucket, body) or #value)
-          if n > 0 and size > sizeMax then return size end
-          if body then value = value .. call('hget', bucket, body) end
+          if n > 0 and size > sizeMax then return reply, bodies, size end
+          if body then bodies[#bodies + 1] = call('hget', bucket, body) end
         end
         reply[n + 1], reply[n + 2], n = positions[i], value, n + 2
       end
     end
     from = to + 1
   end
-  return size
+  return reply, bodies, size
 end`;

@@ -1,7 +1,7 @@
 /** The scripts of event streams. `layout.ts` has the stored format. */
 import { STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES, STREAM_REMINDERS_MAX } from '../../../ports/stream-store.ts';
 import { type Script, scriptOf } from '../client.ts';
-import { OUTDATED, READER, streamScript, WRITER } from './layout.ts';
+import { OUTDATED, READER, SMALL_BODY_LENGTH, streamScript, WRITER } from './layout.ts';
 
 const UNLESS_OUTDATED = `if isOutdated() then return '${OUTDATED}' end`;
 
@@ -10,7 +10,7 @@ export const CREATE: Script = streamScript(`return call('hsetnx', TAIL, 'offsets
 
 /**
  * ARGV: the wake-up channel, the stream, the append's id, the id that it follows, the partition count, whether it is
- * versioned, the expected version, and each event's hash and text. Returns `stored`, `created`, a refusal, or the
+ * versioned, the expected version, and each event's hash, text and large body. Returns `stored`, `created`, a refusal, or the
  * version that conflicts. It reads everything before it writes, so a full server refuses it whole. Its wake-up has the
  * partition and offset of its last event.
  */
@@ -26,8 +26,11 @@ elseif ARGV[6] == '1' and not isVersioned then return 'unversioned' end
 head, time = tonumber(head) or 0, format('%d', math.max(tonumber(time) or 0, nowMs()))
 local offsets, marker, versions, ids = cjson.decode(stored or zeros(tonumber(ARGV[5]))), id, {}, {}
 local first, count, partition, fields = head + 1, #offsets, nil, nil
-for i = 8, #ARGV, 2 do
-  local text = ARGV[i + 1]
+local i = 8
+while ARGV[i] do
+  local hash, text = ARGV[i], ARGV[i + 1]
+  local body = string.byte(text, -1) == 0 and ARGV[i + 2]
+  i = i + (body and 3 or 2)
   local key, eventId = string.match(text, '^. [^ ]+ (%Z*)'), string.match(text, '^u (%S+)')
   if not eventId or call('exists', named('id', eventId)) == 0 then
     local version = 0
@@ -39,10 +42,10 @@ for i = 8, #ARGV, 2 do
     end
     if eventId then ids[#ids + 1] = eventId end
     if isVersioned or head <= first then fields, marker = format(' %s %d %s ', time, version, marker), '-' end
-    partition = ARGV[i] % count
+    partition = hash % count
     local offset = offsets[partition + 1] + 1
     head, offsets[partition + 1] = head + 1, offset
-    add(head, partition, offset, fields, text, key)
+    add(head, partition, offset, fields, text, key, body)
   end
 end
 if head < first then return 'stored' end
@@ -64,7 +67,9 @@ for position = head - call('hlen', OLD_ORDER) + 1, head do
   local entry = call('hget', OLD_ORDER, format('%d', position))
   local field, partition, offset, appendId = string.match(entry, '^((%d+) (%d+)) ?(.*)$')
   local time, text = string.match(call('hget', OLD_EVENTS, field), '^%d+ (%d+) (.*)$')
-  add(position, tonumber(partition), tonumber(offset), ' ' .. time .. ' 0 - ', '- ' .. text, string.match(text, '^%S+ (%Z*)'))
+  local start, body = string.match(text, '^(%Z*%z%Z*%z)(.*)$')
+  if #body <= ${SMALL_BODY_LENGTH} then start, body = text, nil end
+  add(position, tonumber(partition), tonumber(offset), ' ' .. time .. ' 0 - ', '- ' .. start, string.match(text, '^%S+ (%Z*)'), body)
   moved[#moved + 1], size = {format('%d', position), field, appendId}, size + #text
   if #moved == ${STREAM_PAGE_MAX} or size > ${STREAM_READ_MAX_BYTES} then break end
 end
@@ -102,12 +107,12 @@ end`;
 export const LOAD: Script = streamScript(`${UNLESS_OUTDATED}${LOADER}
 return load(ARGV[1])`);
 
-/** ARGV: `sizeMax`, and each range's partition or nothing, `after` and `limit`. Returns one text. */
+/** ARGV: `sizeMax`, and each range's partition or nothing, `after` and `limit`. Returns one text and the large bodies. */
 export const READ: Script = streamScript(`${UNLESS_OUTDATED}${READER}
-local positions, reply = {}, {}
+local positions = {}
 for i = 2, #ARGV, 3 do addPositions(positions, ARGV[i], tonumber(ARGV[i + 1]), tonumber(ARGV[i + 2])) end
-read(reply, positions, tonumber(ARGV[1]))
-return table.concat(reply, '\\0')`);
+local reply, bodies = read(positions, tonumber(ARGV[1]))
+return {table.concat(reply, '\\0'), unpack(bodies)}`);
 
 /** ARGV: the key, `beyond`, `limit`, and 1 to go backwards. Returns the positions, separated by commas. */
 export const FIND: Script = streamScript(`${UNLESS_OUTDATED}
@@ -128,7 +133,7 @@ return table.concat(found, ',')`);
 
 /**
  * ARGV: the wake-up channel or nothing, the stream, the header's version or nothing, the selections, and each write's
- * field, expected version, text, and range to read. Returns a list with 0, 1 or the text of the events for each write,
+ * field, expected version, text, and range to read. Returns a list with 0, 1 or the result of `READ` for each write,
  * and then the text of `load`.
  */
 export const EXCHANGE: Script = streamScript(`${READER}${LOADER}
@@ -138,13 +143,14 @@ for i = 5, #ARGV, 4 do
   local isExpected = mayWrite and string.match(call('hget', RECORDS, ARGV[i]) or '0', '^%d+') == ARGV[i + 1]
   if isExpected and ARGV[i + 2] == '' then call('hdel', RECORDS, ARGV[i])
   elseif isExpected then call('hset', RECORDS, ARGV[i], ARGV[i + 2]) end
-  local reply = {}
+  local result = isExpected and '1' or '0'
   if isExpected and ARGV[i + 3] ~= '' and size < ${STREAM_READ_MAX_BYTES} then
     local positions, partition, after, limit = {}, string.match(ARGV[i + 3], '^(%d*) (%d+) (%d+)$')
     addPositions(positions, partition, tonumber(after), tonumber(limit))
-    size = size + read(reply, positions, ${STREAM_READ_MAX_BYTES})
+    local reply, bodies, readSize = read(positions, ${STREAM_READ_MAX_BYTES})
+    if #reply > 0 then result, size = {table.concat(reply, '\\0'), unpack(bodies)}, size + readSize end
   end
-  results[#results + 1] = #reply > 0 and table.concat(reply, '\\0') or isExpected and '1' or '0'
+  results[#results + 1] = result
 end
 if ARGV[1] ~= '' then redis.pcall('publish', ARGV[1], ARGV[2]) end
 results[#results + 1] = load(ARGV[4])
@@ -154,9 +160,9 @@ return results`);
 export const TRIM: Script = streamScript(`${UNLESS_OUTDATED}${READER}
 if not hasHeader(ARGV[2]) then return 0 end
 allowWhenFull()
-local through, positions, old = tonumber(ARGV[1]), {}, {}
+local through, positions = tonumber(ARGV[1]), {}
 addPositions(positions, '', math.max(0, through - ${STREAM_PAGE_MAX}), math.min(through, ${STREAM_PAGE_MAX}))
-read(old, positions, 0)
+local old = read(positions, 0)
 local offsets = cjson.decode(call('hget', TAIL, 'offsets') or '[]')
 local function deleteIf(name, value) if call('get', name) == value then call('del', name) end end
 for i = 1, #old, 2 do

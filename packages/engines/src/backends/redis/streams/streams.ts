@@ -21,7 +21,7 @@ import type { ReleaseSubscription } from '../../support/release-subscription.ts'
 import type { Run, Script } from '../client.ts';
 import { QueueDirectory } from '../queues/directory.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
-import { OUTDATED, streamKeys } from './layout.ts';
+import { OUTDATED, SMALL_BODY_LENGTH, streamKeys } from './layout.ts';
 import * as scripts from './scripts.ts';
 
 /** Splits a text at its first space. */
@@ -32,8 +32,9 @@ function splitNumber(text: string): [number, string] {
 
 const FIELDS = /^(\d+) (\d+) (\d+) (\d+) \S+ . (\S+) (.*)$/s;
 
-function eventsOf(text: string): StoredStreamEvent[] {
-  const parts = text.split('\0');
+function eventsOf(reply: unknown): StoredStreamEvent[] {
+  const [text, ...large] = (reply as unknown[]).map(String);
+  const parts = text!.split('\0');
   const events: StoredStreamEvent[] = [];
   for (let at = 0; at + 3 < parts.length; at += 4) {
     const [, partition, offset, timeMs, version, id, key] = FIELDS.exec(parts[at + 1]!)!;
@@ -41,7 +42,7 @@ function eventsOf(text: string): StoredStreamEvent[] {
       id: id!,
       key: key!,
       headers: parts[at + 2]!,
-      body: parts[at + 3]!,
+      body: parts[at + 3] || (large.shift() ?? ''),
       position: Number(parts[at]),
       partition: Number(partition),
       offset: Number(offset),
@@ -99,12 +100,16 @@ export class RedisStreams implements StreamStore {
   }
 
   async #call(script: Script, stream: string, args: string[]): Promise<string> {
-    const reply = String(await this.#run(script, streamKeys(this.#prefix, stream), args));
-    if (reply !== OUTDATED) return reply;
+    return String(await this.#reply(script, stream, args));
+  }
+
+  async #reply(script: Script, stream: string, args: string[]): Promise<unknown> {
+    const reply = await this.#run(script, streamKeys(this.#prefix, stream), args);
+    if (Array.isArray(reply) || String(reply) !== OUTDATED) return reply;
     const upgrade = this.#upgrades.get(stream) ?? this.#upgrade(stream).finally(() => this.#upgrades.delete(stream));
     this.#upgrades.set(stream, upgrade);
     await upgrade;
-    return this.#call(script, stream, args);
+    return this.#reply(script, stream, args);
   }
 
   async #upgrade(stream: string): Promise<void> {
@@ -121,8 +126,11 @@ export class RedisStreams implements StreamStore {
     const { follows = '', partitions, isVersioned, expectedVersion = '' } = append;
     const args = [this.#channel, stream, append.mayRepeat ? append.id : '-', follows, String(partitions)];
     args.push(isVersioned ? '1' : '', String(expectedVersion));
-    for (const { id, isUnique, key, hash, headers, body } of append.events)
-      args.push(String(hash), `${isUnique ? 'u' : '-'} ${id} ${key}\0${headers}\0${body}`);
+    for (const { id, isUnique, key, hash, headers, body } of append.events) {
+      const start = `${isUnique ? 'u' : '-'} ${id} ${key}\0${headers}\0`;
+      if (body.length > SMALL_BODY_LENGTH) args.push(String(hash), start, body);
+      else args.push(String(hash), start + body);
+    }
     const reply = await this.#call(scripts.APPEND, stream, args);
     if (reply === 'early' || reply === 'unversioned') return { kind: reply };
     if (reply !== 'stored' && reply !== 'created') return { kind: 'version', version: Number(reply) };
@@ -136,7 +144,7 @@ export class RedisStreams implements StreamStore {
   }
 
   async read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
-    return eventsOf(await this.#call(scripts.READ, stream, [String(sizeMax), ...ranges.flatMap(rangeArguments)]));
+    return eventsOf(await this.#reply(scripts.READ, stream, [String(sizeMax), ...ranges.flatMap(rangeArguments)]));
   }
 
   async find(stream: string, { key, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
@@ -157,12 +165,10 @@ export class RedisStreams implements StreamStore {
       args.push(`${slot} ${set}`, String(expected), value === undefined ? '' : `${version} ${value}`);
       args.push(thenRead === undefined ? '' : rangeArguments(thenRead).join(' '));
     }
-    const texts = ((await this.#run(scripts.EXCHANGE, streamKeys(this.#prefix, stream), args)) as unknown[]).map(
-      String,
-    );
+    const replies = (await this.#run(scripts.EXCHANGE, streamKeys(this.#prefix, stream), args)) as unknown[];
     if (wakes) this.#local.notify(stream);
-    const state = stateOf(texts.pop()!);
-    return { results: texts.map((text) => (text.length === 1 ? text === '1' : eventsOf(text))), state };
+    const state = stateOf(String(replies.pop()));
+    return { results: replies.map((reply) => (Array.isArray(reply) ? eventsOf(reply) : String(reply) === '1')), state };
   }
 
   async trim(stream: string, through: number, headerVersion: number): Promise<void> {

@@ -42,24 +42,7 @@ import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isLone } f
 import { KnownCursors } from './known-cursors.ts';
 import { LatestSnapshot, type View } from './latest-snapshot.ts';
 import { mustShare, requestWrites } from './sharing.ts';
-
-/** A running consumer, from {@link Stream.consume} or {@link Stream.consumeBatches}. */
-export interface StreamConsumer extends AsyncDisposable {
-  /**
-   * Stops taking events, and resolves when the running handlers have finished and the group's position is stored.
-   * Inside one of those handlers, it waits for that handler only for a second. `shared.close()` stops all consumers.
-   */
-  stop(): Promise<void>;
-  /**
-   * Stops when the group has handled every event that was committed before this call, and resolves then. It is for
-   * scripts and tests. It waits for retries and while the group is paused. It rejects with the reason `group-stopped`
-   * if a partition needs an operator, and with `closed` if the consumer is stopped earlier.
-   *
-   * @example
-   * await orders.consume('totals', project).stopWhenCaughtUp();
-   */
-  stopWhenCaughtUp(): Promise<void>;
-}
+import type { StreamConsumer } from './stream-consumer.ts';
 
 /** The consumers of one coordinator. */
 class Consumers {
@@ -213,7 +196,9 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#pause.wake();
   };
 
-  readonly #onDue = (): void => {
+  /** @param answer Set if the wait loop has found a change, which is usually new events. */
+  readonly #onDue = (answer?: unknown): void => {
+    this.#expectsEvents ||= answer !== undefined;
     this.#cursors.doubt('all');
     this.#startRound();
   };

@@ -10,14 +10,21 @@ import { retry } from '../../../runtime/async/retry.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
 import { randomId } from '../../../runtime/random-id.ts';
+import { byteLength } from '../../../runtime/values/size.ts';
 import { withoutRepeats } from '../events.ts';
 import type { Log } from './log.ts';
 import type { Upkeep } from './upkeep.ts';
 
 const ATTEMPTS_MAX = 3;
 /** Calls are merged up to this size, which every backend accepts in one request. */
-const MERGED_MAX_LENGTH = 256 * 1024;
+const MERGED_MAX_BYTES = 2 ** 20;
 const EVENT_OVERHEAD = 256;
+/** A shorter body may be escaped in a request, so it counts four times, like the rest of its event. */
+const LARGE_BODY_LENGTH = 4096;
+
+const sizeOf = ({ key, body, headers }: NewStreamEvent): number =>
+  4 * (EVENT_OVERHEAD + key.length + headers.length) +
+  (body.length < LARGE_BODY_LENGTH ? 4 * body.length : byteLength(body));
 
 /** One call of `append()`. */
 export type Call = Pick<StreamAppend, 'events' | 'expectedVersion'>;
@@ -90,7 +97,7 @@ export class Appender<Tx> {
     this.#upkeep = upkeep;
     this.#batcher = new Batcher({
       concurrentMax: 1,
-      sizeMax: MERGED_MAX_LENGTH,
+      sizeMax: MERGED_MAX_BYTES,
       // The callers of one request continue together. Otherwise the first of them would get the next request alone.
       defer: nextMicrotask,
       send: (calls) => this.#send(calls),
@@ -101,7 +108,7 @@ export class Appender<Tx> {
     if (this.#log.locksKeys) return this.#appendAlone(call);
     const { events } = call;
     let size = 0;
-    for (const { key, body, headers } of events) size += EVENT_OVERHEAD + key.length + body.length + headers.length;
+    for (const event of events) size += sizeOf(event);
     this.#lastMerged = this.#batcher.add({ events, outages: this.#outages }, size);
     return this.#lastMerged;
   }
