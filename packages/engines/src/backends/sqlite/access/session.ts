@@ -1,8 +1,9 @@
 /** What Quorate's own connection and the application's have in common. */
 import { realpathSync } from 'node:fs';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { processEnv } from '../../../runtime/process/process-env.ts';
 import type { Connection, Sql } from '../driver/connection.ts';
-import { OpenFile } from '../driver/file-checks.ts';
+import { OpenFile, OpenLog } from '../driver/file-checks.ts';
 
 /** After a checkpoint, the log is truncated to this size. */
 export const WAL_KEPT_BYTES: number = 64 * 2 ** 20;
@@ -11,7 +12,7 @@ export type Synchronous = 'full' | 'normal';
 
 export interface DatabaseFiles {
   readonly file: OpenFile;
-  readonly wal: OpenFile;
+  readonly wal: OpenLog;
 }
 
 /** A connection on which Quorate runs transactions. No method waits: each throws a `BusyError` instead. */
@@ -37,7 +38,7 @@ export function enterWalMode(connection: Connection, path: string): DatabaseFile
   connection.get('select 1 from sqlite_master');
   if (connection.get<{ encoding: string }>('pragma encoding')?.encoding !== 'UTF-8')
     throw new EngineError('unsupported', `SQLite: ${path} is encoded in UTF-16: use a database in UTF-8`);
-  return { file: new OpenFile(path), wal: new OpenFile(`${realpathSync(path)}-wal`) };
+  return { file: new OpenFile(path), wal: new OpenLog(`${realpathSync(path)}-wal`, processEnv().clock) };
 }
 
 export function readSnapshot<T>(connection: Connection, work: (sql: Sql) => T): T {

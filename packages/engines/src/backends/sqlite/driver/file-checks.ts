@@ -4,6 +4,7 @@
  */
 import { statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { Clock } from '@quorate/env';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 
 /** The `f_type` of Linux filesystems that several machines share. WAL mode needs memory that all processes share. */
@@ -56,4 +57,50 @@ export class OpenFile {
     const message = `SQLite: ${this.#path} was deleted or replaced while it was open: stop every process that uses the database, then start them again`;
     throw new EngineError('refused', message);
   }
+}
+
+/** This is longer than a tick of the clock from which a filesystem takes timestamps with fractions of a second. */
+const SETTLE_MS = 50;
+const SIZE_MAX_AGE_MS = 1000;
+
+/**
+ * An {@link OpenFile} for the write-ahead log. Since Linux 6.13, a `stat` of a file makes its next write store a new
+ * timestamp, which the next `fsync` has to wait for. Deleting or replacing the log changes its directory, so the log
+ * itself is rarely checked while that is unchanged.
+ */
+export class OpenLog {
+  readonly #file: OpenFile;
+  readonly #directory: string;
+  readonly #clock: Pick<Clock, 'monotonic'>;
+  #stamp: string | undefined;
+  #stampSeenAt = 0;
+  #checkedAt = Number.NEGATIVE_INFINITY;
+  #sizeBytes = 0;
+
+  /** @param clock It must follow real time. */
+  constructor(path: string, clock: Pick<Clock, 'monotonic'>) {
+    this.#file = new OpenFile(path);
+    this.#directory = dirname(path);
+    this.#clock = clock;
+  }
+
+  /** Like {@link OpenFile.check}, but the size may be a second old. */
+  check(): number {
+    const stamp = stampOf(this.#directory);
+    const now = this.#clock.monotonic();
+    if (stamp === undefined || stamp !== this.#stamp) this.#stampSeenAt = now;
+    this.#stamp = stamp;
+    // Two changes within one tick leave the same stamp, so it only stands for a check that was made after that tick.
+    const isUnchanged = this.#checkedAt - this.#stampSeenAt >= SETTLE_MS;
+    if (isUnchanged && now - this.#checkedAt < SIZE_MAX_AGE_MS) return this.#sizeBytes;
+    this.#sizeBytes = this.#file.check();
+    this.#checkedAt = now;
+    return this.#sizeBytes;
+  }
+}
+
+/** Identifies the latest change of a directory. Undefined if it is missing, or if its time is in whole seconds. */
+function stampOf(directory: string): string | undefined {
+  const stats = statSync(directory, { throwIfNoEntry: false });
+  return stats === undefined || stats.ctimeMs % 1000 === 0 ? undefined : `${stats.ino} ${stats.ctimeMs}`;
 }
