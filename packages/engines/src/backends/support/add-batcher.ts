@@ -2,6 +2,7 @@ import { Batcher } from '@quorate/env/async';
 import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
+import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
 
 /** The requests that a queue has in flight before further jobs wait for one of them. */
 const IN_FLIGHT_MAX = 2;
@@ -20,7 +21,7 @@ interface Lane {
 }
 
 /**
- * Merges concurrent calls that each add one small job into one request. A lone call is sent immediately, and jobs are
+ * Merges concurrent calls that each add one small job into one request. A lone call waits for no other, and jobs are
  * sent in the order of their calls.
  */
 export class AddBatcher {
@@ -40,7 +41,7 @@ export class AddBatcher {
       this.#lanes.get(queue)?.batcher.flush();
       return this.#send(queue, jobs);
     }
-    const lane = this.#lanes.get(queue) ?? this.#open(queue);
+    const lane = this.#lanes.get(queue) ?? this.#open(queue, job.isNamed === true);
     // A repeated call must not put its job into a request twice.
     if (lane.queuedIds.has(job.id)) lane.batcher.flush();
     lane.queuedIds.add(job.id);
@@ -51,10 +52,12 @@ export class AddBatcher {
     return added;
   }
 
-  #open(queue: string): Lane {
+  /** @param defers Whether the calls of one tick share a request. That pays for named jobs, whose request is costly. */
+  #open(queue: string, defers: boolean): Lane {
     const queuedIds = new Set<string>();
     const batcher = new Batcher<NewQueueJob, AddedIds>({
       concurrentMax: IN_FLIGHT_MAX,
+      defer: defers ? afterMicrotasks : undefined,
       itemsMax: JOBS_MAX,
       waitMax: { env: this.#env, ms: WAIT_MAX_MS },
       send: async (jobs) => {
