@@ -226,6 +226,7 @@ export type {
   UnindexedJob,
 } from './ports/job-index.ts';
 export type {
+  ClaimedLists,
   InboxResult,
   InboxSignals,
   InboxWrite,
@@ -235,6 +236,7 @@ export type {
   JournalRead,
   JournalStore,
   JournalWrite,
+  ListEnd,
   OutputWrite,
 } from './ports/journal-store.ts';
 export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';

@@ -99,6 +99,43 @@ const failoverCases: readonly EngineCase[] = [
     await expectOnlyB('the page once the job has a slot');
   }),
 
+  listCase('a claim returns the true ends of the lists, or none', async (worker, lists, { client, queue }) => {
+    const other = client.shared.queue(`${queue.name} signals`);
+    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    const request = { versions: [1], keyQueue: other.name };
+    const [a, b] = await worker.claim(request);
+    if (a!.lists === undefined) return;
+    expectEqual([a!.lists.journal.length, a!.lists.inbox.length], [0, 0], 'the lengths for a new job');
+    for (const position of [0, 1]) await lists.append([a, position, `é${position}`]);
+    await lists.append([b, 0, 'x'.repeat(100_000)]);
+    for (const value of ['first', 'é']) await lists.post([a!.id], value);
+    await other.add('signal', { key: a!.id });
+    for (const job of [a, b]) await worker.settle(job, { kind: 'release', delayMs: 0 });
+    const jobs = await worker.expect('a b', 'the second claim', request);
+    for (const { id, lists: ends } of jobs)
+      for (const list of ['journal', 'inbox'] as const) {
+        const records = await lists.records(id, list);
+        const { length, last = records.at(-1) } = ends![list];
+        expectThat(length === records.length && last === records.at(-1), `the end of the ${list} is wrong`);
+      }
+    expectEqual(jobs[0]!.lists!.isWithoutKeyJobs, false, 'isWithoutKeyJobs with a job of that key');
+  }),
+
+  listCase('a claim is not drained while another would find a job', async (worker, lists, { queue }) => {
+    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    const request = worker.request({ limit: 1 });
+    const first = await worker.store.exchange(queue.name, [], request);
+    const { id } = first.jobs[0]!;
+    await lists.post([id], 1);
+    const release = { id, claimId: request.claimId, kind: 'release', delayMs: HOUR_MS, inboxSeen: 0 } as const;
+    const second = await worker.store.exchange(queue.name, [release], worker.request());
+    expectThat(first.isDrained !== true, 'a full claim is drained');
+    expectThat(
+      second.isDrained !== true || second.jobs.length === 2,
+      'a claim has overlooked the job that it released',
+    );
+  }),
+
   listCase('a settlement must follow the journal and the inbox', async (worker, lists, { queue }) => {
     await queue.add('a');
     const [job] = await worker.claim();

@@ -122,6 +122,24 @@ export interface JournalPage {
   readonly withoutKeyJobs?: readonly boolean[] | undefined;
 }
 
+/** How a list ends. */
+export interface ListEnd {
+  /** The number of records that it has had, including those that were dropped. */
+  readonly length: number;
+  /** The last of them, as `load` would return it. It may be left out, for example if it is large. */
+  readonly last?: string | undefined;
+}
+
+/** The lists of a job at the moment when it was claimed. Usually its worker then needs no `load`. */
+export interface ClaimedLists {
+  /** The end of the journal. */
+  readonly journal: ListEnd;
+  /** The end of the inbox. */
+  readonly inbox: ListEnd;
+  /** As in a {@link JournalPage}, for the `keyQueue` of the claim. */
+  readonly isWithoutKeyJobs: boolean;
+}
+
 /**
  * The methods of a `QueueStore` that workflows need. Each job has a journal and an output, which only the holder of its
  * claim can extend, and an inbox, which anyone can. They are deleted with the job. A job occurs once at most in a

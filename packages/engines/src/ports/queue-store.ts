@@ -3,7 +3,7 @@
  * same on every backend. See docs/decisions/0023-job-queue-port.md.
  */
 import type { JobIndexEntry } from './job-index.ts';
-import type { JobRestart, JournalStore } from './journal-store.ts';
+import type { ClaimedLists, JobRestart, JournalStore } from './journal-store.ts';
 
 /**
  * The state of a job in a queue.
@@ -169,6 +169,8 @@ export interface QueueClaimRequest {
    * that writes to journals or outputs always sets it.
    */
   readonly versions?: readonly number[] | undefined;
+  /** Asks for the `lists` of the jobs, which a store need not return. See `keyQueue` of a `JournalRead`. */
+  readonly keyQueue?: string | undefined;
 }
 
 /** A job as a worker receives it. */
@@ -177,6 +179,8 @@ export interface ClaimedQueueJob extends Pick<NewQueueJob, 'id' | 'data' | 'opti
   readonly attempt: number;
   /** How many of them expired. */
   readonly crashes: number;
+  /** Set only by a claim with a `keyQueue`. */
+  readonly lists?: ClaimedLists | undefined;
 }
 
 /** The result of {@link QueueStore.exchange}. */
@@ -189,6 +193,8 @@ export interface QueueExchange {
   readonly dueInMs: number | undefined;
   /** True if the job of every settlement was deleted, as `isDiscarded` allows. */
   readonly hasKeptNone?: boolean | undefined;
+  /** True if another claim would find no job before a wake-up or `dueInMs`, not even one that was just settled. */
+  readonly isDrained?: boolean | undefined;
 }
 
 /** The result of {@link QueueStore.extend}. Both lists contain job ids. */

@@ -59,7 +59,7 @@ export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>
 
 export type HeldJob = Pick<
   Attempt<never>,
-  'job' | 'claimId' | 'renewedAt' | 'progress' | 'interruption' | 'onInterrupt' | 'prepareTransaction'
+  'job' | 'claimId' | 'claimedAt' | 'renewedAt' | 'progress' | 'interruption' | 'onInterrupt' | 'prepareTransaction'
 >;
 
 /** What a worker and its attempts share. */
@@ -94,6 +94,8 @@ export class Attempt<Tx> implements HandlerRun {
   readonly feature = 'queue';
   readonly job: ClaimedQueueJob;
   readonly claimId: string;
+  /** When the request that granted the claim was sent. */
+  readonly claimedAt: Instant;
   /** When the request that last granted or extended the claim was sent. The claim lasts `ttlMs` from then at least. */
   renewedAt: Instant;
   /** When the job was received, and once it has started, when that was. */
@@ -137,6 +139,7 @@ export class Attempt<Tx> implements HandlerRun {
     this.#shared = shared;
     this.job = job;
     this.claimId = claimId;
+    this.claimedAt = claimedAt;
     this.renewedAt = claimedAt;
     this.since = claimedAt;
     this.#options = historyIn(config.context.values, job.options);

@@ -272,6 +272,8 @@ export interface WorkSettings
   readonly defaults: Pick<QueueRetention, 'keepMs' | 'keepIdsMs'>;
   /** The versions of the jobs that the worker claims, besides the jobs without one. */
   readonly versions?: readonly number[] | undefined;
+  /** As in a `QueueClaimRequest`. */
+  readonly keyQueue?: string | undefined;
   /** For the worker of a companion queue. It is not listed or traced, and crashes are not blamed on its jobs. */
   readonly isInternal?: boolean;
 }

@@ -259,7 +259,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   workOn(
     handler: OutcomeHandler,
     options: QueueWorkOptions,
-    own: Pick<WorkSettings, 'defaults' | 'versions'>,
+    own: Pick<WorkSettings, 'defaults' | 'versions' | 'keyQueue'>,
   ): QueueWorker {
     const settings = { ...workSettings(this.#context.env, options), ...own };
     return this.#startWorker({ kind: 'outcome', run: handler }, settings, options);

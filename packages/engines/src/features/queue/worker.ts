@@ -273,9 +273,10 @@ export class Worker<Tx> implements QueueWorker {
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
     if (jobs.length + ended.length > 0) this.#workedAt = this.#now;
     // Settlements can make jobs claimable that the same request did not see.
-    const mayHaveMore =
-      jobs.length + outdated.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
-    const isShort = ended.length === 0 && jobs.length > 0 && jobs.length < claim!.limit;
+    const mayHaveFreed = ended.some(([, { kind }]) => kind !== 'complete');
+    const isDrained = response.isDrained === true && this.#emptying === undefined;
+    const mayHaveMore = outdated.length > 0 || claim === undefined || (!isDrained && (jobs.length > 0 || mayHaveFreed));
+    const isShort = !isDrained && ended.length === 0 && jobs.length > 0 && jobs.length < claim!.limit;
     if (isShort) this.#claimAt = Math.min(this.#claimAt, this.#now + RECHECK_MS);
     else if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
     else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
@@ -354,9 +355,9 @@ export class Worker<Tx> implements QueueWorker {
     const { context, settings } = this.#config;
     const { room, hasSuspect } = this.#jobs;
     const acceptsSuspect = settings.isInternal ?? (!hasSuspect && context.suspects.admitsClaim());
-    const { ttlMs, queueConcurrentMax: runningMax, versions } = settings;
+    const { ttlMs, queueConcurrentMax: runningMax, versions, keyQueue } = settings;
     const limit = Math.min(room, claimMax);
-    return { claimId: randomId(context.env), limit, ttlMs, acceptsSuspect, runningMax, versions };
+    return { claimId: randomId(context.env), limit, ttlMs, acceptsSuspect, runningMax, versions, keyQueue };
   }
 
   #warnOfRejected(ended: readonly Ended<Tx>[], rejected: readonly string[]): void {

@@ -20,6 +20,7 @@ import {
   keptRunning,
   newlyBatched,
 } from './batches.ts';
+import { claimedLists } from './claimed-lists.ts';
 import type { Floors } from './floors.ts';
 import {
   after,
@@ -61,6 +62,8 @@ export interface ExchangeShape {
   /** Whether a settlement has `restart`. It implies `checksLists`. */
   readonly restarts: boolean;
   readonly hasClaim: boolean;
+  /** Whether the claim returns the ends of the lists. `$7` is then its `keyQueue`. */
+  readonly readsLists: boolean;
   /** Whether the claim may put its plain jobs into a batch. */
   readonly mayBatch: boolean;
   readonly runningMax: number | undefined;
@@ -130,6 +133,14 @@ const RESTARTED = Object.entries({
   .map(([column, value]) => `${column} = ${value},`)
   .join('\n    ');
 
+/** Whether the claim has taken all jobs that it could see, and no settlement has added to them. */
+function isDrained({ settling, hasClaim, runningMax, passesSlots, floors }: ExchangeShape): string {
+  if (!hasClaim || runningMax !== undefined || passesSlots || floors !== undefined) return 'false';
+  const isReturned = settling === 'mixed' ? `exists (select from settled where state = 'waiting')` : 'false';
+  return `(select count(*) < $5::bigint and count(*) = (select count(*) from ordinary) from picked)
+    and not exists (select from suspect) and not ${isReturned}`;
+}
+
 export class ExchangeStatements {
   readonly #tables: Tables;
   /** By their shape. Those that contain floors or a limit are not kept. */
@@ -142,7 +153,7 @@ export class ExchangeStatements {
   /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
-    const key = `${shape.settling} ${shape.checksLists} ${shape.restarts} ${shape.hasClaim} ${shape.mayBatch} ${shape.passesSlots} ${shape.versions}`;
+    const key = `${shape.settling} ${shape.checksLists} ${shape.restarts} ${shape.hasClaim} ${shape.readsLists} ${shape.mayBatch} ${shape.passesSlots} ${shape.versions}`;
     if (!this.#exchanges.has(key)) this.#exchanges.set(key, this.#exchange(shape));
     return this.#exchanges.get(key)!;
   }
@@ -187,6 +198,8 @@ export class ExchangeStatements {
 select ${joined('id', 'settled')} as settled,
   ${hasSettlements ? `exists (select from ${queueListener} where queue = '${ENDINGS}' || $1) as awaited,` : ''}
   ${hasClaim ? `${joined('fields', jobs)} as jobs, (select string_agg(id, '${SEPARATOR}' order by n) from picked) as ids,` : ''}
+  ${shape.readsLists ? `${claimedLists(this.#tables, '$7::text')} as lists,` : ''}
+  ${isDrained(shape)} as drained,
   ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
   }
 
@@ -314,7 +327,7 @@ select ${joined('id', 'settled')} as settled,
     and not (is_plain and id in (${newlyBatched(this.#tables, 'ordinary')}))
 ), ${mayBatch ? `${this.#batch()},` : ''} claimed as (
   update ${job} set state = 'running', claim_id = $3, due_at = (select ${after('$4')}), started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
-  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning key, ${CLAIMED}
+  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning id, inbox, key, ${CLAIMED}
 )`;
   }
 

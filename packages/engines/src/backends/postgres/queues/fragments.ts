@@ -59,6 +59,13 @@ export const ascii = (json: string | undefined): string | undefined =>
 export const hasRecords = ({ queueList }: Tables, count: string): string =>
   `(${count} = 0 or (select true from ${queueList} where id = job.id and list = 'journal' and position = ${count} - 1))`;
 
+/** Whether no unfinished job of a queue has a key. Both are expressions. */
+export function lacksKeyJobs({ queueJob }: Tables, key: string, queue: string): string {
+  const first = (condition: string): string =>
+    `(select true from ${queueJob} where key = ${key} and ${QUEUE_NAME} = ${queue} and ${condition} limit 1)`;
+  return `coalesce(${first(HAS_SLOT)}, ${first(`state = 'waiting-key'`)}) is null`;
+}
+
 /** An expression that lowers the idle timeout of the current transaction. */
 export function idleTimeout(ms: number): string {
   const [name, value] = ["'idle_in_transaction_session_timeout'", `'${Math.min(Math.ceil(ms), 2 ** 31 - 1)}ms'`];

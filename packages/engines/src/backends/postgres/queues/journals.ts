@@ -17,9 +17,21 @@ import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-
 import type { Query } from '../client.ts';
 import type { BatchQuery } from '../driver/automatic-prepares.ts';
 import type { Tables } from '../schema.ts';
-import { after, ascii, FENCED, GIVEN, hasRecords, IN_QUEUE, idIn, idleTimeout, limit, NOW } from './fragments.ts';
+import {
+  after,
+  ascii,
+  FENCED,
+  GIVEN,
+  hasRecords,
+  IN_QUEUE,
+  idIn,
+  idleTimeout,
+  lacksKeyJobs,
+  limit,
+  NOW,
+} from './fragments.ts';
 import { listIn } from './rows.ts';
-import { HAS_SLOT, QUEUE_NAME, TURN } from './tables.ts';
+import { HAS_SLOT, TURN } from './tables.ts';
 
 /** JSON text cannot contain this character, so records are passed in one parameter without being escaped. */
 const SEPARATOR = '\u0001';
@@ -226,9 +238,7 @@ select id, 'locked', false from ${queueJob} where ${ids} and id not in (select i
 
   /** Each row has the number of its read. A negative one says that the read's `keyQueue` has no job of that key. */
   #loading(): string {
-    const { queueJob, queueList } = this.#tables;
-    const keyJobs = (condition: string): string =>
-      `(select true from ${queueJob} where key = wanted.id and ${QUEUE_NAME} = key_queue and ${condition} limit 1)`;
+    const { queueList } = this.#tables;
     return `with wanted as materialized (
   select * from rows from (json_to_recordset($1::text::json) as (id text, list text, "from" int, "limit" int, "keyQueue" text))
     with ordinality as given (id, list, first, most, key_queue, n)
@@ -240,7 +250,7 @@ select id, 'locked', false from ${queueJob} where ${ids} and id not in (select i
     order by position limit (select least(most, ${PAGE_RECORDS_MAX + 1}))) found
   order by n, position limit ${PAGE_RECORDS_MAX + 1})
   union all select -n, 0, null from wanted
-  where case when key_queue is not null then coalesce(${keyJobs(HAS_SLOT)}, ${keyJobs(`state = 'waiting-key'`)}) is null end
+  where case when key_queue is not null then ${lacksKeyJobs(this.#tables, 'wanted.id', 'key_queue')} end
 ) page order by page.n, position`;
   }
 }

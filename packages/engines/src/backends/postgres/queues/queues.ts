@@ -47,6 +47,7 @@ import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { BATCH_MIN } from './batches.ts';
+import { type ListsRow, listsIn } from './claimed-lists.ts';
 import { claimedIn, ENDINGS, ExchangeStatements, fieldsIn } from './exchange.ts';
 import { type Floors, ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
@@ -222,6 +223,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       claim.ttlMs,
       Math.min(claim.limit, CLAIM_MAX),
       claim.acceptsSuspect ? 1 : 0,
+      ...(claim.keyQueue === undefined ? [] : [claim.keyQueue]),
     ];
     const [settling, floors] = [settlingOf(settlements), this.#floors.of(queue)];
     const checksLists = settling === 'mixed' && settlements.some(({ follows }) => follows !== undefined);
@@ -231,6 +233,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       checksLists,
       restarts: settlements.some((each) => each.kind === 'release' && each.restart !== undefined),
       hasClaim: claim !== undefined,
+      readsLists: claim?.keyQueue !== undefined,
       mayBatch: claim !== undefined && !passesSlots && mayBatch(claim, floors),
       runningMax: claim?.runningMax,
       versions: [0, ...(claim?.versions ?? [])],
@@ -249,13 +252,19 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const [picked, claimed] = [fieldsIn(row['ids']), claimedIn(row['jobs'])];
     this.#floors.exchanged(queue, claimed.length);
     if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
+    const lists = listsIn(listIn<ListsRow>(row['lists']));
     const dueInMs = isNull(row['due']) ? undefined : Math.max(0, Number(row['due']));
     return {
-      jobs: inOrderOf(picked, claimed),
+      jobs: inOrderOf(
+        picked,
+        lists.size === 0 ? claimed : claimed.map((job) => ({ lists: lists.get(job.id), ...job })),
+      ),
       rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
       // A job that changed just before it was locked is left for the next claim.
       dueInMs: claimed.length < picked.length ? 0 : dueInMs,
       hasKeptNone: settling === 'deletions' && settled === undefined,
+      // Without notifications, the next claim is the quickest way to find new jobs.
+      isDrained: row['drained'] === true && this.#wakeups.reaches(queue),
     };
   }
 

@@ -38,6 +38,7 @@ import {
 } from './function-host.ts';
 import { claimLost, Journal, type Reservation } from './journal.ts';
 import { recordKept, spawnsLast } from './kept-calls.ts';
+import { ListsAtClaim } from './lists-at-claim.ts';
 import { Terminated } from './messages.ts';
 import { startFunction } from './opening.ts';
 import type { RunProgress } from './progress.ts';
@@ -74,6 +75,7 @@ export class Activation implements StepRun, ParentRun {
   readonly claimId: string;
   readonly ttlMs: number;
   readonly data: RunData;
+  readonly listsAtClaim: ListsAtClaim;
   isOver = false;
   journal!: Journal;
   #host!: FunctionHost;
@@ -108,6 +110,7 @@ export class Activation implements StepRun, ParentRun {
     this.claimId = claim.claimId;
     this.ttlMs = worker.ttlMs;
     this.data = data;
+    this.listsAtClaim = new ListsAtClaim(this.definition.context, claim);
     this.#worker = worker;
     this.#claim = claim;
     this.#pause = new WakeableWait(this.definition.context.env);
@@ -141,6 +144,7 @@ export class Activation implements StepRun, ParentRun {
     const { context } = this.definition;
     const { listeners } = context.state(RunStores);
     const onMessage = (): void => {
+      this.listsAtClaim.discard();
       if (this.journal !== undefined) this.journal.isStale = true;
       this.#wake();
     };

@@ -13,7 +13,7 @@ import {
   type WorkflowReplay,
   workflowCallKey,
 } from '@quorate/patterns/transactions';
-import type { JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../ports/queue-store.ts';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isOutage, isTooLarge } from '../../../runtime/errors/classify.ts';
@@ -37,6 +37,7 @@ import type { Reply } from '../storage/replies.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { relayCommitted } from '../storage/signal-relay.ts';
 import { ListState } from './list-state.ts';
+import type { ListsAtClaim } from './lists-at-claim.ts';
 import { LostSenders } from './lost-senders.ts';
 import { Messages } from './messages.ts';
 import { OpenWaits } from './open-waits.ts';
@@ -51,6 +52,7 @@ export interface ClaimedRun {
   readonly jobId: string;
   readonly claimId: string;
   readonly ttlMs: number;
+  readonly listsAtClaim: ListsAtClaim;
   /** Whether this worker has stopped executing it. Nothing more is written. */
   readonly isOver: boolean;
   /** Ends the activation if its claim may have expired, as after a pause of the process. */
@@ -228,7 +230,7 @@ export class Journal {
 
   /** Reads the new messages. Calls must not overlap. */
   async refresh(): Promise<void> {
-    const asOfMs = this.#run.definition.context.serverClock.now();
+    const asOfMs = this.#run.definition.context.serverClock.now() - this.#run.listsAtClaim.inboxAgeMs;
     this.isStale = false;
     let latestMs = Number.NEGATIVE_INFINITY;
     const take = async (record: string): Promise<void> => {
@@ -458,17 +460,16 @@ export class Journal {
    *
    * @param isChecked Whether to read the last known record again, and to throw unless it is unchanged.
    */
-  async #read(list: JournalRead['list'], isChecked: boolean, take: (record: string) => unknown): Promise<boolean> {
-    const { store, jobId: id } = this.#run;
+  async #read(list: 'journal' | 'inbox', isChecked: boolean, take: (record: string) => unknown): Promise<boolean> {
+    const { store, jobId: id, listsAtClaim } = this.#run;
     const state = list === 'journal' ? this.#journal : this.#inbox;
     const keyQueue = list === 'inbox' && store.acceptsTransactions ? store.signalQueue.name : undefined;
     // A failover between two pages would otherwise join two different lists.
     for (let checks = isChecked; ; checks = true) {
       const overlap = checks && state.last !== undefined ? 1 : 0;
       const from = state.length - overlap;
-      const { records, isComplete, isWithoutKeyJobs } = await this.persist(() =>
-        store.read({ id, list, from, keyQueue }),
-      );
+      const { records, isComplete, isWithoutKeyJobs } =
+        listsAtClaim.take(list, from) ?? (await this.persist(() => store.read({ id, list, from, keyQueue })));
       if (list === 'inbox') this.#wasAllRelayed = keyQueue === undefined || isWithoutKeyJobs;
       if (overlap > 0 && !state.endsWith(records[0])) throw new Diverged();
       if (list === 'inbox') await this.lostSenders.check(records.slice(overlap), this.#reading);

@@ -97,7 +97,7 @@ function runWorker(
     store.jobQueue.workOn(
       execute,
       { concurrentMax, ttlMs, pollMs, keepMs, runMaxMs: Number.MAX_SAFE_INTEGER },
-      { defaults: { keepMs: KEEP_MS }, versions: [...definition.functions.keys()] },
+      { defaults: { keepMs: KEEP_MS }, versions: [...definition.functions.keys()], keyQueue: store.signalQueue.name },
     ),
   ];
   if (store.acceptsTransactions)

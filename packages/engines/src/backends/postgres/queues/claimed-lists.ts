@@ -1,0 +1,42 @@
+/** The ends of a job's lists, as a claim returns them. */
+import type { ClaimedLists } from '../../../ports/journal-store.ts';
+import type { Tables } from '../schema.ts';
+import { lacksKeyJobs } from './fragments.ts';
+
+/** A larger record is left out, so that a claim of many jobs stays small. */
+const LAST_MAX_BYTES = 2048;
+
+export type ListsRow = [
+  id: string,
+  journal: [length: number, last: string | null] | null,
+  inbox: number,
+  lastMessage: string | null,
+  isWithoutKeyJobs: boolean,
+];
+
+/**
+ * An expression for the jobs in `claimed`, which has their `id` and `inbox`. The statement's snapshot has all
+ * their records, because a claim skips a job whose row has changed since.
+ */
+export function claimedLists(tables: Tables, keyQueue: string): string {
+  const small = `case when octet_length(record) <= ${LAST_MAX_BYTES} then record end`;
+  const list = (name: string): string => `${tables.queueList} where id = claimed.id and list = '${name}'`;
+  return `(select json_agg(json_build_array(id,
+    (select json_build_array(position + 1, ${small}) from ${list('journal')} order by position desc limit 1),
+    inbox,
+    (select ${small} from ${list('inbox')} and position = inbox - 1 and inbox > 0),
+    inbox > 0 and ${lacksKeyJobs(tables, 'claimed.id', keyQueue)}
+  )) from claimed)::text`;
+}
+
+/** Returns the lists by job id. */
+export function listsIn(rows: readonly ListsRow[]): Map<string, ClaimedLists> {
+  const lists = new Map<string, ClaimedLists>();
+  for (const [id, journal, inbox, lastMessage, isWithoutKeyJobs] of rows)
+    lists.set(id, {
+      journal: { length: journal?.[0] ?? 0, last: journal?.[1] ?? undefined },
+      inbox: { length: inbox, last: lastMessage ?? undefined },
+      isWithoutKeyJobs,
+    });
+  return lists;
+}

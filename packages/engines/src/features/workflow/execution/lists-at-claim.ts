@@ -1,0 +1,49 @@
+/** Answers a run's first reads from what its claim has returned, which saves a request. */
+import type { ClaimedLists, JournalRead } from '../../../ports/journal-store.ts';
+import type { Context } from '../../../runtime/context.ts';
+import type { HeldJob } from '../../queue/attempt.ts';
+import type { Records } from '../storage/run-store.ts';
+
+/** A run that has waited longer for a slot reads its lists again, because it may have been cancelled meanwhile. */
+const AGE_MAX_MS = 20;
+
+export class ListsAtClaim {
+  readonly #context: Context<unknown>;
+  readonly #claimedAt: number;
+  #lists: ClaimedLists | undefined;
+  readonly #taken = new Set<JournalRead['list']>();
+
+  constructor(context: Context<unknown>, { job, claimedAt }: Pick<HeldJob, 'job' | 'claimedAt'>) {
+    this.#context = context;
+    this.#claimedAt = claimedAt;
+    this.#lists = job.lists;
+  }
+
+  /** How much older than a new request the next read of the inbox may be. */
+  get inboxAgeMs(): number {
+    return this.#has('inbox') ? this.#ageMs : 0;
+  }
+
+  /** Call this when the lists are known to have changed. */
+  discard(): void {
+    this.#lists = undefined;
+  }
+
+  /** Returns undefined if the store must be asked. It answers only the first read of each list. */
+  take(list: 'journal' | 'inbox', from: number): Records | undefined {
+    if (!this.#has(list)) return undefined;
+    this.#taken.add(list);
+    const { [list]: end, isWithoutKeyJobs } = this.#lists!;
+    if (from >= end.length) return { records: [], isComplete: true, isWithoutKeyJobs };
+    if (from < end.length - 1 || end.last === undefined) return undefined;
+    return { records: [end.last], isComplete: true, isWithoutKeyJobs };
+  }
+
+  #has(list: JournalRead['list']): boolean {
+    return this.#lists !== undefined && !this.#taken.has(list) && this.#ageMs <= AGE_MAX_MS;
+  }
+
+  get #ageMs(): number {
+    return this.#context.env.clock.monotonic() - this.#claimedAt;
+  }
+}
