@@ -8,6 +8,8 @@ import { flat, paged, repeat, scene } from './scene.fixture.ts';
 import { SCENES } from './scenes.fixture.ts';
 
 const IN_MEMORY: GrowthSubject = {
+  // A store in the process gains nothing from loading several streams in one call.
+  exceptions: { 'shared.streams with many names': 'linear' },
   withSite: (_name, use) =>
     MEMORY.run(undefined, ({ env, connect }) => use({ env, connect: () => connect(env).backend as Backend<unknown> })),
 };
@@ -36,7 +38,7 @@ test('the check notices a filter in the client, and a request per item', async (
 const NOT_MEASURED = {
   shared: `cache claim close cron election ids kv limit lock lockAll outbox prepare queue readWriteLock register sagas
     semaphore stream transaction within workflow`,
-  admin: 'queue stream workflow',
+  admin: 'queue stream streamStatuses workflow',
   queue: 'add addJobs addJobsWithin addWithin work workBatches workOn',
   schedules: 'deleteAll put within',
   workflow: 'jobId notFound request signalWithin start startVersion startWithin work',

@@ -1,4 +1,5 @@
 /** The scenes of queues, workflows, schedules and streams. */
+import { sleep } from '@quorate/env/async';
 import {
   drain,
   flat,
@@ -176,7 +177,11 @@ export const events = scene({
     'shared.streams': flat(({ shared }) => shared.streams()),
     'stream.pause': flat(({ log }) => log.pause('mail')),
     'stream.resume': flat(({ log }) => log.resume('mail')),
-    'stream.skip': flat(({ log }) => log.skip('mail')),
+    'stream.skip': flat(async ({ log, env }) => {
+      await log.skip('mail');
+      // Its dead letter is numbered in the background, which must not count towards the next operation.
+      await sleep(env, 500);
+    }),
     'stream.redrive': flat(({ log }) => log.redrive('mail')),
     'stream.seek': flat(({ log, size }) => log.seek('mail', size / 2)),
     'stream.removeGroup': flat(({ log }) => log.removeGroup('mail')),
@@ -228,6 +233,6 @@ export const streams = scene({
     repeat(size, (n) => shared.stream(`stream-${n}`, PATIENT).append([{ key: 'a', body: n }])),
   operations: {
     'admin.streamNames': paged(({ shared }) => shared.admin.streamNames()),
-    'shared.streams with many names': linear(({ shared }) => shared.streams()),
+    'shared.streams with many names': paged(({ shared }) => shared.streams()),
   },
 });

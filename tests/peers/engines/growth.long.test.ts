@@ -101,6 +101,8 @@ describe('no operation costs more than its work', () => {
   // `kv()` takes no prefix, so each size has a node of its own.
   test('on a Quorate node', () =>
     expectNoExcess({
+      // The store has a call for each stream, but the client sends them together.
+      exceptions: { 'shared.streams with many names': 'linear' },
       async withSite(name, use) {
         const dataDir = mkdtempSync(join(tmpdir(), 'quorate-growth-'));
         onTestFinished(() => rmSync(dataDir, { recursive: true }));
