@@ -79,6 +79,19 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
     await expect.poll(() => seen, WAIT).toEqual(['early', 'second', 'first']);
   });
 
+  test('every role may call the functions, although the default privileges revoke that', async () => {
+    await pool.query('alter default privileges revoke execute on functions from public');
+    onTestFinished(
+      async () => void (await pool.query('alter default privileges grant execute on functions to public')),
+    );
+    await pool.query('create schema hardened');
+    await using shared = postgres(pool, { schema: 'hardened' });
+    await shared.prepare();
+    const { rows } = await pool.query(`select distinct has_function_privilege('public', oid, 'execute') as is_allowed
+      from pg_proc where pronamespace = 'hardened'::regnamespace and proname like 'quorate_stream%'`);
+    expect(rows).toEqual([{ is_allowed: true }]);
+  });
+
   test('a deleted stream leaves no rows', async () => {
     await using shared = postgres(pool);
     const stream = shared.stream('deleted', { versioned: true });

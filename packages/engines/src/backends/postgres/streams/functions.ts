@@ -6,14 +6,15 @@ import { eventsIn, NOW_MS } from './statements.ts';
 
 /**
  * Each statement is planned once, because planning would cost more than running it. Plans are kept while the tables
- * grow, so they must not scan a table that was empty. A function has its caller's privileges, and uses the tables
- * beside it, whatever the caller's `search_path`.
+ * grow, so they must not scan a table that was empty. A function has its caller's privileges, so every role may
+ * call it. It uses the tables beside it, whatever the caller's `search_path`.
  */
 const define = (name: string, signature: string, body: string): MigrationStep => ({
   sql: `create or replace function ${name}${signature} language plpgsql
   set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off as $body$
 #variable_conflict use_column
 ${body} $body$;
+  grant execute on function ${name} to public;
   execute (select format('alter function %s set search_path = %s, pg_temp', oid::regprocedure, pronamespace::regnamespace)
     from pg_proc where oid = to_regproc(${quoteLiteral(name)}));`,
 });
