@@ -99,6 +99,22 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     },
   );
 
+  test('the functions of queues use the tables beside them after their schema has been renamed', async () => {
+    const { schema, owner, open } = await createSchema();
+    await open().prepare();
+    await owner.query(`alter schema ${schema} rename to renamed`);
+    const shared = postgres(owner, { schema: 'renamed' });
+    onTestFinished(() => shared.close());
+    const queue = shared.queue('q');
+    const [id, other] = await queue.addMany([{ data: 1 }, { data: 2 }]);
+    await owner.query(
+      `insert into renamed.quorate_queue_list select id, 'inbox', 0, '1' from renamed.quorate_queue_job`,
+    );
+    await queue.cancel(id!);
+    await queue.purge('cancelled');
+    expect((await owner.query('select id from renamed.quorate_queue_list')).rows).toEqual([{ id: other }]);
+  });
+
   test('prepare applies a missing version, and refuses the version of a later release', async () => {
     const { owner, open, versions } = await createSchema();
     await open().prepare();
