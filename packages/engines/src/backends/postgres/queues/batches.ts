@@ -142,9 +142,9 @@ export const batchInsertion = ({ queue, queueBatch }: Tables): string => `batch 
 export function batchRemoval({ queueBatch }: Tables, { claimOf }: GivenClaims): string {
   const others = `select listed from unnest(jobs) listed where ${claimOf('listed')} is distinct from claim`;
   return `emptied as (
-  delete from ${queueBatch} where ${IS_GIVEN} and not exists (${others})
+  delete from ${queueBatch} where ${IS_GIVEN} and not exists (${others}) returning ctid
 ), shortened as (
-  update ${queueBatch} set jobs = array(${others}) where ${IS_GIVEN} and exists (${others})
+  update ${queueBatch} set jobs = array(${others}) where ${IS_GIVEN} and ctid <> all (array(table emptied))
 )`;
 }
 
