@@ -168,6 +168,17 @@ export function testQueueBatches(connect: (options?: pg.PoolConfig) => pg.Pool):
       expect(await batchSizes()).toEqual([]);
     });
 
+    test('returns small and large payloads in order, also when it is repeated', async () => {
+      const { shared, store, name } = await withJobs(0);
+      const payloads = Array.from({ length: BATCH + 4 }, (_, at) => `${at} `.repeat(at % 3 === 0 ? 20_000 : 1));
+      await shared.queue(name).addMany(payloads.map((data, at) => ({ data, ...(at < 4 && { id: `chosen ${at}` }) })));
+      const claim = request({ limit: 100 });
+      const { jobs } = await store.exchange(name, [], claim);
+      expect(jobs.map(({ data }) => JSON.parse(data))).toEqual(payloads);
+      const repeated = await store.exchange(name, [], { ...claim, isRepeat: true });
+      expect(repeated.jobs.map(({ data }) => JSON.parse(data)).sort()).toEqual(payloads.toSorted());
+    });
+
     test('has jobs that a cancellation only marks, and that cannot be changed', async () => {
       const { store, name, ids, held, get } = await withBatch();
       expect(await store.update(name, ids, { priority: 5 })).toBe(2);

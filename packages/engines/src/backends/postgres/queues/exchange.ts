@@ -1,8 +1,7 @@
 /** The statements that make and end claims, in the conventions of `statements.ts`. See decisions 43 and 62. */
-import { type ClaimedQueueJob, PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { rankOf } from '../../support/queue-stages.ts';
-import { isNull } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
 import {
   ATTEMPT,
@@ -20,6 +19,7 @@ import {
   keptRunning,
   newlyBatched,
 } from './batches.ts';
+import { CLAIMED, SEPARATOR, withPayloads } from './claimed-jobs.ts';
 import { claimedLists } from './claimed-lists.ts';
 import type { Floors } from './floors.ts';
 import {
@@ -74,31 +74,8 @@ export interface ExchangeShape {
   readonly floors: Floors | undefined;
 }
 
-/** JSON text cannot contain this character, so payloads are returned without being escaped. */
-const SEPARATOR = '\u0001';
-const FIELDS = ['id', ATTEMPT, 'crashes', `coalesce(to_json(key)::text, '')`, `coalesce(options::text, '')`, 'data'];
-const CLAIMED = `concat_ws('${SEPARATOR}', ${FIELDS.join(', ')}) as fields`;
-
 /** For `completions` and `deletions`. The parameter is large, so it is parsed once. */
 const CLAIM_IDS: GivenClaims = { json: '(table given)', claimOf: (id) => `((table given) ->> ${id})` };
-
-/** Splits a column that an exchange returns: `settled`, `ids` or `jobs`. */
-export const fieldsIn = (column: unknown): string[] => (isNull(column) ? [] : (column as string).split(SEPARATOR));
-
-export function claimedIn(column: unknown): ClaimedQueueJob[] {
-  const fields = fieldsIn(column);
-  const jobs: ClaimedQueueJob[] = [];
-  for (let at = 0; at < fields.length; at += FIELDS.length)
-    jobs.push({
-      id: fields[at]!,
-      attempt: Number(fields[at + 1]),
-      crashes: Number(fields[at + 2]),
-      key: fields[at + 3] === '' ? undefined : JSON.parse(fields[at + 3]!),
-      options: fields[at + 4] || undefined,
-      data: fields[at + 5]!,
-    });
-  return jobs;
-}
 
 const joined = (column: string, source: string): string =>
   `(select string_agg(${column}, '${SEPARATOR}') from ${source})`;
@@ -193,14 +170,14 @@ export class ExchangeStatements {
         !shape.checksLists &&
         batchRemoval(this.#tables, settling === 'mixed' ? CLAIM_OBJECTS : CLAIM_IDS),
     ];
-    const jobs = shape.mayBatch ? '(select fields from claimed union all select fields from batched) each' : 'claimed';
-    return `with ${parts.filter(Boolean).join(', ')}
-select ${joined('id', 'settled')} as settled,
+    const jobs = shape.mayBatch ? '(select id, fields, large from claimed union all table batched) each' : 'claimed';
+    const summary = `select ${joined('id', 'settled')} as settled,
   ${hasSettlements ? `exists (select from ${queueListener} where queue = '${ENDINGS}' || $1) as awaited,` : ''}
   ${hasClaim ? `${joined('fields', jobs)} as jobs, (select string_agg(id, '${SEPARATOR}' order by n) from picked) as ids,` : ''}
   ${shape.readsLists ? `${claimedLists(this.#tables, '$7::text')} as lists,` : ''}
   ${isDrained(shape)} as drained,
   ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
+    return `with ${parts.filter(Boolean).join(', ')}${hasClaim ? `, ${withPayloads(summary, jobs)}` : ` ${summary}`}`;
   }
 
   /**
@@ -327,13 +304,13 @@ select ${joined('id', 'settled')} as settled,
     and not (is_plain and id in (${newlyBatched(this.#tables, 'ordinary')}))
 ), ${mayBatch ? `${this.#batch()},` : ''} claimed as (
   update ${job} set state = 'running', claim_id = $3, due_at = (select ${after('$4')}), started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
-  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning id, inbox, key, ${CLAIMED}
+  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning inbox, key, ${CLAIMED}
 )`;
   }
 
   #batch(): string {
     return `${batchDecision(this.#tables)}, batched as materialized (
-  select id, ${CLAIMED} from ${this.#tables.queueJob} where ${rowIn('picked where is_plain and (table forms_batch)')}
+  select ${CLAIMED} from ${this.#tables.queueJob} where ${rowIn('picked where is_plain and (table forms_batch)')}
 ), ${batchInsertion(this.#tables)}`;
   }
 
@@ -354,6 +331,6 @@ select ${joined('id', 'settled')} as settled,
     select id from ${job} where ${inState('running')} and claim_id = $2
     union all select unnest(jobs) from ${queueBatch} where queue = $1 and claim = $2
   )) and ${IN_QUEUE} and (state = 'running' and claim_id = $2 or ${IS_PLAIN}) returning ${CLAIMED}, priority, seq
-) select string_agg(fields, '${SEPARATOR}' order by priority desc, seq) as jobs from claimed`;
+), ${withPayloads(`select string_agg(fields, '${SEPARATOR}' order by priority desc, seq) as jobs from claimed`, 'claimed')}`;
   }
 }

@@ -47,8 +47,9 @@ import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { BATCH_MIN } from './batches.ts';
+import { claimedIn, fieldsIn, summaryIn } from './claimed-jobs.ts';
 import { type ListsRow, listsIn } from './claimed-lists.ts';
-import { claimedIn, ENDINGS, ExchangeStatements, fieldsIn } from './exchange.ts';
+import { ENDINGS, ExchangeStatements } from './exchange.ts';
 import { type Floors, ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
 import { PostgresJobIndex } from './job-index.ts';
@@ -198,8 +199,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
     if (claim?.isRepeat === true) {
-      const [row] = await this.#workerQuery(this.#exchanges.reclaim(), [queue, claim.claimId, claim.ttlMs]);
-      const jobs = claimedIn(row?.['jobs']);
+      const jobs = claimedIn(await this.#workerQuery(this.#exchanges.reclaim(), [queue, claim.claimId, claim.ttlMs]));
       if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
     }
     if (claim !== undefined && settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true) {
@@ -243,13 +243,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const lookups = checksLists || passesSlots ? settlements.length : 0;
     const query = floors === undefined ? this.#workerBatchQuery(lookups) : this.#workerQuery;
     const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
-    const [row = {}] = await query(statement, [queue, given, ...(wanted ?? [])]);
+    const rows = await query(statement, [queue, given, ...(wanted ?? [])]);
+    const row = summaryIn(rows);
     if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
     const settledIds = fieldsIn(row['settled']);
     const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
     const isSettled = ({ id }: QueueClaim): boolean => settled?.has(id) ?? true;
     if (settling === 'mixed') await this.#restoreDedupeKeys(queue, settlements.filter(isSettled));
-    const [picked, claimed] = [fieldsIn(row['ids']), claimedIn(row['jobs'])];
+    const [picked, claimed] = [fieldsIn(row['ids']), claimedIn(rows)];
     this.#floors.exchanged(queue, claimed.length);
     if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
     const lists = listsIn(listIn<ListsRow>(row['lists']));
