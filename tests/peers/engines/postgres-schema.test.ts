@@ -113,6 +113,9 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     await queue.cancel(id!);
     await queue.purge('cancelled');
     expect((await owner.query('select id from renamed.quorate_queue_list')).rows).toEqual([{ id: other }]);
+    await owner.query('truncate renamed.quorate_queue_job cascade');
+    expect((await owner.query('table renamed.quorate_queue_list')).rows).toEqual([]);
+    await owner.query('truncate renamed.quorate_queue_job, renamed.quorate_queue_list');
   });
 
   test('prepare applies a missing version, and refuses the version of a later release', async () => {

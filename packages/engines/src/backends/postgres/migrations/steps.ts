@@ -49,7 +49,7 @@ export const droppedForeignKeys = (onTable: string): MigrationStep => ({
 });
 
 /**
- * After each deletion from `parent`, deletes the rows of `child` with the same `id` in one statement. Unlike a part of
+ * After a `delete` or `truncate` of `parent`, deletes the rows of `child` with the same `id`. Unlike a part of
  * the deleting statement, a trigger also sees the rows that were committed after that statement had begun. It takes
  * the schema from its table, so that it stays right if that is renamed.
  */
@@ -57,13 +57,16 @@ export const deletionTrigger = (routine: string, parent: string, child: string):
   sql: `if not exists (select from pg_trigger where tgrelid = to_regclass(${quoteLiteral(parent)}) and tgname = '${unqualified(routine)}') then
     create or replace function ${routine}() returns trigger
       language plpgsql set enable_seqscan = off as 'begin
-        if exists (select from deleted) then
+        if tg_op = ''TRUNCATE'' then
+          execute format(''delete from %I.${unqualified(child)}'', tg_table_schema);
+        elsif exists (select from deleted) then
           execute format(''delete from %I.${unqualified(child)} where id = any (array(select id from deleted))'', tg_table_schema);
         end if;
         return null;
       end';
     create trigger ${unqualified(routine)} after delete on ${parent} referencing old table as deleted
       execute function ${routine}();
+    create trigger ${unqualified(routine)}_all after truncate on ${parent} execute function ${routine}();
   end if;`,
 });
 
