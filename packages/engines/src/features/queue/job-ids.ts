@@ -16,21 +16,26 @@ const TICK_MS = 256;
 const COUNTER_START_MAX = 2 ** 15;
 
 /**
- * A generated id has the time, a counter and 48 random bits. The ids of one process ascend, so that an index on them is
- * written and read in sequence. The counter starts at a random value in each tick, which makes collisions between
- * processes rarer.
+ * A generated id has the time, a counter and 48 random bits. The counter starts at a random value in each tick, which
+ * makes collisions between processes rarer.
+ *
+ * Its last digit comes first, so the ids of one process form 16 ascending sequences. A batch of jobs is then a few
+ * ranges of an index. With one sequence, jobs that run together would share a page of it, and serializable transactions
+ * that complete them would conflict on PostgreSQL.
  */
 class JobIds {
   readonly #bytes = new Uint8Array(12);
   readonly #view = new DataView(this.#bytes.buffer);
   readonly #randomPart = this.#bytes.subarray(6);
+  #counter = 0;
 
   next({ clock, random }: EngineEnv): string {
     const stream = random.stream('engine attempts');
     const tick = Math.floor(clock.wall() / TICK_MS) >>> 0;
     const isSameTick = tick === this.#view.getUint32(0);
     this.#view.setUint32(0, tick);
-    this.#view.setUint16(4, isSameTick ? this.#view.getUint16(4) + 1 : stream.below(COUNTER_START_MAX));
+    this.#counter = isSameTick ? (this.#counter + 1) & 0xffff : stream.below(COUNTER_START_MAX);
+    this.#view.setUint16(4, (this.#counter << 12) | (this.#counter >>> 4));
     stream.fill(this.#randomPart);
     return hex(this.#bytes);
   }
