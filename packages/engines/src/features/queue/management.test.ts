@@ -193,6 +193,22 @@ test('log lines are visible while the job runs', () =>
     expect(await queue.counts()).toMatchObject({ running: 1, isPaused: false });
   }));
 
+test('delete() leaves a job running that is claimed after it has read its state', () =>
+  simulated(async (open, env) => {
+    const { queue, backend } = open();
+    const id = await queue.add('x');
+    const get = backend.queues.get.bind(backend.queues);
+    vi.spyOn(backend.queues, 'get').mockImplementationOnce(async (...parameters) => {
+      const jobs = await get(...parameters);
+      open().queue.work(() => sleep(env, 60_000));
+      await sleep(env, 100);
+      return jobs;
+    });
+    expect(await queue.delete(id)).toBe(false);
+    await sleep(env, 61_000);
+    expect(await queue.get(id)).toMatchObject({ state: 'completed' });
+  }));
+
 test('a postponement holds if the handler catches it, and spares the rest of a batch', () =>
   simulated(async (open) => {
     const { queue } = open();

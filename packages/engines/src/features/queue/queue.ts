@@ -67,6 +67,9 @@ import { declareShards, lacks, noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 
+/** `delete()` delays its job for this long, to keep workers away. */
+const DELETION_MS = 60_000;
+
 const ADD = new Operation('queue.add');
 
 const ADD_OPTIONS = { ...JOB_OPTIONS, tx: true } as const;
@@ -377,13 +380,17 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * running job, cancel it and wait until it has stopped.
    */
   async delete(id: string): Promise<boolean> {
-    if (this.#store.delete === undefined) throw lacks(this.#context, 'deleting a job');
+    if (this.#store.delete === undefined || this.#store.update === undefined)
+      throw lacks(this.#context, 'deleting a job');
     const ids = storedIdsOf(this.name, id);
     const [job] = await this.#request(() => this.#store.get(this.name, ids, 0));
     // Its id may have outlived it.
     if (job === undefined) return (await this.#request(() => this.#store.delete!(this.name, ids))) > 0;
     if (job.state === 'running') return false;
-    const isCancelled = (await this.#request(() => this.#store.cancel(this.name, [job.id]))) > 0;
+    // A worker may claim the job at any time, and must then be left to run it. Only an unclaimed job can be delayed.
+    const due = { delayMs: DELETION_MS, runAtMs: job.runAtMs };
+    const isCancelled = (await this.#request(() => this.#store.update!(this.name, [job.id], { due }))) > 0;
+    if (isCancelled) await this.#request(() => this.#store.cancel(this.name, [job.id]));
     if ((await this.#request(() => this.#store.delete!(this.name, [job.id]))) > 0) return true;
     // A worker with `keepMs: 0` may have been quicker.
     return isCancelled && (await this.#request(() => this.#store.get(this.name, [job.id], 0))).length === 0;
