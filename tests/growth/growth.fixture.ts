@@ -91,7 +91,7 @@ async function measure(site: Site, scene: Scene, size: number, costs: Map<string
   await using shared = coordinator(observed(site.connect(), report, PORTS));
   const subject = subjectOf(shared);
   const totals = async (): Promise<Cost> => ({ ...ports, ...(await site.totals?.()) });
-  for (const [name, { run }] of Object.entries(scene.operations)) {
+  for (const [name, run] of Object.entries(scene.operations)) {
     const before = await totals();
     await run(subject).catch((cause: unknown) => {
       throw new Error(`${name} failed: ${cause}`, { cause });

@@ -12,10 +12,11 @@ import { sleep } from '@quorate/env/async';
  */
 export type Growth = 'flat' | 'paged' | 'linear';
 
-export interface Operation<Subject> {
+/** It is a function type, so that TypeScript infers the subject from the scene. */
+export type Operation<Subject> = {
+  (subject: Subject): Promise<unknown>;
   readonly growth: Growth;
-  run(subject: Subject): Promise<unknown>;
-}
+};
 
 export interface Stage {
   readonly shared: Coordinator<unknown>;
@@ -36,11 +37,12 @@ export interface Scene<Handles = unknown> {
   readonly operations: Readonly<Record<string, Operation<NoInfer<Handles> & Stage>>>;
 }
 
-export const scene = <Handles>(definition: Scene<Handles>): Scene<unknown> => definition as Scene<unknown>;
+export const scene = <Handles>(definition: Scene<Handles>): Scene<unknown> => definition as unknown as Scene<unknown>;
 
 const growing =
   (growth: Growth) =>
-  <Subject>(run: (subject: Subject) => Promise<unknown>): Operation<Subject> => ({ growth, run });
+  <Subject>(run: (subject: Subject) => Promise<unknown>): Operation<Subject> =>
+    Object.assign(run, { growth });
 export const flat = growing('flat');
 export const paged = growing('paged');
 export const linear = growing('linear');

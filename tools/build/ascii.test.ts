@@ -2,6 +2,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { inAscii } from './ascii.js';
 
+// biome-ignore lint/suspicious/noTemplateCurlyInString: the strings are source code
 test.each(['"a…"', '`é${"😀"}`', '/^[😀é]$/u.test("😀")'])('%s keeps its value in ASCII', (code) => {
   expect(inAscii(code)).toMatch(/^[ -~]+$/);
   expect(runInNewContext(inAscii(code))).toBe(runInNewContext(code));

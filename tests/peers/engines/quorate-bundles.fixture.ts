@@ -74,7 +74,8 @@ async function compareWithModel(stores: readonly Store[], seed: number): Promise
   let lastClaim = 0;
   const add = (): Promise<void> => {
     const fields = { priority: pick(0, 0, 4), options: pick(undefined, '{"a":1}') };
-    const jobs = jobsFrom(ids.length, pick(25, 50, 60, 3), pick(fields, { ...fields, data: `"${'é'.repeat(300)}"` }));
+    const withLongData = { ...fields, data: `"${'é'.repeat(300)}"` };
+    const jobs = jobsFrom(ids.length, pick(25, 50, 60, 3), pick(fields, withLongData));
     ids.push(...idsOf(jobs));
     return both('add', (each) => each.add(queue, jobs));
   };

@@ -251,6 +251,7 @@ export interface StreamStore<Tx = never> {
   /** Returns the store's time, and the earliest 100 reminders of all streams in order. */
   reminders(): Promise<{ readonly nowMs: number; readonly earliest: readonly StreamReminder[] }>;
   /** Yields when there may be new events, until `signal` aborts. These are hints, and consumers also poll. */
+  // biome-ignore lint/suspicious/noConfusingVoidType: most stores yield nothing
   wakeups?(stream: string, signal: AbortSignal): AsyncIterable<StreamNews | void>;
 }
 

@@ -1,11 +1,11 @@
 /** How events are admitted, numbered and read, for the stream stores that do it in TypeScript. */
 import { countFitting } from '../../ports/outbox-store.ts';
-import {
-  type NewStreamEvent,
-  type StoredStreamEvent,
-  type StreamAppend,
-  type StreamRange,
-  type StreamRefusal,
+import type {
+  NewStreamEvent,
+  StoredStreamEvent,
+  StreamAppend,
+  StreamRange,
+  StreamRefusal,
 } from '../../ports/stream-store.ts';
 
 /** The counters of a stream. */

@@ -5,7 +5,7 @@ import { type Setting, simulated } from './workflow.fixture.ts';
 /** Makes claims answer as they do on PostgreSQL, after `delayMs`. Returns spies on the worker's requests. */
 function withLists({ backend: { queues }, pass }: Setting, delayMs: number) {
   const exchange = queues.exchange.bind(queues);
-  const load = queues.load.bind(queues);
+  const load = queues.load!.bind(queues);
   const exchanges = vi.spyOn(queues, 'exchange').mockImplementation(async (queue, settlements, claim) => {
     const response = await exchange(queue, settlements, claim);
     const endOf = async (id: string, list: 'journal' | 'inbox'): Promise<ListEnd> => {

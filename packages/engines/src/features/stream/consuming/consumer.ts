@@ -120,7 +120,7 @@ export class Consumer<Tx> implements StreamConsumer {
     if (context.shutdown.phase !== 'open') this.#draining.abort();
     const stopped = new AbortController();
     const { signal } = stopped;
-    const open = (): AsyncIterable<StreamNews | void> | undefined => store.wakeups?.(name, signal);
+    const open = () => store.wakeups?.(name, signal);
     void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
     this.#done = this.#loop().finally(() => {
       for (const batch of this.#batches.values()) batch.abandon();
@@ -184,6 +184,7 @@ export class Consumer<Tx> implements StreamConsumer {
     return this.#isWorking ? this.#config.settings.concurrentMax - this.#running : 0;
   }
 
+  // biome-ignore lint/suspicious/noConfusingVoidType: most stores yield nothing
   readonly #onWakeup = (news?: StreamNews | void): void => {
     if (news) this.#latest.add(news);
     this.#expectsEvents = true;

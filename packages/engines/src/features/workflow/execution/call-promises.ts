@@ -105,7 +105,7 @@ export function trace(promise: Promise<unknown>, parent: Promise<unknown> | unde
   const awaited = beingWrapped;
   beingWrapped = undefined;
   if (parent === undefined) {
-    if (isPlainPromise(promise)) adopt(promise);
+    if (isPlainPromise(promise)) void adopt(promise);
     return false;
   }
   if (isNative || awaited === parent || !isFollowed(parent)) return false;
