@@ -7,3 +7,10 @@ test.each([0, 1023, 1024, 70_000])('that of %i bytes is the one that is stored, 
   const bytes = Uint8Array.from({ length: length + 3 }, (_, i) => i).subarray(3);
   expect(fingerprintOf([bytes])).toBe(hex(SHA256.of(bytes)));
 });
+
+test.each(['', 'a\u0000b', 'caf\u00e9', '\u{1f600}', 'half \ud83d', '\ude00 half'])(
+  'so is that of the text %j',
+  (text) => {
+    expect(fingerprintOf([text])).toBe(hex(SHA256.of(new TextEncoder().encode(text))));
+  },
+);
