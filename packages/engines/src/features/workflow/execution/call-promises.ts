@@ -5,12 +5,13 @@
  * They are native promises with another prototype, which sees `then()` and `await`. If the function is traced, so are
  * the promises of its async functions. See docs/decisions/0049-workflow-semantics.md.
  */
+import { promiseField } from './promise-field.ts';
 import { Link, type Origin } from './promise-link.ts';
 import { isPlainPromise, observe, type PromiseJob, PromiseOwner } from './rejections.ts';
 
-const links = new WeakMap<object, Link>();
+const links = /* @__PURE__ */ promiseField<Link>();
 /** The promises that only pass on the outcome of another. Whoever has made one has also counted its use. */
-const relays = new WeakSet<object>();
+const relays = /* @__PURE__ */ promiseField<true>();
 /** The promise whose constructor has just been read, as `await` does before it creates the wrapper. */
 let beingWrapped: Promise<unknown> | undefined;
 /** The job in which a method of a followed promise was last read. */
@@ -43,7 +44,7 @@ function linkOf(promise: Promise<unknown>): Link {
 /** Returns a promise that settles as late as an `await` of this one continues, so that the two keep their order. */
 function relayOf(promise: Promise<unknown>): Promise<unknown> {
   const relay = new Promise((resolve) => resolve(promise));
-  relays.add(relay);
+  relays.set(relay, true);
   return relay;
 }
 
@@ -56,7 +57,7 @@ function deriving(name: 'then' | 'finally'): PropertyDescriptor {
     const link = linkOf(this);
     // To resolve a promise with this one, the runtime reads `then` at once, and calls it in a job of that promise.
     if (current?.isTraced && job !== undefined && job !== readIn) {
-      if (!relays.has(job.promise)) linkOf(job.promise).waitFor(link);
+      if (!relays.get(job.promise)) linkOf(job.promise).waitFor(link);
       return derive(this);
     }
     if (current === undefined && link.isOpaque && link.owner === undefined) {
@@ -111,7 +112,7 @@ export function trace(promise: Promise<unknown>, parent: Promise<unknown> | unde
   if (isNative || awaited === parent || !isFollowed(parent)) return false;
   const link = linkOf(parent);
   if (awaited !== undefined) {
-    relays.add(promise);
+    relays.set(promise, true);
     link.waitFor(linkOf(awaited));
   }
   // The promise of an async function precedes what the function makes, unless an earlier microtask has called it.
@@ -143,7 +144,7 @@ function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
 export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> => attach(promise, new Link([], origin));
 
 /** Whether {@link cancelPromise} reaches all the calls behind `value`. */
-export const isCancellable = (value: unknown): boolean => links.get(value as object)?.isOpaque === false;
+export const isCancellable = (value: unknown): boolean => links.get(value)?.isOpaque === false;
 
 export const cancelPromise = (promise: Promise<unknown>): void => links.get(promise)?.cancel();
 
@@ -157,7 +158,7 @@ function combine(combinator: () => Promise<unknown>, members: readonly unknown[]
   return attach(natively(combinator), link);
 }
 
-const isOpaque = (member: unknown): member is Promise<unknown> => member instanceof Promise && !links.has(member);
+const isOpaque = (member: unknown): member is Promise<unknown> => member instanceof Promise && !links.get(member);
 
 /** Without tracing, counts the async functions that are still running when a race has been decided. */
 function countLosers(race: Promise<unknown>, members: readonly unknown[], owner: PromiseOwner): void {

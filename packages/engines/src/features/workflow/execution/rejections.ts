@@ -8,6 +8,7 @@
  * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections, which is cancelled for the errors
  * that calls have thrown.
  */
+import { promiseField } from './promise-field.ts';
 
 /** The most that one function keeps. Only the first is reported. */
 const REJECTIONS_MAX = 100;
@@ -64,13 +65,13 @@ export class PromiseOwner {
   }
 
   rejected(promise: Promise<unknown>, error: unknown): void {
-    if (!handled.has(promise) && this.unhandled.size < REJECTIONS_MAX && !this.#isExpected(error))
+    if (!handled.get(promise) && this.unhandled.size < REJECTIONS_MAX && !this.#isExpected(error))
       this.unhandled.set(promise, error);
   }
 }
 
-const owners = new WeakMap<Promise<unknown>, PromiseOwner>();
-const handled = new WeakSet<Promise<unknown>>();
+const owners = /* @__PURE__ */ promiseField<PromiseOwner>();
+const handled = /* @__PURE__ */ promiseField<true>();
 let current: PromiseOwner | undefined;
 let job: PromiseJob | undefined;
 let isObserving = false;
@@ -129,7 +130,7 @@ const HOOKS = {
       owner.onOverflow?.();
     }
     if ((owner.isTraced && trace(promise, parent)) || parent === undefined) return;
-    handled.add(parent);
+    handled.set(parent, true);
     owner.unhandled.delete(parent);
   },
   before(promise: Promise<unknown>): void {

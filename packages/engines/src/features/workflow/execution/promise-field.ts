@@ -1,0 +1,39 @@
+/**
+ * Attaches a value to a promise, as a `WeakMap` would. The promise hooks do that for every promise of a workflow
+ * function, and a private field costs a fraction of an entry in a `WeakMap`, also for the garbage collector.
+ */
+
+export interface PromiseField<T> {
+  /** Returns undefined for anything that has not been given a value. */
+  get(promise: unknown): T | undefined;
+  set(promise: Promise<unknown>, value: T): void;
+}
+
+/** A subclass defines its private fields on the object that this constructor returns. */
+class Existing {
+  constructor(target: object) {
+    // biome-ignore lint/correctness/noConstructorReturn: that is its purpose
+    return target;
+  }
+}
+
+/** The field is private, so the application cannot see it. */
+export function promiseField<T>(): PromiseField<T> {
+  // A runtime may refuse to add a field to a frozen promise.
+  const frozen = new WeakMap<object, T>();
+  class Field extends Existing {
+    #value: T | undefined;
+
+    static get(promise: unknown): T | undefined {
+      if (typeof promise !== 'object' || promise === null) return undefined;
+      return #value in promise ? promise.#value : frozen.get(promise);
+    }
+
+    static set(promise: object, value: T): void {
+      if (#value in promise) promise.#value = value;
+      else if (Object.isExtensible(promise)) new Field(promise).#value = value;
+      else frozen.set(promise, value);
+    }
+  }
+  return Field;
+}
