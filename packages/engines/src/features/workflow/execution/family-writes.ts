@@ -17,7 +17,7 @@ import {
   type RunData,
   type RunFailure,
 } from '../storage/format.ts';
-import { isLost, isProven } from '../storage/proofs.ts';
+import { isLost, isProven, ParentChecks } from '../storage/proofs.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
 
@@ -36,7 +36,7 @@ export async function post(run: Run, store: RunStore, id: string, message: Messa
     const isStored = await journal.persist(() => store.post(id, message));
     if (message.proof === undefined || posts === POSTS_MAX || (!isStored && posts > 1)) return;
     await journal.checkpoint();
-    const receipt = { id, from, text: message.proof.digest };
+    const receipt = { id, from, digest: message.proof.digest };
     if (isStored && (await journal.persist(() => store.receipts.has(receipt)))) return;
     from = first;
   }
@@ -76,7 +76,7 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
         deleted ??= deletedChildren(run, seen);
         return (await deleted).has(job.id);
       }
-      const theirs = (JSON.parse(stored.data) as RunData).parent?.proof;
+      const theirs = stored.data === job.data ? proof : (JSON.parse(stored.data) as RunData).parent?.proof;
       if (theirs !== undefined && isOwn(run, stored, job)) {
         if (!checks.has(theirs.digest)) checks.set(theirs.digest, verify(run, theirs));
         if (!(await checks.get(theirs.digest))) {
@@ -106,10 +106,9 @@ export class Orphaned extends Error {}
 
 /** Call this before the first write after a start or a redrive. That write then vouches for the parent's record. */
 export async function checkParent({ journal, definition, data }: Run): Promise<void> {
-  if (data.parent?.proof === undefined) return;
-  // The failover may have lost the parent itself.
-  const proof = { ...data.parent.proof, keptUntilMs: Number.POSITIVE_INFINITY };
-  if (await journal.persist(() => isLost(definition.context, proof))) throw new Orphaned();
+  const proof = data.parent?.proof;
+  if (proof === undefined) return;
+  if (await journal.persist(() => definition.context.state(ParentChecks).isLost(proof))) throw new Orphaned();
 }
 
 /** Returns the release of a child that was reopened during its `delayMs`, and so has been claimed too early. */

@@ -4,7 +4,10 @@ import type { Context } from '../../../runtime/context.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
 import type { Records } from '../storage/run-store.ts';
 
-/** A run that has waited longer for a slot reads its lists again, because it may have been cancelled meanwhile. */
+/**
+ * A run that has waited longer for a slot reads its inbox again, because it may have been cancelled meanwhile. Only the
+ * holder of the claim can change the journal.
+ */
 const AGE_MAX_MS = 20;
 
 export class ListsAtClaim {
@@ -40,7 +43,7 @@ export class ListsAtClaim {
   }
 
   #has(list: JournalRead['list']): boolean {
-    return this.#lists !== undefined && !this.#taken.has(list) && this.#ageMs <= AGE_MAX_MS;
+    return this.#lists !== undefined && !this.#taken.has(list) && (list === 'journal' || this.#ageMs <= AGE_MAX_MS);
   }
 
   get #ageMs(): number {

@@ -5,6 +5,7 @@
  */
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import type { Proof } from './format.ts';
 import { listStartsOf } from './generations.ts';
 import { RunStores } from './run-store.ts';
@@ -27,4 +28,28 @@ export async function isLost(context: Context<unknown>, proof: Proof): Promise<b
   const job = await context.state(RunStores).of(proof.workflow).job(proof.jobId);
   if (job === undefined) return context.serverClock.now() < (proof.keptUntilMs ?? 0);
   return listStartsOf(job).journal <= proof.position;
+}
+
+/** The children that a worker begins together name the same record of their parent, and share its check. */
+export class ParentChecks {
+  readonly #context: Context<unknown>;
+  /** By digest. One that has begun is not shared, because its read could be older than that of a later child. */
+  readonly #waiting = new Map<string, Promise<boolean>>();
+
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+  }
+
+  isLost(proof: Proof): Promise<boolean> {
+    const check = this.#waiting.get(proof.digest) ?? this.#check(proof);
+    this.#waiting.set(proof.digest, check);
+    return check;
+  }
+
+  async #check(proof: Proof): Promise<boolean> {
+    await microtasksDrained();
+    this.#waiting.delete(proof.digest);
+    // The failover may have lost the parent itself.
+    return isLost(this.#context, { ...proof, keptUntilMs: Number.POSITIVE_INFINITY });
+  }
 }

@@ -4,14 +4,16 @@ import { LruMap } from '@quorate/patterns/resilience';
 import { BATCH } from './records.ts';
 
 const INBOXES_MAX = 1000;
+/** A store may add spaces to a record. */
+const DIGEST = /"digest":\s*"(\w+)"/g;
 
 export interface Receipt {
   /** The id of the job. */
   readonly id: string;
   /** No later than the position of the message. */
   readonly from: number;
-  /** Text that only this message and its repeats contain. */
-  readonly text: string;
+  /** That of its proof. */
+  readonly digest: string;
 }
 
 type Reader = (id: string, from: number) => AsyncIterable<string>;
@@ -41,10 +43,12 @@ export class Receipts {
     const search = async (id: string): Promise<void> => {
       const wanted = receipts.filter((receipt) => receipt.id === id);
       let position = Math.min(...wanted.map(({ from }) => from));
+      const digests = new Set<string>();
       for await (const record of this.#read(id, position)) {
         position++;
-        for (const receipt of wanted) if (record.includes(receipt.text)) found.add(receipt);
+        for (const [, digest] of record.matchAll(DIGEST)) digests.add(digest!);
       }
+      for (const receipt of wanted) if (digests.has(receipt.digest)) found.add(receipt);
       this.#lengths.set(id, position);
     };
     await Promise.all(Array.from(new Set(receipts.map(({ id }) => id)), search));
