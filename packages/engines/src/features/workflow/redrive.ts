@@ -77,7 +77,8 @@ async function outlineOf(store: RunStore, job: StoredQueueJob): Promise<Entry[]>
   return entries;
 }
 
-async function isCancelled(store: RunStore, job: StoredQueueJob): Promise<boolean> {
+/** Whether the inbox has a cancellation that is in force. */
+export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id' | 'data'>): Promise<boolean> {
   let obsolete = (JSON.parse(job.data) as RunData).redrive?.messages ?? 0;
   for await (const { kind } of store.items(job.id, 'inbox', listStartsOf(job).inbox))
     if (obsolete-- <= 0 && (kind === 'cancel' || kind === 'terminate')) return true;

@@ -7,7 +7,7 @@
 import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
-import { redriveChild } from '../redrive.ts';
+import { isCancelled, redriveChild } from '../redrive.ts';
 import {
   abortError,
   cancelMessage,
@@ -105,10 +105,19 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
 export class Orphaned extends Error {}
 
 /** Call this before the first write after a start or a redrive. That write then vouches for the parent's record. */
-export async function checkParent({ journal, definition, data }: Run): Promise<void> {
+export async function checkParent({ journal, definition, store, jobId, data }: Run): Promise<void> {
   const proof = data.parent?.proof;
   if (proof === undefined) return;
-  if (await journal.persist(() => definition.context.state(ParentChecks).isLost(proof))) throw new Orphaned();
+  const checks = definition.context.state(ParentChecks);
+  const isOrphan = async (): Promise<boolean> => {
+    const state = await checks.stateOf(proof);
+    if (state !== 'gone') return state === 'lost';
+    // Before a parent restarts, it cancels the children that it has started and that have not ended.
+    if (await isCancelled(store, { id: jobId, data: JSON.stringify(data) })) return false;
+    // A failover may just have lost both the cancellation and the restart.
+    return (await checks.stateOf(proof)) !== 'stored';
+  };
+  if (await journal.persist(isOrphan)) throw new Orphaned();
 }
 
 /** Returns the release of a child that was reopened during its `delayMs`, and so has been claimed too early. */

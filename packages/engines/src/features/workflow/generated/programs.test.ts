@@ -34,6 +34,7 @@ test.each<[string, number, WayName]>([
   ['a redriven run learns at once of the end of a child that it does not continue', 1619, 'replayed'],
   ['a redrive replaces a child that a lost history has started', 6643, 'failover'],
   ['the waits that have lost a race end together with their function', 23_382, 'uninterrupted'],
+  ['a child that a lost history has started does not run after its parent has restarted', 620, 'failover'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });

@@ -25,19 +25,19 @@ function setUp() {
 
 test('children that begin together share one read for each proof', async () => {
   const { checks, read, answer } = setUp();
-  const areLost = Promise.all([RECORD, '[]', RECORD, '[]'].map((record) => checks.isLost(proofOf(record))));
+  const states = Promise.all([RECORD, '[]', RECORD, '[]'].map((record) => checks.stateOf(proofOf(record))));
   await answer();
-  expect(await areLost).toEqual([false, true, false, true]);
+  expect(await states).toEqual(['stored', 'lost', 'stored', 'lost']);
   expect(read).toHaveBeenCalledTimes(2);
 });
 
 test('a child does not rely on a read that began before its check, because a failover may lie between them', async () => {
   const { checks, journal, read, answer } = setUp();
-  const first = checks.isLost(proofOf(RECORD));
+  const first = checks.stateOf(proofOf(RECORD));
   await microtasksDrained();
   expect(read).toHaveBeenCalledTimes(1);
   journal.pop();
-  const second = checks.isLost(proofOf(RECORD));
+  const second = checks.stateOf(proofOf(RECORD));
   await answer();
-  expect(await Promise.all([first, second])).toEqual([false, true]);
+  expect(await Promise.all([first, second])).toEqual(['stored', 'lost']);
 });

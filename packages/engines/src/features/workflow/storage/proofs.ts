@@ -22,34 +22,39 @@ export async function isProven(context: Context<unknown>, proof: Proof): Promise
   return record !== undefined && digestOf(jobId, position, record) === digest;
 }
 
-/** Whether the record was lost, and not merely dropped by a restart or deleted with its run. */
-export async function isLost(context: Context<unknown>, proof: Proof): Promise<boolean> {
-  if (await isProven(context, proof)) return false;
+/** A record is `gone` if a restart has dropped it, or its run has been deleted. It may have been lost before that. */
+export type ProofState = 'stored' | 'lost' | 'gone';
+
+async function stateOf(context: Context<unknown>, proof: Proof): Promise<ProofState> {
+  if (await isProven(context, proof)) return 'stored';
   const job = await context.state(RunStores).of(proof.workflow).job(proof.jobId);
-  if (job === undefined) return context.serverClock.now() < (proof.keptUntilMs ?? 0);
-  return listStartsOf(job).journal <= proof.position;
+  if (job === undefined) return context.serverClock.now() < (proof.keptUntilMs ?? 0) ? 'lost' : 'gone';
+  return listStartsOf(job).journal <= proof.position ? 'lost' : 'gone';
 }
+
+export const isLost = async (context: Context<unknown>, proof: Proof): Promise<boolean> =>
+  (await stateOf(context, proof)) === 'lost';
 
 /** The children that a worker begins together name the same record of their parent, and share its check. */
 export class ParentChecks {
   readonly #context: Context<unknown>;
   /** By digest. One that has begun is not shared, because its read could be older than that of a later child. */
-  readonly #waiting = new Map<string, Promise<boolean>>();
+  readonly #waiting = new Map<string, Promise<ProofState>>();
 
   constructor(context: Context<unknown>) {
     this.#context = context;
   }
 
-  isLost(proof: Proof): Promise<boolean> {
+  stateOf(proof: Proof): Promise<ProofState> {
     const check = this.#waiting.get(proof.digest) ?? this.#check(proof);
     this.#waiting.set(proof.digest, check);
     return check;
   }
 
-  async #check(proof: Proof): Promise<boolean> {
+  async #check(proof: Proof): Promise<ProofState> {
     await microtasksDrained();
     this.#waiting.delete(proof.digest);
     // The failover may have lost the parent itself.
-    return isLost(this.#context, { ...proof, keptUntilMs: Number.POSITIVE_INFINITY });
+    return stateOf(this.#context, { ...proof, keptUntilMs: Number.POSITIVE_INFINITY });
   }
 }
