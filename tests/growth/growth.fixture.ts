@@ -6,10 +6,11 @@ import { SCENES } from './scenes.fixture.ts';
 
 /**
  * - `requests` and `bytes`: the calls of the backend's ports, with their arguments and results.
+ * - `rounds`: the longest chain of such calls in which each has started after the previous one had ended.
  * - `statements` and `received`: the requests that reach the server, and the bytes that it returns.
  * - `work`: what the server does for them, in pages, rows or commands.
  */
-type Unit = 'requests' | 'bytes' | 'statements' | 'received' | 'work';
+type Unit = 'requests' | 'rounds' | 'bytes' | 'statements' | 'received' | 'work';
 export type Cost = Partial<Record<Unit, number>>;
 
 /** An empty and prepared backend. */
@@ -35,8 +36,14 @@ const FACTOR = 10;
 const FEW = 10;
 /** A paged operation handles at least this many items for each request. */
 const PAGE_MIN = 5;
+/** The units in which several items must share their cost. */
+const SHARED: Readonly<Record<Exclude<Growth, 'flat'>, readonly Unit[]>> = {
+  paged: ['requests', 'statements'],
+  merged: ['rounds', 'statements'],
+  pipelined: ['rounds'],
+};
 /** Room for background requests, and for the depth of indexes. */
-const SLACK: Required<Cost> = { requests: 3, statements: 5, bytes: 1000, received: 2000, work: 60 };
+const SLACK: Required<Cost> = { requests: 3, rounds: 3, statements: 5, bytes: 1000, received: 2000, work: 60 };
 
 export function sizeOf(value: unknown): number {
   if (typeof value === 'string') return value.length;
@@ -46,17 +53,21 @@ export function sizeOf(value: unknown): number {
   return isData ? Object.values(value).reduce((sum: number, each) => sum + sizeOf(each), 0) : 1;
 }
 
-/** Returns a view of `target` that reports each asynchronous call, with the size of its arguments and its result. */
+/**
+ * Returns a view of `target` that calls `start` for each call. When an asynchronous call has ended, the function that
+ * `start` has returned gets the size of its arguments and its result.
+ */
 export function observed<T extends object>(
   target: T,
-  report: (bytes: number) => void,
+  start: () => (bytes: number) => void,
   nested: readonly string[] = [],
 ): T {
   const get = (_: object, name: string): unknown => {
     const member: unknown = Reflect.get(target, name);
-    if (nested.includes(name) && member !== undefined) return observed(member as object, report);
+    if (nested.includes(name) && member !== undefined) return observed(member as object, start);
     if (typeof member !== 'function') return member;
     return (...args: unknown[]) => {
+      const report = start();
       const result: unknown = member.apply(target, args);
       if (result instanceof Promise)
         result.then(
@@ -83,12 +94,16 @@ async function measure(site: Site, scene: Scene, size: number, costs: Map<string
   }
   await site.settle?.();
 
-  const ports = { requests: 0, bytes: 0 };
-  const report = (bytes: number): void => {
-    ports.requests += 1;
-    ports.bytes += bytes;
+  const ports = { requests: 0, rounds: 0, bytes: 0 };
+  const start = () => {
+    const round = ports.rounds + 1;
+    return (bytes: number): void => {
+      ports.requests += 1;
+      ports.rounds = Math.max(ports.rounds, round);
+      ports.bytes += bytes;
+    };
   };
-  await using shared = coordinator(observed(site.connect(), report, PORTS));
+  await using shared = coordinator(observed(site.connect(), start, PORTS));
   const subject = subjectOf(shared);
   const totals = async (): Promise<Cost> => ({ ...ports, ...(await site.totals?.()) });
   for (const [name, run] of Object.entries(scene.operations)) {
@@ -104,7 +119,7 @@ async function measure(site: Site, scene: Scene, size: number, costs: Map<string
 /** Returns the most that an operation may cost at the larger size. `added` is the number of further items. */
 function allowed(growth: Growth, unit: Unit, small: number, added: number): number {
   if (growth === 'flat') return 2 * small + SLACK[unit];
-  if (growth === 'paged' && (unit === 'requests' || unit === 'statements')) return small + added / PAGE_MIN;
+  if (SHARED[growth].includes(unit)) return small + added / PAGE_MIN;
   // A larger table has deeper indexes and other plans. A quadratic cost would be a hundred times as much.
   return 3 * FACTOR * small + SLACK[unit];
 }
@@ -130,8 +145,10 @@ export async function excessiveGrowth(
       return (Object.entries(large.get(name) ?? {}) as [Unit, number][]).flatMap(([unit, cost]) => {
         // Among so few rows, a database prefers to scan, and the bounded sweeps of old rows have not reached their bound.
         if (unit === 'work' && scene.size === 'few') return [];
+        // The other kinds have a bound on their requests.
+        if (unit === 'rounds' && (growth === 'flat' || growth === 'paged')) return [];
         const before = small.get(name)![unit]!;
-        const isAllowed = cost <= allowed(growth, unit, before, (FACTOR - 1) * baseOf(scene));
+        const isAllowed = cost - operation.polls <= allowed(growth, unit, before, (FACTOR - 1) * baseOf(scene));
         return isAllowed ? [] : `${name} is not ${growth}: ${before} and ${cost} ${unit}`;
       });
     }),

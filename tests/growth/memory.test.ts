@@ -4,12 +4,10 @@ import { actorAdmin } from 'quorate/actors';
 import { expect, test } from 'vitest';
 import { MEMORY } from '../contract/trial.fixture.ts';
 import { excessiveGrowth, type GrowthSubject } from './growth.fixture.ts';
-import { flat, paged, repeat, scene } from './scene.fixture.ts';
+import { flat, merged, paged, repeat, scene } from './scene.fixture.ts';
 import { SCENES } from './scenes.fixture.ts';
 
 const IN_MEMORY: GrowthSubject = {
-  // A store in the process gains nothing from loading several streams in one call.
-  exceptions: { 'shared.streams with many names': 'linear' },
   withSite: (_name, use) =>
     MEMORY.run(undefined, ({ env, connect }) => use({ env, connect: () => connect(env).backend as Backend<unknown> })),
 };
@@ -25,11 +23,13 @@ test('the check notices a filter in the client, and a request per item', async (
     fill: ({ records, size }) => repeat(size, (n) => records.put(`item/${n}`, Uint8Array.of(1), 0n)),
     operations: {
       filter: flat(async ({ records }) => (await records.list('item/')).find(({ key }) => key === 'item/1')),
+      inTurn: merged(({ records, size }) => repeat(size, (n) => records.get(`item/${n}`), 1)),
       each: paged(({ records, size }) => repeat(size, (n) => records.get(`item/${n}`))),
     },
   });
   expect(await excessiveGrowth(IN_MEMORY, [wasteful])).toEqual([
     expect.stringMatching(/^filter is not flat: .* bytes$/),
+    'inTurn is not merged: 100 and 1000 rounds',
     'each is not paged: 100 and 1000 requests',
   ]);
 });

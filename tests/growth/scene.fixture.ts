@@ -8,14 +8,19 @@ import { sleep } from '@quorate/env/async';
  *
  * - `flat`: not at all, because the operation concerns only a few of the items.
  * - `paged`: in proportion to the items, but with several items in each request.
- * - `linear`: in proportion to the items, with requests for each of them.
+ * - `merged`: like `paged`, but the ports get concurrent calls for the items. A store must merge these into shared
+ *   statements, unless it is in the process.
+ * - `pipelined`: a request for each item, but concurrent ones, which share their round trips. It is only for a protocol
+ *   that has no batched form.
  */
-export type Growth = 'flat' | 'paged' | 'linear';
+export type Growth = 'flat' | 'paged' | 'merged' | 'pipelined';
 
 /** It is a function type, so that TypeScript infers the subject from the scene. */
 export type Operation<Subject> = {
   (subject: Subject): Promise<unknown>;
   readonly growth: Growth;
+  /** Room for requests that depend on how long it takes, such as polls. It must be far less than one per item. */
+  readonly polls: number;
 };
 
 export interface Stage {
@@ -41,11 +46,11 @@ export const scene = <Handles>(definition: Scene<Handles>): Scene<unknown> => de
 
 const growing =
   (growth: Growth) =>
-  <Subject>(run: (subject: Subject) => Promise<unknown>): Operation<Subject> =>
-    Object.assign(run, { growth });
+  <Subject>(run: (subject: Subject) => Promise<unknown>, polls = 0): Operation<Subject> =>
+    Object.assign(run, { growth, polls });
 export const flat = growing('flat');
 export const paged = growing('paged');
-export const linear = growing('linear');
+export const merged = growing('merged');
 
 export const HOUR_MS = 3_600_000;
 export const PAGE = { limit: 5 };

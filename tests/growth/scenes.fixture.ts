@@ -4,7 +4,6 @@ import {
   drain,
   flat,
   HOUR_MS,
-  linear,
   PAGE,
   PATIENT,
   paged,
@@ -15,7 +14,7 @@ import {
   times,
   until,
 } from './scene.fixture.ts';
-import { events, names, partitions, queues, schedules, streams, workflows } from './work-scenes.fixture.ts';
+import { bulkRuns, events, names, partitions, queues, schedules, streams, workflows } from './work-scenes.fixture.ts';
 
 const nothing = () => ({});
 
@@ -192,8 +191,8 @@ const actors = scene({
     'actorAdmin.list with a prefix': flat(({ admin }) => drain(admin.list(cart, { prefix: 'rare' }))),
     'actorAdmin.dropMessage': flat(({ admin }) => admin.dropMessage(cart, 'rare', '0'.repeat(32))),
     'actorAdmin.delete': flat(({ admin }) => admin.delete(cart, 'rare')),
-    // The owner of each actor deletes it in a turn of its own.
-    'actorAdmin.deleteAll': linear(({ admin }) => admin.deleteAll(cart)),
+    // It starts a host, and polls for the outcome of each command.
+    'actorAdmin.deleteAll': paged(({ admin }) => admin.deleteAll(cart), 30),
   },
 });
 
@@ -214,6 +213,7 @@ export const SCENES: readonly Scene[] = [
   limits,
   queues,
   workflows,
+  bulkRuns,
   schedules,
   events,
   partitions,

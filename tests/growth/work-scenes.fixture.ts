@@ -1,10 +1,11 @@
 /** The scenes of queues, workflows, schedules and streams. */
 import { sleep } from '@quorate/env/async';
+import { expect } from 'vitest';
 import {
   drain,
   flat,
   HOUR_MS,
-  linear,
+  merged,
   PAGE,
   PATIENT,
   paged,
@@ -50,6 +51,9 @@ export const queues = scene({
     'queue.get': flat(({ mail }) => mail.get('rare')),
     'queue.result': flat(({ mail }) => mail.result('done')),
     'queue.counts': flat(({ mail }) => mail.counts(PAGE)),
+    'shared.queues without a limit': paged(async ({ shared, mail }) => {
+      expect((await shared.queues())[0]).toMatchObject(await mail.counts());
+    }),
     'queue.counts without a limit': paged(({ mail }) => mail.counts()),
     'queue.list': flat(({ mail }) => mail.list('waiting', PAGE)),
     'queue.list of delayed jobs': flat(({ mail }) => mail.list('delayed', PAGE)),
@@ -128,8 +132,32 @@ export const workflows = scene({
     'maintenance of a workflow': flat(({ shared }) =>
       shared.backend.queues!.maintain('workflow/orders', { keepMs: 0, keepDeadMs: 0 }),
     ),
-    // A run that no worker has claimed ends with a result of its own. The prefix selects one run in 20.
-    'workflow.cancelAll': linear(({ orders }) => orders.cancelAll({ idPrefix: 'run-9' })),
+  },
+});
+
+async function expectCount(counting: Promise<number>, expected: number): Promise<void> {
+  expect(await counting).toBe(expected);
+}
+
+export const bulkRuns = scene({
+  needs: 'workflows',
+  size: 'few',
+  open: (shared) => ({ refunds: shared.workflow('refunds', (wf) => wf.step('pay', refuse), PATIENT) }),
+  async fill({ refunds, env, size }) {
+    await repeat(size, (n) => refunds.start(`failed-${n}`, undefined), 100);
+    const worker = refunds.work();
+    await until(env, async () => (await refunds.counts()).failed === size);
+    await worker.stop();
+    await repeat(size, (n) => refunds.start(`new-${n}`, undefined), 100);
+    await repeat(size, (n) => refunds.start(`keyed-${n}`, undefined, { key: 'acme' }), 100);
+    await refunds.find(PAGE);
+  },
+  operations: {
+    'workflow.cancelAll': merged(({ refunds, size }) => expectCount(refunds.cancelAll({ idPrefix: 'new' }), size)),
+    'workflow.cancelAll of a key': merged(({ refunds, size }) => expectCount(refunds.cancelAll({ key: 'acme' }), size)),
+    'workflow.redriveAll of many runs': merged(({ refunds, size }) =>
+      expectCount(refunds.redriveAll({ state: 'failed' }), size),
+    ),
   },
 });
 
@@ -146,8 +174,7 @@ export const schedules = scene({
     'schedules.pause': flat(({ reports }) => reports.schedules.pause('s-1')),
     'schedules.resume': flat(({ reports }) => reports.schedules.resume('s-1')),
     'schedules.delete': flat(({ reports }) => reports.schedules.delete('s-1')),
-    // Each schedule is deleted by a conditional write, because a worker may be changing it.
-    'queue.deleteAll with schedules': linear(({ reports }) => reports.deleteAll()),
+    'queue.deleteAll with schedules': merged(({ reports }) => reports.deleteAll()),
   },
 });
 
@@ -207,7 +234,7 @@ export const partitions = scene({
   },
 });
 
-/** Each count is a request of its own, because one statement for many queues would be unbounded. */
+/** The listings must also give each name its own counts. Those of `queue-7` and `workflow-7` differ from the others. */
 export const names = scene({
   needs: 'workflows',
   size: 'few',
@@ -215,13 +242,25 @@ export const names = scene({
   fill: ({ shared: { admin }, size }) =>
     repeat(size, async (n) => {
       await admin.queue(`queue-${n}`, PATIENT).schedules.put('nightly', RARELY);
-      await admin.queue(`queue-${n}`, PATIENT).add(n);
-      await admin.workflow(`workflow-${n}`, PATIENT).start('run');
+      await admin.queue(`queue-${n}`, PATIENT).addMany(times(n === 7 ? 2 : 1, () => ({ data: n })));
+      const workflow = admin.workflow(`workflow-${n}`, PATIENT);
+      await workflow.start('run');
+      await (n === 7 ? workflow.terminate('run') : workflow.cancel('run'));
+      await workflow.find(PAGE);
     }),
   operations: {
-    'shared.queues with many names': linear(({ shared }) => shared.queues(PAGE)),
-    'shared.workflows with many names': linear(({ shared }) => shared.workflows(PAGE)),
-    'shared.schedules with many names': linear(({ shared }) => shared.schedules(PAGE)),
+    'shared.queues with many names': merged(async ({ shared, size }) => {
+      const found = (await shared.queues()).filter(({ name }) => name.startsWith('queue-'));
+      expect(found.filter(({ oldestWaitingMs }) => oldestWaitingMs! >= 0)).toHaveLength(size);
+      expect(found.filter(({ waiting }) => waiting !== 1)).toMatchObject([{ name: 'queue-7', waiting: 2 }]);
+    }),
+    'shared.workflows with many names': merged(async ({ shared }) => {
+      const found = (await shared.workflows()).filter(({ name }) => name.startsWith('workflow-'));
+      expect(found.filter(({ cancelled }) => cancelled !== 1)).toMatchObject([{ name: 'workflow-7', terminated: 1 }]);
+    }),
+    'shared.schedules with many names': merged(async ({ shared, size }) => {
+      expect((await shared.schedules()).map(({ active }) => active)).toEqual(times(size, () => 1));
+    }),
   },
 });
 
@@ -233,6 +272,6 @@ export const streams = scene({
     repeat(size, (n) => shared.stream(`stream-${n}`, PATIENT).append([{ key: 'a', body: n }])),
   operations: {
     'admin.streamNames': paged(({ shared }) => shared.admin.streamNames()),
-    'shared.streams with many names': paged(({ shared }) => shared.streams()),
+    'shared.streams with many names': merged(({ shared }) => shared.streams()),
   },
 });

@@ -20,8 +20,6 @@ test.skipIf(LACKS_SQLITE)('no operation costs more than its work on SQLite', asy
     };
   }
   const grown = await excessiveGrowth({
-    // A store in the process gains nothing from loading several streams in one call.
-    exceptions: { 'shared.streams with many names': 'linear' },
     async withSite(_name, use) {
       const path = newPath();
       const open = () => sqlite(path, { synchronous: 'normal', onWarning() {} });

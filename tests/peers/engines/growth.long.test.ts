@@ -40,13 +40,13 @@ async function siteOf<Tx>(open: () => Coordinator<Tx>, more: Partial<Site> = {})
 const expectNoExcess = async (subject: GrowthSubject): Promise<void> =>
   expect(await excessiveGrowth(subject)).toEqual([]);
 
-/** These servers cannot read several records, or a part of a listing, in one request. */
+/** ZooKeeper reads one node per request. Concurrent requests share a connection, and so their round trip. */
 const WITHOUT_BATCHES = {
-  'shared.cronJobs': 'linear',
-  'shared.instances': 'linear',
-  'shared.openSagas': 'linear',
-  'sagas.stuck': 'linear',
-  'admin.problems': 'linear',
+  'shared.cronJobs': 'pipelined',
+  'shared.instances': 'pipelined',
+  'shared.openSagas': 'pipelined',
+  'sagas.stuck': 'pipelined',
+  'admin.problems': 'pipelined',
 } as const;
 
 describe('no operation costs more than its work', () => {
@@ -101,8 +101,8 @@ describe('no operation costs more than its work', () => {
   // `kv()` takes no prefix, so each size has a node of its own.
   test('on a Quorate node', () =>
     expectNoExcess({
-      // The store has a call for each stream, but the client sends them together.
-      exceptions: { 'shared.streams with many names': 'linear' },
+      // The age of a queue's oldest job takes several scans, which are concurrent with those of other queues.
+      exceptions: { 'shared.queues with many names': 'pipelined', 'shared.workflows with many names': 'pipelined' },
       async withSite(name, use) {
         const dataDir = mkdtempSync(join(tmpdir(), 'quorate-growth-'));
         onTestFinished(() => rmSync(dataDir, { recursive: true }));
@@ -111,7 +111,7 @@ describe('no operation costs more than its work', () => {
         const node = await startNode({ name, dataDir, port, initialCluster, logLevel: 'error' });
         const cost = { statements: 0, received: 0 };
         let turn: NodeJS.Immediate | undefined;
-        const client = observed(await node.client(), (bytes) => {
+        const client = observed(await node.client(), () => (bytes) => {
           cost.received += bytes;
           // The client sends the calls of one turn of the event loop as one message.
           if (turn !== undefined) return;
@@ -135,7 +135,6 @@ describe('no operation costs more than its work', () => {
   test.skipIf(consulProgram() === undefined)('on Consul', async () => {
     const endpoints = [`127.0.0.1:${(await started(ConsulServer.start(consulProgram()!))).port}`];
     await expectNoExcess({
-      exceptions: WITHOUT_BATCHES,
       withSite: async (prefix, use) => use(await siteOf(() => consul({ endpoints, prefix, ...QUIET }))),
     });
   });

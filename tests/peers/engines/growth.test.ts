@@ -9,6 +9,20 @@ import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
 const [program] = redisPrograms();
 
+const PIPELINED = [
+  // In Redis Cluster, each queue and stream is in a hash slot of its own, so one script cannot read several.
+  'admin.streamNames',
+  'shared.streams with many names',
+  'shared.queues with many names',
+  'shared.workflows with many names',
+  'shared.schedules with many names',
+  // Each run or schedule is changed by a script of its own.
+  'workflow.cancelAll',
+  'workflow.cancelAll of a key',
+  'workflow.redriveAll of many runs',
+  'queue.deleteAll with schedules',
+];
+
 test.skipIf(program === undefined)('no operation costs more than its work on Redis', async () => {
   const server = await RedisServer.start(program!);
   const client = new Redis(server.port, server.host);
@@ -29,8 +43,7 @@ test.skipIf(program === undefined)('no operation costs more than its work on Red
     return { received, statements: calls(/^cmdstat_eval\w*:calls=(\d+)/gm), work: calls(/:calls=(\d+)/g) };
   }
   const grown = await excessiveGrowth({
-    // In Redis Cluster, each stream is in a hash slot of its own, so one script cannot read several.
-    exceptions: { 'admin.streamNames': 'linear', 'shared.streams with many names': 'linear' },
+    exceptions: Object.fromEntries(PIPELINED.map((name) => [name, 'pipelined'])),
     withSite: (prefix, use) =>
       use({
         env: realEnv,

@@ -29,6 +29,14 @@ const queues: readonly EngineCase[] = [
       'the values',
     );
     expectEqual(written.map(String), [undefined, found[1]?.revision, undefined].map(String), 'the revisions');
+    if (records.deleteEach === undefined) return;
+    await records.deleteEach([
+      { key: second, revision: stale },
+      { key: first, revision: found[1]!.revision },
+      { key: none, revision },
+    ]);
+    const left = (await records.getEach([first, second])).map((record) => record?.value[0]);
+    expectEqual(left, [undefined, 2], 'the values after a deletion');
   }),
 
   queueCase('schedules are stored, listed in order, paused and deleted without a worker', async ({ client, queue }) => {

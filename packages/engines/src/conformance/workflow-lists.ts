@@ -124,6 +124,43 @@ const restartCases: readonly EngineCase[] = [
   }),
 ];
 
+const bulkCases: readonly EngineCase[] = [
+  listCase(
+    'jobs that are cancelled or reopened together keep their own values',
+    async (worker, { store }, { queue }) => {
+      if (store.cancelEach === undefined || store.reopenEach === undefined) return;
+      await queue.addMany([{ data: 'a' }, { data: 'b' }, { data: 'c' }]);
+      await worker.claim({ limit: 1 });
+      const { jobs } = await worker.store.list(queue.name, 'running', 1);
+      const all = [...jobs, ...(await worker.store.list(queue.name, 'waiting', 2)).jobs];
+      const texts = ['', 'é\0"', '€'.repeat(5000)];
+      const stored = (value: (job: (typeof all)[number]) => unknown) =>
+        Promise.all(all.map(async ({ id }) => value((await worker.store.get(queue.name, [id]))[0]!)));
+      const ends = all.map(({ id }, at) => ({ id, result: JSON.stringify(texts[at]) }));
+      expectEqual(await store.cancelEach(queue.name, ends), 2, 'the cancelled jobs');
+      expectEqual(await stored(({ result }) => JSON.parse(result ?? '""')), texts, 'the results');
+      const reopen = (before: (data: string) => string) =>
+        store.reopenEach!(
+          queue.name,
+          all.map(({ id, data }, at) => ({
+            id,
+            before: before(data),
+            data: ends[at]!.result,
+            version: at || undefined,
+          })),
+        );
+      expectEqual([await reopen(() => '9'), await reopen((data) => data)], [0, 2], 'the reopened jobs');
+      expectEqual(await stored(({ data }) => JSON.parse(data)), ['a', texts[1], texts[2]], 'the payloads');
+      const claimed = await worker.claim({ versions: [2] });
+      expectEqual(
+        claimed.map(({ id }) => id),
+        [all[2]!.id],
+        'the jobs of a version',
+      );
+    },
+  ),
+];
+
 const outputCases: readonly EngineCase[] = [
   listCase('an output is fenced, repeatable, and drops its oldest records', async (worker, lists, { queue }) => {
     await queue.addMany([{ data: 'a' }, { data: 'b' }]);
@@ -222,6 +259,7 @@ const indexCases: readonly EngineCase[] = [
 
 export const workflowListCases: readonly EngineCase[] = [
   ...restartCases,
+  ...bulkCases,
   ...outputCases,
   ...deletionCases,
   ...indexCases,

@@ -91,6 +91,14 @@ export interface JobReopening {
   readonly version?: number | undefined;
 }
 
+/** Asks {@link JournalStore.cancelEach} to end a job. */
+export interface UnclaimedEnd {
+  /** The id of the job. */
+  readonly id: string;
+  /** The result that it stores, as JSON text. */
+  readonly result: string;
+}
+
 /** Asks for the records of one list, from a position to the end. */
 export interface JournalRead {
   /** The id of the job. The lists of a job that does not exist are empty. */
@@ -187,6 +195,10 @@ export interface JournalStore<Tx = never> extends JobIndex {
    * result and its error, keeps its lists, and its inbox accepts signals again. Returns whether it was changed.
    */
   reopen(queue: string, reopening: JobReopening): Promise<boolean>;
+  /** Like `reopen`, for distinct jobs with payloads of up to 48 kB, in one request. Returns how many were changed. */
+  reopenEach?(queue: string, reopenings: readonly JobReopening[]): Promise<number>;
+  /** Like `cancel` with `unclaimed`, for distinct jobs that each store a result of their own, of up to 48 kB. */
+  cancelEach?(queue: string, ends: readonly UnclaimedEnd[]): Promise<number>;
   /** Reads lists in order, until the page has a few megabytes. */
   load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage>;
   /** Returns the ids of the first unfinished jobs of an ordered key, in order. For backends with transactions. */

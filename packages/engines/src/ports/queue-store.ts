@@ -27,6 +27,9 @@ export const SUSPECT_CRASHES = 2;
 /** The prefix of the rate limits that workers use. A full server must still count them, or it could not be drained. */
 export const QUEUE_LIMIT_PREFIX = 'queue/';
 
+/** A listing counts in many queues concurrently, up to this limit. A store may merge such counts into one request. */
+export const MERGED_COUNT_MAX = 1000;
+
 /** The greatest priority. The smallest is its negative. */
 export const PRIORITY_MAX = 1000;
 

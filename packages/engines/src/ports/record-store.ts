@@ -75,6 +75,8 @@ export interface RecordStore extends Partial<RecordBatches> {
    * needs only the first `limit` keys that are not less than `from`, which starts with `prefix`. A store may ignore it.
    */
   list(prefix: string, page?: KeyPage): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
+  /** Deletes those of the distinct records that still have their revision, in one request. */
+  deleteEach?(records: readonly { readonly key: string; readonly revision: bigint }[]): Promise<void>;
   /** Lists only the keys, in any order. Implement it if reading revisions is expensive. */
   keys?(prefix: string): Promise<readonly string[]>;
   /** Returns the smallest key that is not less than `from`, in byte order. Lets callers skip large key ranges. */

@@ -1,8 +1,9 @@
 /** Records and logs. A fenced write is one transaction that also checks the index of the lease's key. */
 
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
 import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
-import { type ConsulClient, type ConsulKey, lastOf, type Operation } from './client.ts';
+import { type ConsulClient, type ConsulKey, lastOf, type Operation, type Outcome, type Verb } from './client.ts';
 import type { ConsulLeases } from './consul-leases.ts';
 
 interface StoreParts {
@@ -30,8 +31,21 @@ async function write(
   return undefined;
 }
 
+/** Older servers accept no more operations in a transaction. */
+const OPERATIONS_MAX = 64;
+
+/** Leaves out keys that are hidden from the token, and all keys of a transaction in which a `get` finds nothing. */
+async function readTogether(client: ConsulClient, Verb: Verb, keys: readonly string[]): Promise<ConsulKey[]> {
+  const outcomes: Outcome[] = [];
+  for (let at = 0; at < keys.length; at += OPERATIONS_MAX)
+    outcomes.push(await client.transact(...keys.slice(at, at + OPERATIONS_MAX).map((Key) => ({ Verb, Key }))));
+  return outcomes.flatMap((outcome) => ('keys' in outcome ? outcome.keys : []));
+}
+
 const encoded = (value: Uint8Array): string => Buffer.from(value).toString('base64');
 const decoded = ({ Value }: ConsulKey): Uint8Array => new Uint8Array(Buffer.from(Value ?? '', 'base64'));
+const recordOf = (found: ConsulKey | undefined): StoredRecord | undefined =>
+  found && { value: decoded(found), revision: BigInt(found.ModifyIndex) };
 
 export class ConsulRecords implements RecordStore {
   readonly #parts: StoreParts;
@@ -45,7 +59,16 @@ export class ConsulRecords implements RecordStore {
   async get(key: string, after?: Fence): Promise<StoredRecord | undefined> {
     const Key = this.#prefix + key;
     const present = await (after === undefined ? this.#parts.client.read(Key) : this.#readAfter(Key, after));
-    return present && { value: decoded(present), revision: BigInt(present.ModifyIndex) };
+    return recordOf(present);
+  }
+
+  async getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
+    const paths = keys.map((key) => this.#prefix + key);
+    const found = await readTogether(this.#parts.client, 'get', paths);
+    const read = async (path: string): Promise<[StoredRecord | undefined]> => [
+      recordOf(found.find(({ Key }) => Key === path) ?? (await this.#parts.client.read(path))),
+    ];
+    return (await readEach(paths, read)).flat();
   }
 
   /**
@@ -126,6 +149,20 @@ export class ConsulLogs implements LogStore {
     // Some tools create keys for folders.
     const entries = outcome.keys.slice(0, -1).filter(({ Key }) => !Key.endsWith('/'));
     return entries.slice(Number(from), Number(from) + Math.max(0, limit)).map(decoded);
+  }
+
+  async readEach(logs: readonly string[], limit: number): Promise<(readonly Uint8Array[])[]> {
+    const folders = logs.map((log) => this.#keyOf(log));
+    const found = await readTogether(this.#parts.client, 'get-tree', folders);
+    return readEach(logs, async (log) => {
+      const folder = this.#keyOf(log);
+      // A log may be asked for twice.
+      const own = new Map(found.filter(({ Key }) => Key.startsWith(folder)).map((entry) => [entry.Key, entry]));
+      // `read` tells an empty log from one that is hidden.
+      if (!own.has(this.#keyOf(log, 0n))) return this.read(log, 0n, limit);
+      const entries = [...own.values()].filter(({ Key }) => !Key.endsWith('/'));
+      return entries.slice(0, Math.max(0, limit)).map(decoded);
+    });
   }
 
   /** Positions are zero-padded, so that keys sort in log order. */

@@ -2,8 +2,9 @@ import type { Fence, KeyPage, RecordStore, StoredRecord } from '../../ports/back
 import { inProgress } from '../../runtime/errors/engine-error.ts';
 import { type Query, type Result, type Row, returnedId } from './client.ts';
 import type { MysqlExpiry } from './expiry.ts';
-import { ALL, bytes, INSERT, NEXT_VERSION, rangeOf } from './expressions.ts';
+import { ALL, bytes, INSERT, NEXT_VERSION, rangeOf, withoutSafeUpdates } from './expressions.ts';
 import { checkHeld, conditionalWrite, whileHeld } from './fencing.ts';
+import { parametersOf, tableOf } from './queues/job-table.ts';
 import type { Tables } from './schema.ts';
 
 /** How often `removeIfOver` tries a record that another transaction has locked, at intervals of 20 ms. */
@@ -39,6 +40,16 @@ export class MysqlRecords implements RecordStore {
     const { rows } = await this.#query(select, keys.map(bytes));
     const found = new Map(rows.map((row) => [String(row['name']), recordIn([row])]));
     return keys.map((key) => found.get(key));
+  }
+
+  async deleteEach(records: readonly { key: string; revision: bigint }[]): Promise<void> {
+    if (records.length === 0) return;
+    const { record } = this.#tables;
+    const rows = records.map(({ key, revision }) => [key, Number(revision)]);
+    const given = { by: 'id', columns: ['wanted_rev'], rows } as const;
+    const remove = `delete ${record} from ${tableOf(given)} straight_join ${record} force index (primary)
+on name = wanted where rev = wanted_rev`;
+    await this.#query(withoutSafeUpdates(remove), parametersOf(given));
   }
 
   async put(

@@ -199,6 +199,13 @@ returning ${given(0)} as n, rev::text as rev`;
     return revisions;
   }
 
+  async deleteEach(records: readonly { key: string; revision: bigint }[]): Promise<void> {
+    const statement = `delete from ${this.#record} where key = any (array(select jsonb_object_keys($1::text::jsonb)))
+  and rev = ((select $1::text::jsonb) ->> key)::bigint`;
+    const revisions = Object.fromEntries(records.map(({ key, revision }) => [key, String(revision)]));
+    await this.#query(statement, [JSON.stringify(revisions)]);
+  }
+
   async put(
     key: string,
     value: Uint8Array | undefined,

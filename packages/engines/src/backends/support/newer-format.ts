@@ -16,7 +16,7 @@ export function checkNotNewer(what: string, stored: number, supported: number): 
 type Method = (...parameters: unknown[]) => Promise<unknown>;
 
 /** The methods with which a producer, a worker, a consumer or an operator first changes stored work. */
-const QUEUE_METHODS = ['exchange', 'cancel', 'redrive', 'purge', 'update', 'delete', 'post', 'reopen'];
+const QUEUE_METHODS = ['exchange', 'cancel', 'redrive', 'purge', 'update', 'delete', 'post', 'reopen', 'reopenEach'];
 
 /**
  * Makes queues and streams check the stored version before their first write, for a process that never calls

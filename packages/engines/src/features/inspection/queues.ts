@@ -1,11 +1,13 @@
 import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import type { QueueCounts } from '../../ports/queue-store.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
+import { countEach } from './counting.ts';
 import { isTimerQueue } from './internal-names.ts';
 import type { ListOptions } from './options.ts';
 
@@ -42,16 +44,15 @@ export async function listQueues<Tx>(
   const request = <T>(send: () => Promise<T>): Promise<T> =>
     withTimeout(context.env, timeoutMs, 'listing queues', send);
   const isWanted = typeof only === 'string' ? (name: string): boolean => name.startsWith(only) : only;
-  const queues: QueueStatus[] = [];
-  // One at a time, because counting is expensive and shares the application's pool.
-  for (const name of (await request(() => store.names()))
-    .filter((each) => isWanted(each) && !isTimerQueue(each))
-    .toSorted()) {
-    const counts = await request(() => store.counts(name, limit));
-    const oldestWaitingMs = counts.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(name));
-    const isHealthy = counts.dead + counts.delayed === 0 && (oldestWaitingMs ?? 0) < UNDRAINED_MS;
-    if (isHealthy && name.startsWith(INTAKE_PREFIX)) continue;
-    queues.push({ name, ...counts, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) });
-  }
-  return queues;
+  const names = (await request(() => store.names())).filter((each) => isWanted(each) && !isTimerQueue(each)).toSorted();
+  const counted = await countEach(names, limit, async (name, max) => ({
+    name,
+    ...(await request(() => store.counts(name, max))),
+  }));
+  return readEach(counted, async (queue) => {
+    const oldestWaitingMs = queue.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(queue.name));
+    const isHealthy = queue.dead + queue.delayed === 0 && (oldestWaitingMs ?? 0) < UNDRAINED_MS;
+    if (isHealthy && queue.name.startsWith(INTAKE_PREFIX)) return undefined;
+    return { ...queue, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) };
+  });
 }

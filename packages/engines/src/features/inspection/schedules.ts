@@ -1,3 +1,4 @@
+import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
@@ -7,6 +8,7 @@ import { checkInteger } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { scheduleOwners, TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
 import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
+import { countEach } from './counting.ts';
 import type { QueuesOptions } from './queues.ts';
 
 /** A queue or workflow that has schedules, as listed by `shared.schedules()`. */
@@ -28,18 +30,20 @@ export async function listSchedules<Tx>(context: Context<Tx>, options: QueuesOpt
   const store = queueStoreOf(context);
   const request = <T>(send: () => Promise<T>): Promise<T> =>
     withTimeout(context.env, timeoutMs, 'listing schedules', send);
-  const found: ScheduleStatus[] = [];
-  for (const queue of (await scheduleOwners(context, timeoutMs)).toSorted()) {
+  const owners = (await scheduleOwners(context, timeoutMs)).toSorted();
+  const counted = await countEach(owners, limit, async (queue, max) => {
     const timers = companionQueueOf(TIMER_QUEUE_PREFIX, queue);
-    const { waiting, delayed, running } = await request(() => store.counts(timers, limit));
+    const { waiting, delayed, running } = await request(() => store.counts(timers, max));
+    return { queue, timers, waiting, delayed, running };
+  });
+  return readEach(counted, async ({ queue, timers, waiting, delayed, running }): Promise<ScheduleStatus> => {
     const overdueMs = waiting === 0 ? 0 : ((await request(async () => store.waitingMs?.(timers))) ?? 0);
     const isWorkflow = queue.startsWith(QUEUE_PREFIX);
-    found.push({
+    return {
       kind: isWorkflow ? 'workflow' : 'queue',
       name: isWorkflow ? queue.slice(QUEUE_PREFIX.length) : queue,
       active: Math.min(limit, waiting + delayed + running),
       overdueMs,
-    });
-  }
-  return found;
+    };
+  });
 }

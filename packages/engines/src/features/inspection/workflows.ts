@@ -1,7 +1,9 @@
 import type { Context } from '../../runtime/context.ts';
+import { Backfills } from '../workflow/finding/backfill.ts';
 import { countAll } from '../workflow/finding/queries.ts';
 import { QUEUE_PREFIX } from '../workflow/storage/format.ts';
 import { RunStores } from '../workflow/storage/run-store.ts';
+import { countEach } from './counting.ts';
 import { listQueues, type QueuesOptions } from './queues.ts';
 
 /** A workflow as listed by `shared.workflows()`, with the number of its runs in each state. */
@@ -29,12 +31,15 @@ export interface WorkflowStatus {
 }
 
 export async function listWorkflows<Tx>(context: Context<Tx>, options?: QueuesOptions): Promise<WorkflowStatus[]> {
-  const workflows: WorkflowStatus[] = [];
-  for (const queue of await listQueues(context, options, QUEUE_PREFIX)) {
-    const name = queue.name.slice(QUEUE_PREFIX.length);
-    const store = context.state(RunStores).of(name, options?.timeoutMs);
-    const counts = await countAll(store, queue, options?.limit ?? Number.MAX_SAFE_INTEGER);
-    workflows.push({ name, ...counts, unsuccessful: queue.cancelled });
-  }
-  return workflows;
+  const workflows = (await listQueues(context, options, QUEUE_PREFIX)).map((queue) => ({
+    queue,
+    store: context.state(RunStores).of(queue.name.slice(QUEUE_PREFIX.length), options?.timeoutMs),
+  }));
+  const needingIndex = workflows.filter(({ queue }) => queue.cancelled > 0).map(({ store }) => store);
+  await context.state(Backfills).ensureEach(needingIndex, options?.timeoutMs);
+  return countEach(workflows, options?.limit ?? Number.MAX_SAFE_INTEGER, async ({ queue, store }, limit) => ({
+    name: store.workflow,
+    ...(await countAll(store, queue, limit, 'request')),
+    unsuccessful: queue.cancelled,
+  }));
 }

@@ -1,4 +1,3 @@
-import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
@@ -131,7 +130,7 @@ export class Schedules<I = unknown, Tx = never> {
       signal?.throwIfAborted();
       const ids = await this.#store.ids('', undefined, 100);
       if (ids.length === 0) return;
-      await readEach(ids, (id) => this.delete(id));
+      await this.#store.deleteEach(ids);
     }
   }
 

@@ -6,6 +6,7 @@
 
 import type { NewQueueJob, QueueStore } from '../../ports/queue-store.ts';
 import type { StoredRecord } from '../../ports/record-store.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
 import { readRecords } from '../../runtime/async/read-records.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -46,6 +47,7 @@ export interface Changed extends Found {
 const RECORD_PREFIX = 'schedule/';
 const prefixOf = (queue: string): string => `${RECORD_PREFIX}${fingerprintOf([queue]).slice(0, 24)}/`;
 const PREFIX_LENGTH = RECORD_PREFIX.length + 25;
+const KEYS_PER_PAGE = 1000;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -78,13 +80,29 @@ export class ScheduleStore<Tx> {
 
   /** Returns the records of those schedules that exist, in the order of `ids`. */
   async readEach(ids: readonly string[]): Promise<[id: string, record: ScheduleRecord][]> {
+    return (await this.#readEach(ids)).map(({ id, record }) => [id, record!]);
+  }
+
+  async #readEach(ids: readonly string[]): Promise<(Found & { id: string; key: string })[]> {
     const { env, backend } = this.context;
     const keys = ids.map((id) => this.#prefix + id);
     const found = await readRecords(withTimeouts(env, backend.records, this.#timeoutMs), keys);
     return [...found].map(([key, stored]) => {
       const id = key.slice(this.#prefix.length);
-      return [id, this.#found(id, stored).record!];
+      return { id, key, ...this.#found(id, stored) };
     });
+  }
+
+  /** Deletes schedules with their timers. One that is changed meanwhile stays. */
+  async deleteEach(ids: readonly string[]): Promise<void> {
+    const { records } = this.context.backend;
+    const found = await this.#readEach(ids);
+    const revisions = found.map(({ key, revision }) => ({ key, revision }));
+    if (records.deleteEach !== undefined) await this.#request(() => records.deleteEach!(revisions));
+    else await readEach(revisions, ({ key, revision }) => this.#request(() => records.put(key, undefined, revision)));
+    const kept = new Set((await this.#readEach(ids)).map(({ id }) => id));
+    const timers = found.flatMap(({ id, record }) => (kept.has(id) ? [] : (record!.timer ?? [])));
+    if (timers.length > 0) await this.#discard(timers);
   }
 
   /** @param known Saves the first read. */
@@ -103,7 +121,7 @@ export class ScheduleStore<Tx> {
       if (!put.stored && put.revision === revision && tx !== undefined) throw this.#outdatedSnapshot(id);
       const [kept, dropped] = put.stored ? [record?.timer, before?.timer] : [before?.timer, record?.timer];
       // Deleting a job cannot join a transaction. That timer ends when it is due.
-      if (dropped !== undefined && dropped !== kept && tx === undefined) await this.#discard(dropped);
+      if (dropped !== undefined && dropped !== kept && tx === undefined) await this.#discard([dropped]);
       if (!put.stored) continue;
       if (isNewTimer && tx === undefined && clock.monotonic() - startedAt > UNNAMED_MAX_MS / 2)
         await this.restoreTimer(id, record);
@@ -171,9 +189,9 @@ export class ScheduleStore<Tx> {
   }
 
   /** If this fails, the timer ends when it is due. */
-  async #discard(timer: string): Promise<void> {
-    await this.#request(() => this.#port.cancel(this.#timerQueue, [timer]))
-      .then(() => this.#request(async () => this.#port.delete?.(this.#timerQueue, [timer])))
+  async #discard(timers: readonly string[]): Promise<void> {
+    await this.#request(() => this.#port.cancel(this.#timerQueue, timers))
+      .then(() => this.#request(async () => this.#port.delete?.(this.#timerQueue, timers)))
       .catch(() => {});
   }
 
@@ -202,14 +220,20 @@ export class ScheduleStore<Tx> {
 /** Returns the queues that have schedules. It reads one record of each. */
 export async function scheduleOwners({ env, backend }: Context<unknown>, timeoutMs: number): Promise<string[]> {
   const records = withTimeouts(env, backend.records, timeoutMs);
-  const queues: string[] = [];
+  const queues = new Set<string>();
   for (let from = RECORD_PREFIX; ; ) {
-    const key = (await records.list(RECORD_PREFIX, { from, limit: 1 })).find((each) => each.key >= from)?.key;
-    if (key === undefined) return queues;
-    const stored = await records.get(key);
-    if (stored !== undefined) queues.push(JSON.parse(decoder.decode(stored.value)).queue);
+    // Pages grow with the number of queues, so that one queue with many schedules costs little.
+    const limit = Math.min(KEYS_PER_PAGE, 1 + 8 * queues.size);
+    const keys = (await records.list(RECORD_PREFIX, { from, limit }))
+      .map(({ key }) => key)
+      .filter((key) => key >= from);
+    const firsts = keys.filter((key, at) => !keys[at - 1]?.startsWith(key.slice(0, PREFIX_LENGTH)));
+    if (firsts.length === 0) return [...queues];
+    const found = await readRecords(records, firsts);
+    for (const { value } of found.values()) queues.add(JSON.parse(decoder.decode(value)).queue);
+    const deleted = firsts.find((key) => !found.has(key));
     // "0" follows the slash that ends the hash.
-    from = stored === undefined ? `${key}\u0001` : `${key.slice(0, PREFIX_LENGTH - 1)}0`;
+    from = deleted === undefined ? `${firsts.at(-1)!.slice(0, PREFIX_LENGTH - 1)}0` : `${deleted}\u0001`;
   }
 }
 

@@ -35,7 +35,7 @@ export async function redriveRun(store: RunStore, jobId: string, options: Workfl
   const entries = await outlineOf(store, job);
   if (fromStep !== undefined) return reopen(store, job, { rewound: rewoundCall(store, job, entries, fromStep) });
   const isPaused = entries.at(-1)?.kind === 'paused' && !(await isCancelled(store, job));
-  return isPaused ? reopen(store, job, {}) : store.jobQueue.redrive(jobId);
+  return isPaused ? reopen(store, job, {}) : store.redrive(jobId);
 }
 
 /**
@@ -128,7 +128,7 @@ async function reopen(
   const data = JSON.stringify({ ...before, parent, ...changes, deadline, redrive });
   return store.send(async (isRepeat) => {
     const reopening = { id: job.id, before: job.data, data, version: before.version || undefined };
-    if (await store.call(() => store.port.reopen(store.queue, reopening))) return true;
+    if (await store.reopen(reopening)) return true;
     const now = isRepeat ? await store.job(job.id) : undefined;
     return now !== undefined && nextEpochOf(JSON.parse(now.data)) > redrive.epoch;
   });

@@ -10,6 +10,7 @@ import { checkInteger, type QueueListOptions, type QueueResultOptions } from '..
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { cancelRuns, redriveRuns } from './finding/bulk.ts';
+import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
 import {
   CONDITIONS,
@@ -347,7 +348,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   async cancel(id: string): Promise<boolean> {
     const { store } = this;
     const jobId = this.jobId(id);
-    const result = await this.#requestCancellation(id);
+    const result = await this.#requestCancellation(store, id);
     if (result !== 'stuck') return result !== 'ended';
     await store.jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
     const job = await this.#job(id);
@@ -362,11 +363,11 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * wait for stuck runs.
    */
   cancelAll(filter: WorkflowRunFilter): Promise<number> {
-    return cancelRuns(this.store, filter ?? {}, async (id) => (await this.#requestCancellation(id)) !== 'ended');
+    const store = new BulkRunStore(this.store);
+    return cancelRuns(store, filter ?? {}, async (id) => (await this.#requestCancellation(store, id)) !== 'ended');
   }
 
-  async #requestCancellation(id: string): Promise<PostResult> {
-    const { store } = this;
+  async #requestCancellation(store: RunStore, id: string): Promise<PostResult> {
     const message = cancelMessage(this.name, id, await this.#serverTime());
     return store.send((isRepeat) => store.cancel(this.jobId(id), message, isRepeat));
   }
@@ -394,7 +395,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * Lets the stuck runs that match a filter continue, or with `state: 'failed'` the failed ones. Returns their number.
    */
   redriveAll(filter: WorkflowRunFilter = {}): Promise<number> {
-    return redriveRuns(this.store, filter);
+    return redriveRuns(new BulkRunStore(this.store), filter);
   }
 
   /**

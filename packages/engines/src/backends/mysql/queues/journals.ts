@@ -21,6 +21,8 @@ import { ALL, BY_KEY, bytes, INSERT, microseconds, NOW, SELECT_BY_KEYS, withoutS
 import { byId, GIVEN_MAX_BYTES, type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
 import { HAS_SLOT, IN_LINE, POSTED, reopened } from './transitions.ts';
 
+const HAS_STOPPED = `stage in ('completed', 'cancelled', 'dead')`;
+
 const HELD = `stage = 'running' and claim_id = claim and not cancelling`;
 const ACCEPTS = `(is_late or (stage not in ('completed', 'cancelled') and not (inbox_closed and has_signals)))`;
 
@@ -270,9 +272,18 @@ export async function dropRecords(
 }
 
 export async function reopen(table: JobTable, { id, before, data, version }: JobReopening): Promise<boolean> {
-  const where = `stage in ('completed', 'cancelled', 'dead') and data = ?`;
+  const where = `${HAS_STOPPED} and data = ?`;
   const selection = { given: byId([id]), where, values: [bytes(before)] };
-  return (await table.update(selection, reopened(data, `${version ?? 'version'}`), { data })) > 0;
+  return (
+    (await table.update(selection, reopened(`${Buffer.byteLength(data)}`, `${version ?? 'version'}`), { data })) > 0
+  );
+}
+
+export function reopenEach(table: JobTable, reopenings: readonly JobReopening[]): Promise<number> {
+  const rows = reopenings.map(({ id, before, data, version = 0 }) => [id, before, data, version]);
+  const given = { by: 'id', columns: ['old_data', 'new_data', 'new_version'], rows } as const;
+  const set = { ...reopened('length(new_data)', 'if(new_version = 0, version, new_version)'), data: 'new_data' };
+  return table.update({ given, where: `${HAS_STOPPED} and data = old_data` }, set);
 }
 
 export async function jobsOfKey(table: JobTable, key: string, limit: number): Promise<string[]> {

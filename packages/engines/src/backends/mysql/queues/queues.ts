@@ -11,6 +11,7 @@ import type {
   JournalRead,
   JournalWrite,
   OutputWrite,
+  UnclaimedEnd,
 } from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
@@ -31,6 +32,7 @@ import type {
   StoredQueueJob,
   UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
+import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import type { Lane } from '../../sql/reserved-connection.ts';
@@ -40,6 +42,7 @@ import { queryWithin } from '../driver/in-transaction.ts';
 import { ALL, INSERT } from '../expressions.ts';
 import { LocalWakeups } from '../wakeups.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
+import { mergedSelects } from './counting.ts';
 import * as index from './job-index.ts';
 import { byId, bySeq, JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
@@ -55,10 +58,13 @@ export interface MysqlQueueOptions extends ProducerOptions {
   queryIn(lane: Lane): Query;
 }
 
+const IS_UNCLAIMED = `${IS_QUEUED} and started_at is null`;
+
 export class MysqlQueues implements QueueStore<MysqlClient> {
   readonly limitsRunning: boolean = true;
   readonly #options: MysqlQueueOptions;
   readonly #producer: Producer;
+  readonly #mergedQuery: Query;
   readonly #workerQuery: Query;
   readonly #renewalQuery: Query;
   readonly #batcher: AddBatcher;
@@ -68,6 +74,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     this.#options = options;
     this.#local = new LocalWakeups(options.env, options.connection);
     this.#producer = new Producer(options);
+    this.#mergedQuery = mergedSelects(options.query);
     this.#workerQuery = options.queryIn('other');
     this.#batcher = new AddBatcher(options.env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = options.queryIn('renewal');
@@ -75,6 +82,10 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
 
   #table(queue: string, query: Query = this.#options.query): JobTable {
     return new JobTable(query, this.#options.tables, queue);
+  }
+
+  #counting(queue: string, limit: number): JobTable {
+    return this.#table(queue, limit <= MERGED_COUNT_MAX ? this.#mergedQuery : undefined);
   }
 
   add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<AddedIds> {
@@ -139,12 +150,18 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return isReopened;
   }
 
+  async reopenEach(queue: string, reopenings: readonly JobReopening[]): Promise<number> {
+    const count = await journals.reopenEach(this.#table(queue), reopenings);
+    this.#local.notify(queue);
+    return count;
+  }
+
   search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
     return index.search(this.#table(queue), search, limit);
   }
 
   countPhase(queue: string, phase: JobPhase, limit: number): Promise<number> {
-    return index.countPhase(this.#table(queue), phase, limit);
+    return index.countPhase(this.#counting(queue, limit), phase, limit);
   }
 
   addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {
@@ -172,9 +189,17 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     const given = byId(ids);
     const count = await (unclaimed === undefined
       ? table.update({ given, where: `(${IS_QUEUED} or stage = 'running')` }, CANCELLED)
-      : table.update({ given, where: `${IS_QUEUED} and started_at is null` }, CANCELLED_UNCLAIMED, {
+      : table.update({ given, where: IS_UNCLAIMED }, CANCELLED_UNCLAIMED, {
           result: unclaimed.result,
         }));
+    this.#local.notify(queue);
+    return count;
+  }
+
+  async cancelEach(queue: string, ends: readonly UnclaimedEnd[]): Promise<number> {
+    const given = { by: 'id', columns: ['new_result'], rows: ends.map(({ id, result }) => [id, result]) } as const;
+    const set = { ...CANCELLED_UNCLAIMED, result: 'new_result' };
+    const count = await this.#table(queue).update({ given, where: IS_UNCLAIMED }, set);
     this.#local.notify(queue);
     return count;
   }
@@ -231,11 +256,11 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   }
 
   counts(queue: string, limit: number): Promise<QueueCounts> {
-    return countJobs(this.#table(queue), limit);
+    return countJobs(this.#counting(queue, limit), limit);
   }
 
   waitingMs(queue: string): Promise<number> {
-    return waitingMs(this.#table(queue));
+    return waitingMs(this.#table(queue, this.#mergedQuery));
   }
 
   /** The server jumps through the index from one name to the next. */

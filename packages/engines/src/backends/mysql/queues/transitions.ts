@@ -182,11 +182,11 @@ export const REDRIVEN: Assignments = {
 };
 
 /** The caller adds the payload. */
-export const reopened = (data: string, version: string): Assignments => ({
+export const reopened = (size: string, version: string): Assignments => ({
   ...REDRIVEN,
   ...scheduled(NOW, `turn <=> ${HAS_SLOT}`, '0', 'priority', version),
   version,
-  size: `${Buffer.byteLength(data)}`,
+  size,
   result: 'null',
   error: 'null',
   cancelling: '0',

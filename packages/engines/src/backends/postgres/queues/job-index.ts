@@ -44,9 +44,9 @@ export class PostgresJobIndex {
     return rows.map(({ key }) => positionIn(key as string));
   }
 
-  async countPhase(queue: string, phase: JobPhase, count: number): Promise<number> {
+  async countPhase(queue: string, phase: JobPhase, count: number, query: Query): Promise<number> {
     const statement = `select count(*)::text as count from (${this.#inPhase('1', { phase, isReversed: true })}) found`;
-    return Number((await this.#query(statement, [queue, phase, count]))[0]?.['count']);
+    return Number((await query(statement, [queue, phase, count]))[0]?.['count']);
   }
 
   async addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {

@@ -9,6 +9,7 @@ import type {
   JournalRead,
   JournalWrite,
   OutputWrite,
+  UnclaimedEnd,
 } from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
@@ -30,6 +31,7 @@ import type {
   StoredQueueJob,
   UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
+import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
@@ -49,6 +51,7 @@ import type { Wakeups } from '../wakeups.ts';
 import { BATCH_MIN } from './batches.ts';
 import { claimedIn, fieldsIn, summaryIn } from './claimed-jobs.ts';
 import { type ListsRow, listsIn } from './claimed-lists.ts';
+import { mergedByQueue } from './counting.ts';
 import { ENDINGS, ExchangeStatements } from './exchange.ts';
 import { type Floors, ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
@@ -96,6 +99,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #warnings: Warnings;
   /** For the application's calls. */
   readonly #query: Query;
+  readonly #mergedQuery: Query;
   /** For workers. These can use the reserved connection. */
   readonly #workerQuery: Query;
   /** Like these two, for frequent statements, which take as long to plan as to run. */
@@ -117,6 +121,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#exchanges = new ExchangeStatements(tables);
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
+    this.#mergedQuery = mergedByQueue(this.#query);
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
     this.#batchQuery = batchQuery({ env, warnings, client, prepares });
     this.#workerBatchQuery = batchQuery({ env, warnings, client, prepares }, connection.route('other'));
@@ -331,8 +336,13 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#wakeups.notify(OUTPUTS + queue);
   }
 
-  async reopen(queue: string, { id, before, data, version }: JobReopening): Promise<boolean> {
-    return (await this.#change(this.#sql.reopen(), queue, JSON.stringify([id]), before, data, version ?? null)) > 0;
+  async reopen(queue: string, reopening: JobReopening): Promise<boolean> {
+    return (await this.reopenEach(queue, [reopening])) > 0;
+  }
+
+  reopenEach(queue: string, reopenings: readonly JobReopening[]): Promise<number> {
+    const given = Object.fromEntries(reopenings.map((each) => [each.id, each]));
+    return this.#change(this.#sql.reopen(), queue, JSON.stringify(Object.keys(given)), JSON.stringify(given));
   }
 
   search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
@@ -340,7 +350,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   countPhase(queue: string, phase: JobPhase, limit: number): Promise<number> {
-    return this.#index.countPhase(queue, phase, limit);
+    return this.#index.countPhase(queue, phase, limit, this.#counting(limit));
   }
 
   addToIndex(queue: string, jobs: readonly UnindexedJob[]): Promise<void> {
@@ -368,10 +378,19 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return row?.['more'] === true;
   }
 
-  async cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
-    const count = await (unclaimed === undefined
-      ? this.#change(this.#sql.cancel(), queue, JSON.stringify(ids))
-      : this.#change(this.#sql.cancelUnclaimed(), queue, JSON.stringify(ids), ascii(unclaimed.result)));
+  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+    if (unclaimed === undefined) return this.#cancel(this.#sql.cancel(), queue, ids);
+    const ends = ids.map((id) => ({ id, ...unclaimed }));
+    return this.cancelEach(queue, ends);
+  }
+
+  cancelEach(queue: string, ends: readonly UnclaimedEnd[]): Promise<number> {
+    const results = Object.fromEntries(ends.map(({ id, result }) => [id, ascii(result)]));
+    return this.#cancel(this.#sql.cancelUnclaimed(), queue, Object.keys(results), JSON.stringify(results));
+  }
+
+  async #cancel(statement: string, queue: string, ids: readonly string[], ...more: string[]): Promise<number> {
+    const count = await this.#change(statement, queue, JSON.stringify(ids), ...more);
     if (count > 0) this.#wakeups.notify(ENDINGS + queue);
     return count;
   }
@@ -442,21 +461,17 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   async waitingMs(queue: string): Promise<number> {
-    return Number((await this.#query(this.#reading.waitingMs(), [queue]))[0]?.['ms']);
+    return Number((await this.#mergedQuery(this.#reading.waitingMs(), [queue]))[0]?.['ms']);
   }
 
   async counts(queue: string, limit: number): Promise<QueueCounts> {
-    const [row = {}] = await this.#query(this.#reading.counts(), [queue, limit]);
-    const count = (state: QueueJobState): number => Number(row[state]);
-    return {
-      waiting: count('waiting'),
-      delayed: count('delayed'),
-      running: count('running'),
-      completed: count('completed'),
-      dead: count('dead'),
-      cancelled: count('cancelled'),
-      isPaused: row['paused'] === true,
-    };
+    const [row = {}] = await this.#counting(limit)(this.#reading.counts(), [queue, limit]);
+    const counts = Object.fromEntries(Object.keys(STORED_STATES).map((state) => [state, Number(row[state])]));
+    return { ...(counts as Record<QueueJobState, number>), isPaused: row['paused'] === true };
+  }
+
+  #counting(limit: number): Query {
+    return limit <= MERGED_COUNT_MAX ? this.#mergedQuery : this.#query;
   }
 
   async names(): Promise<readonly string[]> {

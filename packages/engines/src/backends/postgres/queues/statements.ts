@@ -298,11 +298,11 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     );
   }
 
-  /** `$3` is the result. */
+  /** `$3` has the result for each id. */
   cancelUnclaimed(): string {
     return this.#counting(
       `update ${this.#tables.queueJob}
-  set dedupe_key = null, state = 'cancelled', due_at = ${NOW}, result = $3::text::json, ending = 'cancelled'
+  set dedupe_key = null, state = 'cancelled', due_at = ${NOW}, result = ((select $3::text::jsonb) ->> id)::json, ending = 'cancelled'
   where ${IS_UNBATCHED}`,
       `${IDS} and state >= 'waiting' and started_at is null`,
     );
@@ -314,12 +314,14 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   set ${REDRIVEN} where ${byId ? `${IDS} and state = 'dead'` : `id = any (${this.#oldest('dead')})`}`);
   }
 
-  /** `$3` is the payload that the job must have, `$4` its new payload, and `$5` its new version or null. */
+  /** `$3` has the `JobReopening` for each id. */
   reopen(): string {
+    const given = (field: string): string => `((select $3::text::jsonb) -> id ->> '${field}')`;
     return this.#counting(`update ${this.#tables.queueJob}
-  set ${REDRIVEN}, data = $4::text::json, size = octet_length($4::text), version = coalesce($5::bigint, version),
+  set ${REDRIVEN}, data = ${given('data')}::json, size = octet_length(${given('data')}),
+    version = coalesce(${given('version')}::bigint, version),
     result = null, error = null, ending = null, cancelling = false, inbox_closed = false
-  where ${IDS} and state in ('completed', 'cancelled', 'dead') and data::text = $3::text`);
+  where ${IDS} and state in ('completed', 'cancelled', 'dead') and data::text = ${given('before')}`);
   }
 
   /** `$3` is the priority, and `$4` and `$5` are the delay and the earliest time. Null leaves a value unchanged. */

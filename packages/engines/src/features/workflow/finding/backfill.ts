@@ -4,8 +4,10 @@
  */
 import type { JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type { QueueJobState, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { readRecords } from '../../../runtime/async/read-records.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { withTimeouts } from '../../../runtime/intercept.ts';
 import { stateOf } from '../run-info.ts';
 import type { RunData } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
@@ -18,6 +20,8 @@ const PAGE = 1000;
 const STATES: readonly QueueJobState[] = ['dead', 'delayed', 'waiting', 'running', 'completed', 'cancelled'];
 
 type Job = Pick<StoredQueueJob, 'id' | 'data' | 'key'>;
+
+const recordKeyOf = ({ workflow }: RunStore): string => `workflow-index/${fingerprintOf([workflow])}`;
 
 function unindexed({ id, data, key }: Job, phase: JobPhase): UnindexedJob {
   const run: Partial<RunData> | null = JSON.parse(data);
@@ -46,6 +50,17 @@ export class Backfills {
     await this.#running.get(workflow);
   }
 
+  /** Like `ensure` for each workflow, but reads their records together. */
+  async ensureEach(stores: readonly RunStore[], timeoutMs: number | undefined): Promise<void> {
+    const { env, backend } = this.#context;
+    const unknown = stores.filter(({ workflow }) => !this.#complete.has(workflow));
+    const found = await readRecords(withTimeouts(env, backend.records, timeoutMs), unknown.map(recordKeyOf));
+    for (const store of unknown) {
+      if (found.has(recordKeyOf(store))) this.#complete.add(store.workflow);
+      else await this.ensure(store);
+    }
+  }
+
   /** Indexes a run that a worker has claimed, so that it cannot slip past a listing. */
   async addClaimed(store: RunStore, job: Job): Promise<void> {
     if (!this.#complete.has(store.workflow))
@@ -54,7 +69,7 @@ export class Backfills {
 
   async #fill(store: RunStore): Promise<void> {
     const { records } = this.#context.backend;
-    const key = `workflow-index/${fingerprintOf([store.workflow])}`;
+    const key = recordKeyOf(store);
     if ((await store.call(() => records.get(key))) === undefined) {
       const counts = await store.call(() => store.port.counts(store.queue, 1));
       if (STATES.some((state) => counts[state] > 0)) for (const state of STATES) await this.#fillState(store, state);

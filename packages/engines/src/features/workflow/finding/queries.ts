@@ -64,16 +64,21 @@ export type RunCounts = Record<WorkflowRunState, number>;
 const countsOf = async (count: (state: WorkflowRunState) => number | Promise<number>): Promise<RunCounts> =>
   Object.fromEntries(await Promise.all(RUN_STATES.map(async (state) => [state, await count(state)])));
 
-/** Counts all runs, given the counts of their jobs. */
+/**
+ * Counts all runs, given the counts of their jobs.
+ *
+ * @param send A listing bounds its requests by itself. The limiter of `call` would keep them from being merged.
+ */
 export async function countAll(
   store: RunStore,
   jobs: Readonly<Record<StoredQueueJob['state'], number>>,
   limit: number,
+  send: 'call' | 'request' = 'call',
 ): Promise<RunCounts> {
   if (jobs.cancelled > 0) await store.context.state(Backfills).ensure(store);
   return countsOf((state) =>
     JOB_STATES[state] === 'cancelled' && jobs.cancelled > 0
-      ? store.call(() => store.port.countPhase(store.queue, phaseOf(state), limit))
+      ? store[send](() => store.port.countPhase(store.queue, phaseOf(state), limit))
       : jobs[JOB_STATES[state]],
   );
 }
@@ -122,7 +127,7 @@ export const runIdOf = (job: StoredQueueJob): string => (JSON.parse(job.data) as
 
 /**
  * Changes each matching run, and returns how many changes have returned true. The runs of one key are changed one after
- * another, in the order of the query.
+ * another, in the order of the query. Only unclaimed runs that are in line behind an older one need not wait.
  */
 export async function changeAll(
   store: RunStore,
@@ -131,16 +136,17 @@ export async function changeAll(
 ): Promise<number> {
   let count = 0;
   for await (const group of groupsOf(store, query)) {
-    const lines = new Map<unknown, Promise<void>>();
+    const lines = new Map<unknown, Promise<void>[]>();
     for (const job of group) {
-      const earlier = lines.get(job.key ?? job);
+      const earlier = lines.get(job.key ?? job) ?? [];
+      const isBehind = query.isReversed && job !== group.findLast(({ key }) => key === job.key);
       const changeOne = async (): Promise<void> => {
-        await earlier;
+        await Promise.all(isBehind && job.startedAtMs === undefined ? [] : earlier);
         if (await change(runIdOf(job))) count++;
       };
-      lines.set(job.key ?? job, changeOne());
+      lines.set(job.key ?? job, [...earlier, changeOne()]);
     }
-    for (const result of await Promise.allSettled(lines.values()))
+    for (const result of await Promise.allSettled([...lines.values()].flat()))
       if (result.status === 'rejected') throw result.reason;
   }
   return count;

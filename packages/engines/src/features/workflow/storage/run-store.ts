@@ -1,7 +1,15 @@
 /** Reads and writes the runs of one workflow. Concurrent runs share their requests. */
 import { Batcher } from '@quorate/env/async';
 import { LruMap } from '@quorate/patterns/resilience';
-import type { InboxResult, InboxWrite, JournalRead, JournalStore, JournalWrite } from '../../../ports/journal-store.ts';
+import type {
+  InboxResult,
+  InboxWrite,
+  JobReopening,
+  JournalRead,
+  JournalStore,
+  JournalWrite,
+  UnclaimedEnd,
+} from '../../../ports/journal-store.ts';
 import type { NewQueueJob, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { retry } from '../../../runtime/async/retry.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
@@ -240,16 +248,29 @@ export class RunStore {
    */
   async cancel(id: string, message: Cancellation, isRepeat: boolean = false): Promise<PostResult> {
     const posted = await this.#write(id, message);
-    if (posted === 'stuck') await this.jobQueue.redrive(id);
+    if (posted === 'stuck') await this.redrive(id);
     if (posted === 'stuck' || (posted === 'ended' && !isRepeat)) return posted;
     const { error, proof } = message;
     const result = failureText(this.context.values, { state: 'cancelled', error, proof });
-    const hasEnded = (await this.call(() => this.port.cancel(this.queue, [id], { result }))) > 0;
+    const hasEnded = await this.endUnclaimed({ id, result });
     const job = hasEnded || posted === 'ended' ? await this.job(id) : undefined;
     if (job?.state !== 'cancelled' || job.startedAtMs !== undefined || job.result === undefined) return posted;
     await this.tellParent(job);
     await this.reportUnread(job, new UnreadSignals());
     return 'stored';
+  }
+
+  /** Cancels a job that has never been claimed. Returns false if it has certainly not been changed. */
+  async endUnclaimed({ id, result }: UnclaimedEnd): Promise<boolean> {
+    return (await this.call(() => this.port.cancel(this.queue, [id], { result }))) > 0;
+  }
+
+  redrive(id: string): Promise<boolean> {
+    return this.jobQueue.redrive(id);
+  }
+
+  reopen(reopening: JobReopening): Promise<boolean> {
+    return this.call(() => this.port.reopen(this.queue, reopening));
   }
 
   /** Sends the outcome of a run that has ended without a worker to its parent, if it has one. */

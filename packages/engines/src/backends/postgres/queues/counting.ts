@@ -1,0 +1,25 @@
+/** Runs a statement that counts in one queue for several queues. */
+import { mergedReads } from '../../sql/merged-reads.ts';
+import type { Query } from '../client.ts';
+import { limit } from './fragments.ts';
+
+/** Matches a quoted name, which may contain anything, or the first parameter. */
+const NAME_OR_QUEUE = /"[^"]*"|\$1\b/g;
+
+/** The planner expects one queue. If it expected more, it would compile the statement, which takes far longer. */
+const forEachQueue = (statement: string): string => `select listed.n::text as n, counted.* from (
+  select * from unnest(array(select json_array_elements_text($1::text::json))) with ordinality given (name, n)
+  ${limit('json_array_length($1::text::json)')}
+) listed, lateral (${statement.replace(NAME_OR_QUEUE, (found) => (found === '$1' ? 'listed.name' : found))}) counted`;
+
+/** Returns a query that merges concurrent statements which differ only in their first parameter, the queue. */
+export function mergedByQueue(query: Query): Query {
+  const read = mergedReads(async (reads: readonly Parameters<Query>[]) => {
+    const [statement, values = []] = reads[0]!;
+    if (reads.length === 1) return [await query(statement, values)];
+    const queues = reads.map(([, each]) => each![0]);
+    const rows = await query(forEachQueue(statement), [JSON.stringify(queues), ...values.slice(1)]);
+    return queues.map((_, at) => rows.filter(({ n }) => Number(n) === at + 1));
+  });
+  return (statement, values = []) => read(`${values.slice(1)} ${statement}`, [statement, values]);
+}
