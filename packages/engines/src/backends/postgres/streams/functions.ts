@@ -29,22 +29,34 @@ export const streamFunctions = (tables: Tables): MigrationStep[] => [
   define(tables.streamExchange, EXCHANGE_SIGNATURE, EXCHANGE),
 ];
 
-/** Each array has an element for each event. Those of `uniques` are true or null, and it is null if all would be. */
+/**
+ * Each list has an element for each event. Ids are separated by spaces. Headers and bodies are separated by `chr(1)`,
+ * which JSON text cannot contain. The other lists are array literals. The elements of `unique_list` are true or null,
+ * and it is null if all would be. The function parses the lists, because its caller's statement is planned every time.
+ */
 const APPEND_SIGNATURE = `(
-    stream_name text, ids text[], uniques boolean[], keys text[], key_hashes int[], all_headers text[], bodies text[],
+    stream_name text, id_list text, unique_list text, key_list text, hash_list text, header_list text, body_list text,
     request_id text default null, partition_count int default 16, is_versioned boolean default null, expected_version bigint default null
-  ) returns bigint`;
+  ) returns text`;
+
+/** The most events in one pending row. */
+const PENDING_MAX = 128;
 
 /**
  * It reads after it has waited for a key, and undoes its ids after a conflict. It returns null, the key's version if
  * that is not the expected one, or -1 if the stream is not versioned.
  */
 const APPEND = `  declare
+    ids text[] := string_to_array(id_list, ' ');
+    keys text[] := key_list;
     has_versions boolean := exists (select from quorate_stream_version where stream = stream_name);
     new_ids text[];
+    is_repeat boolean[];
     first_new bigint := 1;
     versions bigint[];
     refusal bigint;
+    new_seqs bigint[];
+    new_hashes int[];
   begin
     if is_versioned and not has_versions then
       select case when not exists (select from quorate_stream_version where stream = stream_name) and (
@@ -61,19 +73,20 @@ const APPEND = `  declare
     if request_id is not null then
       if exists (select from quorate_stream_event where append_id = request_id) then first_new := null; end if;
     end if;
-    if first_new is not null and uniques is not null then
+    if first_new is not null and unique_list is not null then
       with given as (
-        select * from unnest(ids, uniques) with ordinality as given (id, is_unique, n)
+        select * from unnest(ids, unique_list::boolean[]) with ordinality as given (id, is_unique, n)
       ), added as (
         insert into quorate_stream_id select stream_name, id from given where is_unique order by id on conflict do nothing returning id
       )
-      select array(table added), min(n) into new_ids, first_new from given where is_unique is null or id in (table added);
+      select array(table added), array_agg(is_unique is not null and id not in (table added) order by n) into new_ids, is_repeat from given;
+      first_new := array_position(is_repeat, false);
     end if;
     if has_versions and first_new is not null then
       select array_agg(version order by n) into versions from (
         select n, (select version from quorate_stream_version v where stream = stream_name and v.key = given.key)
-          + count(*) filter (where is_unique is null or id in (select unnest(new_ids))) over (partition by key order by n) as version
-        from unnest(ids, uniques, keys) with ordinality as given (id, is_unique, key, n)
+          + count(*) filter (where is_repeat[n] is not true) over (partition by key order by n) as version
+        from unnest(keys) with ordinality as given (key, n)
       ) counted;
       if versions[first_new] - 1 <> expected_version then
         refusal := versions[first_new] - 1;
@@ -92,13 +105,17 @@ const APPEND = `  declare
       insert into quorate_stream_event (stream, append_id, id, is_unique, key, hash, version, headers, body)
       select stream_name, case when n = first_new then request_id end, id, is_unique, key, hash, versions[n], coalesce(headers, ''), body
       from (
-        select generate_series(1, cardinality(ids)) as n, unnest(ids) as id, unnest(uniques) as is_unique, unnest(keys) as key,
-          unnest(key_hashes) as hash, unnest(all_headers) as headers, unnest(bodies) as body
+        select generate_series(1, cardinality(ids)) as n, unnest(ids) as id, unnest(unique_list::boolean[]) as is_unique,
+          unnest(keys) as key, unnest(hash_list::int[]) as hash,
+          unnest(string_to_array(header_list, chr(1))) as headers, unnest(string_to_array(body_list, chr(1))) as body
       ) given
-      where is_unique is null or id in (select unnest(new_ids)) returning seq, hash
+      where is_repeat[n] is not true returning seq, hash
     )
-    insert into quorate_stream_pending
-    select stream_name, min(seq), ${NOW_MS}, partition_count, array_agg(seq), array_agg(hash) from inserted group by seq / 128;
+    select array_agg(seq), array_agg(hash) into new_seqs, new_hashes from inserted;
+    for low in 1 .. cardinality(new_seqs) by ${PENDING_MAX} loop
+      insert into quorate_stream_pending values (stream_name, new_seqs[low], ${NOW_MS}, partition_count,
+        new_seqs[low : low + ${PENDING_MAX - 1}], new_hashes[low : low + ${PENDING_MAX - 1}]);
+    end loop;
     return null;
   end`;
 

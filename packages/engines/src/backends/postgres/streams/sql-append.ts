@@ -50,8 +50,8 @@ if starts_with(${LATEST_BODY}, '{"$quorate":1.0,"encodedValue"') then
   raise exception using errcode = '0A000', message = 'the stream is stored with a codec, which SQL cannot apply: call quorate_add_job(), and append in its handler';
 end if;
 ${HASH}
-refusal := ${streamAppend}(stream, array[event_id], case when id is not null then array[true] end, array[key], array[hash::int], array[''],
-  array[body::text], is_versioned => nullif(expected_version is not null, false), expected_version => expected_version);
+refusal := ${streamAppend}(stream, event_id, case when id is not null then '{true}' end, array[key]::text, array[hash]::text, '',
+  body::text, is_versioned => nullif(expected_version is not null, false), expected_version => expected_version);
 ${check('refusal is distinct from -1', 'expected_version needs a versioned stream')}
 if refusal is not null then
   raise exception using errcode = '23505', message = format('version-conflict: key %s is at version %s, not %s', key, refusal, expected_version);

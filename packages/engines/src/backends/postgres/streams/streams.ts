@@ -110,7 +110,7 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
       events.map(({ body }) => body).join(SEPARATOR),
       append.mayRepeat ? append.id : null,
       append.partitions,
-      append.isVersioned ? 'true' : null,
+      append.isVersioned ? true : null,
       expectedVersion === undefined ? null : String(expectedVersion),
     ];
     let refusal: unknown;
