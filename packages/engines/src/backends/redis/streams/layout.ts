@@ -34,7 +34,7 @@ export const streamScript = (body: string): Script =>
   scriptOf(`
 local TAIL, OLD_EVENTS, OLD_ORDER, OLD_APPENDS, RECORDS = unpack(KEYS)
 local BASE, BUCKET, PART, WIDTH, LIST_MAX = string.sub(TAIL, 1, -5), 256, 1024, 16, 1024
-local format, floor, call = string.format, math.floor, redis.call
+local format, find, byte, floor, call, unpack = string.format, string.find, string.byte, math.floor, redis.call, unpack
 local function nowMs()
   local time = call('time')
   return time[1] * 1000 + floor(time[2] / 1000)
@@ -48,40 +48,45 @@ local function partKey(partition, index) return format('%spart:%d:%d', BASE, par
 -- Without a brace in the text, the key cannot be one of another stream.
 local ESCAPES = {['%'] = '%25', ['}'] = '%7D'}
 local function named(kind, text)
-  return BASE .. kind .. ':' .. (string.find(text, '[%%}]') and string.gsub(text, '[%%}]', ESCAPES) or text)
+  return BASE .. kind .. ':' .. (find(text, '[%%}]') and string.gsub(text, '[%%}]', ESCAPES) or text)
 end
 local function hasHeader(version) return string.match(call('hget', RECORDS, '0 header') or '0', '^%d+') == version end
 ${body}`);
 
 /**
- * Defines `add`, which takes events in the order of their positions, and `flush`, which stores them. `fields` is the
- * text between the offset and `<unique>`. A large body is passed as `body` instead of in `text`.
+ * Defines `add`, which takes events in the order of their positions, and `flush`, which stores what `add` has held
+ * back. `fields` is the text between the offset and `<unique>`. A large body is passed as `body` instead of in `text`.
+ *
+ * Lua spends most of its time on creating tables and strings. So one table serves every bucket, and a partition's
+ * positions are collected in a short string. `RUN` divides `PART`, so that such a run never spans two keys.
  */
 export const WRITER: string = `
-local buckets, parts, firsts, keys, padding = {}, {}, {}, {}, ''
+local RUN, bucket, filled, latest, runs, firsts, keys, padding = 32, {}, 0, 0, {}, {}, {}, ''
+local function flushBucket()
+  if filled > 0 then call('hset', bucketKey(latest), unpack(bucket, 1, filled)) end
+  filled = 0
+end
+local function flushRun(partition)
+  local at = firsts[partition]
+  call('setrange', partKey(partition, (at - at % PART) / PART), format('%d', at % PART * WIDTH), runs[partition])
+  runs[partition] = nil
+end
 local function add(position, partition, offset, fields, text, key, body)
-  local index, field = position - position % BUCKET, format('%d', position)
-  local bucket = buckets[index] or {}
-  buckets[index] = bucket
-  local n = #bucket
-  if body then bucket[n + 1], bucket[n + 2], n = 'b' .. field, body, n + 2 end
-  bucket[n + 1], bucket[n + 2] = field, format('%d %d', partition, offset) .. fields .. text
+  if position % BUCKET == 0 then flushBucket() end
+  local field = format('%d', position)
+  if body then bucket[filled + 1], bucket[filled + 2], filled = 'b' .. field, body, filled + 2 end
+  bucket[filled + 1], bucket[filled + 2] = field, format('%d %d', partition, offset) .. fields .. text
+  filled, latest = filled + 2, position
   if #field + #padding ~= WIDTH then padding = string.rep(' ', WIDTH - #field) end
-  local part, list = parts[partition], keys[key]
-  if part then part[#part + 1] = field .. padding else parts[partition], firsts[partition] = {field .. padding}, offset - 1 end
+  local run, list = runs[partition], keys[key]
+  if not run then run, firsts[partition] = '', offset - 1 end
+  runs[partition] = run .. field .. padding
+  if offset % RUN == 0 then flushRun(partition) end
   if list then list[#list + 1] = field else keys[key] = {field} end
 end
 local function flush()
-  for index, bucket in pairs(buckets) do call('hset', bucketKey(index), unpack(bucket)) end
-  for partition, part in pairs(parts) do
-    local done = 0
-    while done < #part do
-      local at = firsts[partition] + done
-      local last = math.min(#part, done + PART - at % PART)
-      call('setrange', partKey(partition, floor(at / PART)), format('%d', at % PART * WIDTH), table.concat(part, '', done + 1, last))
-      done = last
-    end
-  end
+  flushBucket()
+  for partition in pairs(runs) do flushRun(partition) end
   for key, list in pairs(keys) do
     local name = named('key', key)
     for from = 1, #list, LIST_MAX do
@@ -108,14 +113,14 @@ local function addPositions(positions, partition, after, limit)
   for index = floor(after / PART), floor((after + limit - 1) / PART) do
     local from, to = math.max(0, after - index * PART), math.min(PART, after + limit - index * PART)
     local text = call('getrange', partKey(tonumber(partition), index), from * WIDTH, to * WIDTH - 1)
-    for digits in string.gmatch(text, '%d+') do
+    for digits in string.gmatch(text, '(%d+) *') do
       n = n + 1
       positions[n] = digits
     end
   end
 end
 local function read(positions, sizeMax)
-  local reply, bodies, size, from, n, byte = {}, {}, 0, 1, 0, string.byte
+  local reply, bodies, size, from, n = {}, {}, 0, 1, 0
   while positions[from] do
     -- It fetches a few at a time, so that little is loaded in vain.
     local low, to = positions[from] - positions[from] % BUCKET, from

@@ -10,9 +10,9 @@ export const CREATE: Script = streamScript(`return call('hsetnx', TAIL, 'offsets
 
 /**
  * ARGV: the wake-up channel, the stream, the append's id, the id that it follows, the partition count, whether it is
- * versioned, the expected version, and each event's hash, text and large body. Returns `stored`, `created`, a refusal, or the
- * version that conflicts. It reads everything before it writes, so a full server refuses it whole. Its wake-up has the
- * partition and offset of its last event.
+ * versioned, the expected version, JSON with each event's hash, key and unique id or false, and each event's text and
+ * large body. Returns `stored`, `created`, a refusal, or the version that conflicts. A refusal or a conflict precedes
+ * the first write, and a full server refuses only that write. Its wake-up has the partition and offset of its last event.
  */
 export const APPEND: Script = streamScript(`${UNLESS_OUTDATED}${WRITER}
 local id, follows, expected = ARGV[3], ARGV[4], tonumber(ARGV[7])
@@ -26,12 +26,11 @@ elseif ARGV[6] == '1' and not isVersioned then return 'unversioned' end
 head, time = tonumber(head) or 0, format('%d', math.max(tonumber(time) or 0, nowMs()))
 local offsets, marker, versions, ids = cjson.decode(stored or zeros(tonumber(ARGV[5]))), id, {}, {}
 local first, count, partition, fields = head + 1, #offsets, nil, nil
-local i = 8
-while ARGV[i] do
-  local hash, text = ARGV[i], ARGV[i + 1]
-  local body = string.byte(text, -1) == 0 and ARGV[i + 2]
-  i = i + (body and 3 or 2)
-  local key, eventId = string.match(text, '^. [^ ]+ (%Z*)'), string.match(text, '^u (%S+)')
+local given, i = cjson.decode(ARGV[8]), 9
+for at = 1, #given, 3 do
+  local hash, key, eventId, text = given[at], given[at + 1], given[at + 2], ARGV[i]
+  local body = byte(text, -1) == 0 and ARGV[i + 1]
+  i = i + (body and 2 or 1)
   if not eventId or call('exists', named('id', eventId)) == 0 then
     local version = 0
     if isVersioned then

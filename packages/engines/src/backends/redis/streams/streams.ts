@@ -125,11 +125,13 @@ export class RedisStreams implements StreamStore {
   async append(stream: string, append: StreamAppend): Promise<StreamRefusal | undefined> {
     const { follows = '', partitions, isVersioned, expectedVersion = '' } = append;
     const args = [this.#channel, stream, append.mayRepeat ? append.id : '-', follows, String(partitions)];
-    args.push(isVersioned ? '1' : '', String(expectedVersion));
-    for (const { id, isUnique, key, hash, headers, body } of append.events) {
+    const given: unknown[] = [];
+    for (const { id, isUnique, key, hash } of append.events) given.push(hash, key, isUnique ? id : false);
+    args.push(isVersioned ? '1' : '', String(expectedVersion), JSON.stringify(given));
+    for (const { id, isUnique, key, headers, body } of append.events) {
       const start = `${isUnique ? 'u' : '-'} ${id} ${key}\0${headers}\0`;
-      if (body.length > SMALL_BODY_LENGTH) args.push(String(hash), start, body);
-      else args.push(String(hash), start + body);
+      if (body.length > SMALL_BODY_LENGTH) args.push(start, body);
+      else args.push(start + body);
     }
     const reply = await this.#call(scripts.APPEND, stream, args);
     if (reply === 'early' || reply === 'unversioned') return { kind: reply };
