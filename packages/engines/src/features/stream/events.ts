@@ -110,8 +110,9 @@ export function newEvents(
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
   const size = new BatchSize('the bodies of one append()');
   const nextId = idsOf(env);
-  const keysById = new Map<string, string>();
-  const events = Array.from(entries, (entry: StreamEntry, index): NewStreamEvent => {
+  let keysById: Map<string, string> | undefined;
+  const eventAt = (index: number): NewStreamEvent => {
+    const entry: StreamEntry = entries[index];
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
     const key = checkName(entry.key, `events[${index}].key`);
     const body = values.encode(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
@@ -122,16 +123,20 @@ export function newEvents(
       throw invalid(
         `events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`,
       );
+    keysById ??= new Map();
     if ((keysById.get(id) ?? key) !== key)
       throw invalid(`events[${index}] has the id ${id} of an event with another key: give each event its own id`);
     keysById.set(id, key);
     return { id, isUnique: true, key, hash: kafkaHash(key), body, headers: '' };
-  });
+  };
+  const events: NewStreamEvent[] = [];
+  for (let index = 0; index < entries.length; index++) events.push(eventAt(index));
   return withoutRepeats(events);
 }
 
 /** Keeps the first of the events that were given the same id. */
-export function withoutRepeats(events: readonly NewStreamEvent[]): NewStreamEvent[] {
+export function withoutRepeats(events: NewStreamEvent[]): NewStreamEvent[] {
+  if (!events.some(({ isUnique }) => isUnique)) return events;
   const ids = new Set<string>();
   return events.filter(({ id, isUnique }) => !isUnique || (!ids.has(id) && ids.add(id)));
 }

@@ -113,9 +113,13 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return { events, expectedVersion };
   }
 
-  async #append(call: Call, tx: Tx | undefined): Promise<void> {
+  #append(call: Call, tx: Tx | undefined): Promise<void> {
+    if (this.#schema === undefined) return this.#writeTraced(call, tx);
+    return this.#validate(this.#schema, call.events).then(() => this.#writeTraced(call, tx));
+  }
+
+  #writeTraced(call: Call, tx: Tx | undefined): Promise<void> {
     const { events } = call;
-    if (this.#schema !== undefined) await this.#validate(this.#schema, events);
     if (!APPEND.isObserved) return this.#write(call, tx);
     const traced = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
     return APPEND.trace(traced, () => this.#write({ ...call, events: withTrace(events, traced.traceContext) }, tx));
@@ -130,10 +134,13 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return validation;
   }
 
+  #write(call: Call, tx: Tx | undefined): Promise<void> {
+    return tx === undefined ? this.#handle.appender.append(call) : this.#writeWithin(call, tx);
+  }
+
   /** A call in a transaction waits for no other request, which might need the transaction's connection. */
-  async #write(call: Call, tx: Tx | undefined): Promise<void> {
-    const { log, appender, upkeep } = this.#handle;
-    if (tx === undefined) return void (await appender.append(call));
+  async #writeWithin(call: Call, tx: Tx): Promise<void> {
+    const { log, upkeep } = this.#handle;
     if (log.store.swapWithin === undefined) throw noTransactions(this.#context);
     const append = appendOf(log, randomId(this.#context.env), false, call);
     throwIfRefused(this.name, call, await log.store.append(this.name, append, tx));

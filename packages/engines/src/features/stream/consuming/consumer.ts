@@ -188,7 +188,8 @@ export class Consumer<Tx> implements StreamConsumer {
   readonly #onWakeup = (news?: StreamNews | void): void => {
     if (news) this.#latest.add(news);
     this.#expectsEvents = true;
-    this.#roundAt = Math.min(this.#roundAt, this.#gathersUntil);
+    if (this.#roundAt <= this.#gathersUntil) return;
+    this.#roundAt = this.#gathersUntil;
     this.#pause.wake();
   };
 

@@ -89,7 +89,7 @@ export class Appender<Tx> {
   #producer: string | undefined;
   #count = 0;
   /** The latest call that shares its request, and the latest of each key that does not. */
-  #lastMerged: Promise<unknown> | undefined;
+  #lastMerged: Promise<void> | undefined;
   readonly #lastOfKey = new Map<string, Promise<unknown>>();
 
   constructor(log: Log<Tx>, upkeep: Upkeep<Tx>) {
@@ -104,7 +104,7 @@ export class Appender<Tx> {
     });
   }
 
-  append(call: Call): Promise<unknown> {
+  append(call: Call): Promise<void> {
     if (this.#log.locksKeys) return this.#appendAlone(call);
     const { events } = call;
     let size = 0;
@@ -141,11 +141,12 @@ export class Appender<Tx> {
     const previous = this.#inFlight;
     const { errors } = this.#start(calls, previous);
     await (this.#log.store.pipelines ? previous?.errors : errors);
-    return calls.map(async (call) => {
-      const failed = await errors;
-      if (failed.has(call)) throw failed.get(call);
-      return undefined;
-    });
+    return calls.map((call) =>
+      errors.then((failed) => {
+        if (failed.has(call)) throw failed.get(call);
+        return undefined;
+      }),
+    );
   }
 
   #start(calls: readonly QueuedCall[], previous: Request | undefined): Request {
@@ -229,9 +230,8 @@ export class Appender<Tx> {
   }
 }
 
-const merged = (calls: readonly Call[]): Call => ({
-  events:
-    calls.length === 1
-      ? calls[0]!.events
-      : withoutRepeats(calls.flatMap(({ events }): readonly NewStreamEvent[] => events)),
-});
+function merged(calls: readonly Call[]): Call {
+  const events: NewStreamEvent[] = [];
+  for (const call of calls) for (const event of call.events) events.push(event);
+  return { events: withoutRepeats(events) };
+}

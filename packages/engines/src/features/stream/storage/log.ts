@@ -89,6 +89,11 @@ export class Log<Tx> {
     return this.#last?.isVersioned === false ? false : undefined;
   }
 
+  /** Whether `open()` has nothing to do. */
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
   /** Whether appends lock their keys. */
   get locksKeys(): boolean {
     return this.settings.versioned === true || this.#last?.isVersioned === true;

@@ -22,16 +22,21 @@ export class Upkeep<Tx> {
     this.#log = log;
   }
 
+  get #lacksReminder(): boolean {
+    return this.#log.keepMs < Infinity && this.#remindedAtMs < this.#log.nowMs + MARGIN_MS;
+  }
+
   /** Creates the stream, and makes sure that events which are appended now expire even if this process ends. */
   async beforeAppend(): Promise<void> {
     const log = this.#log;
     await log.open();
-    if (log.keepMs < Infinity && this.#remindedAtMs < log.nowMs + MARGIN_MS) await this.#remindIn(log.keepMs);
+    if (this.#lacksReminder) await this.#remindIn(log.keepMs);
   }
 
   /** Does the same in the background for an append in a transaction, which must not wait for another connection. */
   afterAppendWithin(): void {
     const log = this.#log;
+    if (log.isOpen && !this.#lacksReminder) return void this.run();
     const open = async (): Promise<void> => {
       await this.beforeAppend().catch((error: unknown) => warnOfMaintenance(log, error));
       this.#opening = undefined;
