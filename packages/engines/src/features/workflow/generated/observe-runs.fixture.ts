@@ -1,4 +1,5 @@
 /** Collects what the store and the workflow's own code have seen of each run, once all have ended. */
+import { isDeepStrictEqual } from 'node:util';
 import { type Entry, isNote, jobIdOf, type Message, type Note, type Proof, type RunData } from '../storage/format.ts';
 import { digestOf } from '../storage/proofs.ts';
 import type { Deployment } from './deployment.fixture.ts';
@@ -128,6 +129,18 @@ function observeGeneration(deployment: Deployment, generation: number, inputs: r
   };
 }
 
+/** A child that no worker has begun ends when its cancellation has completed, which includes telling the parent. */
+function endOf(deployment: Deployment, jobId: string, finishedAtMs: number): number {
+  const { store } = deployment;
+  const { parent } = JSON.parse(store.payload(jobId)!) as RunData;
+  if (parent === undefined || store.record(jobId, 'journal', 0) !== undefined)
+    return deployment.sinceStart(finishedAtMs);
+  const result = itemsOf<Message>(deployment, jobIdOf(WORKFLOW, parent.id), 'inbox').find(
+    (message) => message.kind === 'result' && isDeepStrictEqual(message.call, parent.call),
+  );
+  return deployment.sinceStart(Math.max(finishedAtMs, result?.atMs ?? 0));
+}
+
 async function observeRun(
   deployment: Deployment,
   runId: string,
@@ -148,7 +161,7 @@ async function observeRun(
     state,
     outcome: result ?? (errorDetails ? showError(errorDetails) : error),
     startedMs: restart?.atMs ?? Math.max(deployment.sinceStart(startedAt.getTime()), deployment.replacedMs(jobId)),
-    finishedMs: finishedAt ? deployment.sinceStart(finishedAt.getTime()) : Number.POSITIVE_INFINITY,
+    finishedMs: finishedAt ? endOf(deployment, jobId, finishedAt.getTime()) : Number.POSITIVE_INFINITY,
     unreceived: signals.map(({ value }) => value),
   };
 }

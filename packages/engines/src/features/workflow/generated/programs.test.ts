@@ -35,6 +35,7 @@ test.each<[string, number, WayName]>([
   ['a redrive replaces a child that a lost history has started', 6643, 'failover'],
   ['the waits that have lost a race end together with their function', 23_382, 'uninterrupted'],
   ['a child that a lost history has started does not run after its parent has restarted', 620, 'failover'],
+  ['the cancellation of a child that has not begun is completed after a crash', 3120, 'interrupted'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });
