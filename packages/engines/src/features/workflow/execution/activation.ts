@@ -26,7 +26,7 @@ import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children, checkChild, KeyDeadlock, type ParentRun } from './children.ts';
 import { finishedOutcome, reportDefect, stuckOutcome, warnOfLeftovers } from './endings.ts';
-import { checkParent, earlyRelease, Orphaned, orphanOutcome } from './family-writes.ts';
+import { checkParent, earlyRelease, Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
 import {
   cancellationOf,
   type Defect,
@@ -49,6 +49,8 @@ import { StepAttempt, type StepRun } from './steps.ts';
 
 /** A parent checks its children this often, in case one has ended without a message. */
 const CHILD_CHECK_MS = 86_400_000;
+/** Longer than any claim that is ending. */
+const LEFT_MS = 86_400_000;
 /** A replay lets other work run after this many outcomes. */
 const DELIVERIES_PER_SLICE = 200;
 
@@ -169,6 +171,7 @@ export class Activation implements StepRun, ParentRun {
       return await this.#loop();
     } catch (error) {
       if (error instanceof Orphaned) return orphanOutcome(this);
+      if (error instanceof OrphanInTheWay) return { kind: 'release', delayMs: this.#worker.pollMs, yieldsSlot: true };
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
       // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
       if (this.#claim.interruption === 'cancelled') return RELEASE;
@@ -204,6 +207,10 @@ export class Activation implements StepRun, ParentRun {
 
   attempted(entry: CallEntry): void {
     this.#host.kernel.attempted(entry);
+  }
+
+  leave(call: WorkflowCallId): void {
+    this.kernel.block(call, this.#nowMs + LEFT_MS, false);
   }
 
   reserve(call: WorkflowCallId): Promise<Reservation> {
@@ -320,8 +327,9 @@ export class Activation implements StepRun, ParentRun {
         const step = this.#steps.get(workflowCallKey(effect.call));
         step?.interrupt('cancelled', cancellationOf(effect.call, effect.error));
         if (effect.isDetached) step?.detach();
-      } else if (this.#halt !== undefined) continue;
-      else if (effect.kind === 'cancel') this.#track(this.#children.cancel(effect));
+      } else if (this.#halt !== undefined) {
+        if (effect.kind === 'run') this.leave(effect.call);
+      } else if (effect.kind === 'cancel') this.#track(this.#children.cancel(effect));
       else if (effect.kind === 'spawn') spawns.push({ ...effect, spec: this.#host.taskOf(effect.call).child! });
       else if (effect.kind === 'run') this.#attempt(effect);
     }

@@ -80,7 +80,7 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
       if (theirs !== undefined && isOwn(run, stored, job)) {
         if (!checks.has(theirs.digest)) checks.set(theirs.digest, verify(run, theirs));
         if (!(await checks.get(theirs.digest))) {
-          await journal.persist(() => replace(store, stored, job, theirs));
+          if (!(await journal.persist(() => replace(store, stored, job, theirs)))) throw new OrphanInTheWay();
           return false;
         }
       }
@@ -103,6 +103,9 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
 
 /** A lost history of its parent has started or continued this run. */
 export class Orphaned extends Error {}
+
+/** An orphaned child must end before it is replaced. It may be waiting for the slot that its parent occupies. */
+export class OrphanInTheWay extends Error {}
 
 /** Call this before the first write after a start or a redrive. That write then vouches for the parent's record. */
 export async function checkParent({ journal, definition, store, jobId, data }: Run): Promise<void> {
@@ -178,18 +181,21 @@ const verify = ({ journal, definition }: Run, proof: Proof): Promise<boolean> =>
 const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: string): Promise<boolean> =>
   store.request(() => store.port.reopen(store.queue, { id, before, data, version: JSON.parse(data).version }));
 
-/** Such a child records nothing. It ends here, or else as soon as a worker has claimed it. */
-async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<void> {
+/** Such a child records nothing. It ends here, or else when a worker claims it. Returns false until then. */
+async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<boolean> {
   const { id, redrive } = JSON.parse(stored.data) as RunData;
   if (!hasEnded(stored)) {
     // With the lost proof, this cannot cancel a replacement that another worker has made meanwhile.
     await store.cancel(job.id, { ...cancelMessage(store.workflow, id, stored.addedAtMs), proof: lost });
     await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
+    const now = await store.job(job.id);
+    if (now?.data === stored.data && !hasEnded(now)) return false;
   }
   // One that the lost history has continued has a journal from before. Its epoch stays, because its steps may have
   // run under those keys in another lost history.
   if (redrive === undefined) await reopen(store, stored, job.data);
   else await redriveChild(store, stored, job.data, redrive.epoch);
+  return true;
 }
 
 /** Returns the ids of the children that have sent a result since `from`, and may have been deleted for their age. */

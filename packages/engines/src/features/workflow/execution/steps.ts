@@ -35,6 +35,8 @@ export interface StepRun extends GatedRun {
   readonly progress: RunProgress;
   /** Writes the outcome of an attempt, after those of earlier events. */
   attempted(entry: CallEntry): void;
+  /** Leaves an attempt to the next claim. If its call is cancelled before that, nothing has to wait for it. */
+  leave(call: WorkflowCallId): void;
   /** Waits until the earlier events have been written, and then lets a transaction write its entry. */
   reserve(call: WorkflowCallId): Promise<Reservation>;
 }
@@ -141,6 +143,7 @@ export class StepAttempt implements HandlerRun {
   #stopped(): void {
     const { kernel, definition } = this.#run;
     if (this.#hasLostPermit) kernel.block(this.#request.call, Math.floor(definition.context.serverClock.now()), false);
+    else this.#run.leave(this.#request.call);
   }
 
   get #isCompensation(): boolean {

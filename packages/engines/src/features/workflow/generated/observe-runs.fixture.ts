@@ -99,9 +99,16 @@ function readJournal(deployment: Deployment, jobId: string, from?: number, end?:
   return { timerStarts, repliedAt, recorded, compensated, isCancelledUnbegun: entries[0]?.kind === 'cancelling' };
 }
 
-/** After a failover, one worker can hold both the lost claim of a run and the new one. */
-function lastTraceOf(deployment: Deployment, id: string, finisher: number | undefined): readonly TraceLine[] {
-  const traces = deployment.logOf(id).traces.filter(({ worker }) => worker === finisher);
+/** After a failover, one worker can hold both the lost claim of a run and the new one, even beyond the run's end. */
+function lastTraceOf(
+  deployment: Deployment,
+  id: string,
+  finisher: number | undefined,
+  endMs: number,
+): readonly TraceLine[] {
+  const traces = deployment
+    .logOf(id)
+    .traces.filter(({ worker, lines }) => worker === finisher && (lines[0]?.atMs ?? 0) <= endMs);
   return (
     traces.map(({ lines }) => lines).sort((a, b) => b.at(-1)!.atMs - a.at(-1)!.atMs || b.length - a.length)[0] ?? []
   );
@@ -119,7 +126,7 @@ function observeGeneration(deployment: Deployment, generation: number, inputs: r
     id,
     generation,
     log: deployment.logOf(id),
-    trace: lastTraceOf(deployment, id, end.worker),
+    trace: lastTraceOf(deployment, id, end.worker, end.atMs),
     inputs,
     state: 'restarted',
     outcome: undefined,
@@ -151,17 +158,18 @@ async function observeRun(
   const jobId = jobIdOf(WORKFLOW, runId);
   const id = generation === 0 ? runId : generationId(generation);
   const restart = generation === 0 ? undefined : deployment.restarts.get(generation);
+  const finishedMs = finishedAt ? endOf(deployment, jobId, finishedAt.getTime()) : Number.POSITIVE_INFINITY;
   return {
     ...readJournal(deployment, jobId, restart?.journalFrom),
     id,
     generation,
     log: deployment.logOf(id),
-    trace: lastTraceOf(deployment, id, deployment.finishers.get(jobId)),
+    trace: lastTraceOf(deployment, id, deployment.finishers.get(jobId), finishedMs),
     inputs,
     state,
     outcome: result ?? (errorDetails ? showError(errorDetails) : error),
     startedMs: restart?.atMs ?? Math.max(deployment.sinceStart(startedAt.getTime()), deployment.replacedMs(jobId)),
-    finishedMs: finishedAt ? endOf(deployment, jobId, finishedAt.getTime()) : Number.POSITIVE_INFINITY,
+    finishedMs,
     unreceived: signals.map(({ value }) => value),
   };
 }

@@ -36,6 +36,9 @@ test.each<[string, number, WayName]>([
   ['the waits that have lost a race end together with their function', 23_382, 'uninterrupted'],
   ['a child that a lost history has started does not run after its parent has restarted', 620, 'failover'],
   ['the cancellation of a child that has not begun is completed after a crash', 3120, 'interrupted'],
+  ['a parent frees its slot for an orphaned child that must end first', 7914, 'failover'],
+  ['a step that a stopping worker has not begun is cancelled without delay', 8717, 'interrupted'],
+  ['a lost claim that replays after the end of its run changes nothing', 18_417, 'failover'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });
