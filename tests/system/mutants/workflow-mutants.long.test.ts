@@ -69,6 +69,7 @@ beforeAll(async () => {
     bundle: true,
     write: false,
     format: 'esm',
+    platform: 'node',
     target: 'node20',
     plugins: [fromBuild],
   });
