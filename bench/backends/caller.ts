@@ -20,6 +20,8 @@ let expected = 0;
 
 /** Calls `measure` back to back, and returns the median. */
 async function medianDuring(forMs: number, measure: () => Promise<number>): Promise<number> {
+  // The worker has been idle during the turns of the other contenders. On MySQL its next poll may be a second away.
+  await measure();
   const values: number[] = [];
   for (const endMs = nowMs() + forMs; nowMs() < endMs; ) values.push(await measure());
   return median(values);
