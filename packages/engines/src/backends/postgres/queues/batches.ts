@@ -29,13 +29,16 @@ const markerOf = (queue: string): string => `chr(1) || 'batches ' || (hashtext($
  * function takes a new snapshot, and returns the jobs of the batches that are not among `known`.
  *
  * Above `read committed` there is no new snapshot. The insertion then fails with a serialization failure if a batch
- * has been added. The tables are arguments, so that the function survives a renaming of its schema.
+ * has been added. The tables are arguments, so that the function survives a renaming of its schema. Its query is
+ * therefore planned each time, and is skipped if the new snapshot equals `seen`, because nothing has committed since.
  */
 const batchedJobsFunction = ({ queueBatchedJobs: name }: Tables): MigrationStep => ({
-  sql: `create or replace function ${name}(batches regclass, queues regclass, queue text, known text[])
+  sql: `create or replace function ${name}(batches regclass, queues regclass, queue text, known text[], seen text)
   returns setof text language plpgsql volatile as $body$ begin
     if current_setting('transaction_isolation') not like 'read%' then
       execute format('insert into %s (name) values ($1) on conflict do nothing', queues) using ${markerOf('queue')};
+    elsif txid_current_snapshot()::text = seen then
+      return;
     end if;
     return query execute format('select unnest(jobs) from %s where queue = $1 and ${BATCH_KEY} <> all ($2)', batches) using queue, known;
   end $body$;
@@ -85,7 +88,7 @@ export const firstExpiry = ({ queueBatch }: Tables, queue: string = '$1'): strin
 /** A query for the jobs of the batches that the snapshot lacks. It runs once all rows of `locked` have their locks. */
 export const newlyBatched = ({ queue, queueBatch, queueBatchedJobs }: Tables, locked: string): string =>
   `select ${queueBatchedJobs}(${quoteLiteral(queueBatch)}, ${quoteLiteral(queue)}, $1::text,
-    array(select ${BATCH_KEY} from ${queueBatch} where queue = $1))
+    array(select ${BATCH_KEY} from ${queueBatch} where queue = $1), txid_current_snapshot()::text)
   where (select count(*) from ${locked}) >= 0`;
 
 /** For a change that anybody may ask for: locks the jobs of a condition as `locked`, and says which are `batched`. */
