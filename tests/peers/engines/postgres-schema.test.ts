@@ -118,6 +118,25 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     await owner.query('truncate renamed.quorate_queue_job, renamed.quorate_queue_list');
   });
 
+  test('prepare points the functions of streams and of other programs to a renamed schema, once', async () => {
+    const { schema, owner, open } = await createSchema();
+    await open().prepare();
+    await owner.query(`alter schema ${schema} rename to "New home"`);
+    const prepare = async () => {
+      const shared = postgres(owner, { schema: 'New home' });
+      onTestFinished(() => shared.close());
+      await shared.prepare();
+      const written = `select xmin::text from pg_proc where oid = to_regproc('"New home".quorate_stream_append')`;
+      return { shared, written: (await owner.query(written)).rows };
+    };
+    const { shared, written } = await prepare();
+    await shared.stream('s').append([{ key: 'k', body: 1 }]);
+    await owner.query(`select "New home".quorate_append('s', 'k', '2')`);
+    const { rows } = await owner.query('select body from "New home".quorate_stream_event order by seq');
+    expect(rows).toEqual([{ body: '1' }, { body: '2' }]);
+    expect((await prepare()).written).toEqual(written);
+  });
+
   test('prepare applies a missing version, and refuses the version of a later release', async () => {
     const { owner, open, versions } = await createSchema();
     await open().prepare();

@@ -20,9 +20,13 @@ export interface PrepareOptions {
   readonly warnings: Warnings;
 }
 
-/** Reads only the catalog, so that it needs no privilege on the tables. `$1` lists the expected relations. */
+/**
+ * Reads only the catalog, so that it needs no privilege on the tables. `$1` lists the expected relations. `$2` is one of
+ * the functions that name their schema, and are therefore outdated after it has been renamed.
+ */
 const INSPECT = `select current_setting('synchronous_commit') as commits,
-  bool_and(c.oid is not null) as complete,
+  bool_and(c.oid is not null) and not exists (select from pg_proc where oid = to_regproc($2::text)
+    and format('search_path=%s, pg_temp', pronamespace::regnamespace) <> all (proconfig)) as complete,
   bool_and(c.oid is not null) filter (where required) as usable,
   bool_and(pg_has_role(relowner, 'usage') and has_schema_privilege(relnamespace, 'create'))
     and not current_setting('transaction_read_only')::boolean as writable,
@@ -95,6 +99,7 @@ async function inspect(query: Query, { schema, needsWaitQueues, warnings }: Prep
   );
   const [{ commits, complete, usable, writable, keyless, exposed } = {}] = await query(INSPECT, [
     JSON.stringify(expected),
+    tables.streamAppend,
   ]);
   if (commits === 'off') warnOfLostWrites(warnings, 'PostgreSQL', 'synchronous_commit = off');
   // Without its primary key, the lease table would let two processes hold one lock.
