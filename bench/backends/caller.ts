@@ -12,6 +12,8 @@ import type { WorkerFunctions } from './worker.ts';
 
 /** The time that a worker gets to become idle before the next signal, job or event. */
 const GAP_MS = 8;
+/** The duration of the untimed load before each measurement. */
+const WAKE_MS = 10;
 
 const worker = new Remote<WorkerFunctions>(new URL('./worker.js', import.meta.url));
 let system: Required<System>;
@@ -20,8 +22,6 @@ let expected = 0;
 
 /** Calls `measure` back to back, and returns the median. */
 async function medianDuring(forMs: number, measure: () => Promise<number>): Promise<number> {
-  // The worker has been idle during the turns of the other contenders. On MySQL its next poll may be a second away.
-  await measure();
   const values: number[] = [];
   for (const endMs = nowMs() + forMs; nowMs() < endMs; ) values.push(await measure());
   return median(values);
@@ -84,8 +84,12 @@ const functions = {
     await worker.ask('open', library, url, features);
     system = (await openSystem(library, { url, features, onHandled: undefined })) as Required<System>;
   },
-  measure: (row: RowName, forMs: number, sizeBytes: number): Promise<number> =>
-    WORKLOADS[row](forMs, randomBytes(sizeBytes).toString('base64url').slice(0, sizeBytes)),
+  async measure(row: RowName, forMs: number, sizeBytes: number): Promise<number> {
+    const payload = randomBytes(sizeBytes).toString('base64url').slice(0, sizeBytes);
+    // The worker has been idle during the turns of the other contenders. On MySQL its next poll may be a second away.
+    if (row !== 'late-signal') await WORKLOADS[row](WAKE_MS, payload);
+    return WORKLOADS[row](forMs, payload);
+  },
   close: (): Promise<void> => worker.stop(),
 };
 
