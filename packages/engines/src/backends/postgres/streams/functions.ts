@@ -206,15 +206,15 @@ const SWAP = `  begin
  */
 const READ = `  begin
     return (
-      select array_agg(pos)::text || chr(2) || array_agg(part)::text || chr(2) || array_agg(part_pos)::text || chr(2)
-        || array_agg(time_ms)::text || chr(2) || array_agg(coalesce(version, 0))::text || chr(2) || string_agg(id, ' ') || chr(2)
-        || to_json(array_agg(key))::text || chr(2) || string_agg(headers, chr(1)) || chr(2)
-        || string_agg(case when size_max > 0 then body else '' end, chr(1))
+      select concat_ws(chr(2), array_agg(pos), array_agg(part), array_agg(part_pos), array_agg(time_ms),
+        array_agg(coalesce(version, 0)), string_agg(id, ' '), to_json(array_agg(key)), string_agg(headers, chr(1)),
+        string_agg(case when size_max > 0 then body else '' end, chr(1)))
       from (
         select *, sum(octet_length(body)) over (rows unbounded preceding) as total
         from json_to_recordset(ranges) as r (lane int, after bigint, through bigint), ${eventsIn(tablesIn(undefined))}
       ) found
       where total <= size_max or total = octet_length(body) or size_max = 0
+      having count(*) > 0
     );
   end`;
 
