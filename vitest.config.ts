@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { asBuilt } from './tools/test/as-built.ts';
 import SlowFirst from './tools/test/slow-first.ts';
-import { sqlitePool } from './tools/test/sqlite-node.ts';
 import { runsIn, TIERS, type Tier } from './tools/test/tiers.ts';
 
 // Extra CA certificates make Node.js start four times slower, and the tests start thousands of processes. Only npm
@@ -74,8 +73,7 @@ export default defineConfig(({ mode }) => {
           test: project('packages', /^packages\//, false),
         },
         { extends: true, plugins: isBuilt ? [asBuilt] : [], test: project('kernels', /^tests\/kernels\//, true) },
-        { extends: true, test: project('system', /^(tests\/(?!kernels\/|sqlite\/)|tools\/)/, true) },
-        { extends: true, test: { ...project('sqlite', /^tests\/sqlite\//, true), pool: sqlitePool } },
+        { extends: true, test: project('system', /^(tests\/(?!kernels\/)|tools\/)/, true) },
       ],
     },
   };

@@ -1,10 +1,10 @@
 # Build from the root of the repository: docker build --file deploy/Dockerfile --tag quorate:0.1.0 .
-FROM node:24-slim AS package
+FROM node:26-slim AS package
 WORKDIR /source
 COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund && npm pack --pack-destination /tmp
 
-FROM node:24-slim
+FROM node:26-slim
 COPY --from=package /tmp/quorate-*.tgz /tmp/
 RUN npm install --global --no-audit --no-fund /tmp/quorate-*.tgz \
   && rm -rf /tmp/quorate-*.tgz /root/.npm \

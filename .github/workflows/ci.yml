@@ -23,7 +23,7 @@ jobs:
     runs-on: ubuntu-latest
     # The scripts install Debian packages. --init reaps the processes that the fault tests kill.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --shm-size 1g
     timeout-minutes: ${{ matrix.script == '.ci/run' && 30 || 240 }}
     steps:

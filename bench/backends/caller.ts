@@ -23,7 +23,7 @@ let expected = 0;
 /** Calls `measure` back to back, and returns the median. */
 async function medianDuring(forMs: number, measure: () => Promise<number>): Promise<number> {
   const values: number[] = [];
-  for (const endMs = nowMs() + forMs; nowMs() < endMs; ) values.push(await measure());
+  for (const endMs = nowMs() + forMs; nowMs() < endMs;) values.push(await measure());
   return median(values);
 }
 

@@ -1,6 +1,5 @@
 /** Quorate's backends and their peers. Each has a server of its own, which syncs a write before it acknowledges it. */
 import { writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
 import { freePorts } from '../core/free-ports.ts';
@@ -23,7 +22,7 @@ export interface Contender {
   readonly name: string;
   readonly library: Library;
   readonly features: readonly Feature[];
-  /** Returns undefined if the server is not installed, or needs a later Node.js. */
+  /** Returns undefined if the server is not installed. */
   start(print: (text: string) => void): Promise<Site | undefined>;
 }
 
@@ -36,8 +35,7 @@ const onPostgres = async () => siteOf(await startPostgres(), 'postgres://postgre
 const onRedis = async () => siteOf(await startRedis('always'), 'redis://');
 const onMariadb = async () => siteOf(await startMariadb(), 'mysql://root@', '/test');
 
-async function onSqlite(): Promise<Site | undefined> {
-  if (!isBuiltin('node:sqlite')) return undefined;
+async function onSqlite(): Promise<Site> {
   const directory = temporaryDirectory('quorate-bench-sqlite-');
   return { url: `sqlite:${join(directory, 'bench.db')}`, stop: async () => removeDirectory(directory) };
 }
@@ -47,9 +45,7 @@ async function onOneNode(): Promise<Site> {
   return { url: `quorate://127.0.0.1:${cluster.native[0]!.port}`, stop: () => cluster.stop() };
 }
 
-async function startRestate(print: (text: string) => void): Promise<Site | undefined> {
-  // Its SDK needs Node.js 22.
-  if (Number.parseInt(process.versions.node, 10) < 22) return undefined;
+async function startRestate(print: (text: string) => void): Promise<Site> {
   const peers = installPeers(RESTATE, print);
   const directory = temporaryDirectory('quorate-bench-restate-');
   const [ingress, admin, fabric] = await freePorts(3);

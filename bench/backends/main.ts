@@ -33,7 +33,7 @@ async function enter(contenders: readonly Contender[], feature: Feature, print: 
   for (const { name, library, start } of contenders.filter(({ features }) => features.includes(feature))) {
     const site = await start(print);
     if (site === undefined) {
-      print(`Skipping ${name}: it is not installed, or needs a later Node.js`);
+      print(`Skipping ${name}: it is not installed`);
       continue;
     }
     const caller = new Remote<CallerFunctions>(new URL('./caller.js', import.meta.url));

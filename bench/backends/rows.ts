@@ -15,15 +15,7 @@ const rate = (feature: Feature, label: string, unit: string): Row => ({ feature,
 const time = (feature: Feature, label: string): Row => ({ feature, label, unit: 'ms', better: 'lower' });
 
 export type RowName =
-  | 'runs'
-  | 'alone'
-  | 'signal'
-  | 'late-signal'
-  | 'jobs'
-  | 'job-latency'
-  | 'events'
-  | 'event-latency'
-  | 'actors';
+  'runs' | 'alone' | 'signal' | 'late-signal' | 'jobs' | 'job-latency' | 'events' | 'event-latency' | 'actors';
 
 export const ROWS: Readonly<Record<RowName, Row>> = {
   runs: {

@@ -42,7 +42,7 @@ export async function throughput(
   const startedAt = performance.now();
   const endAt = startedAt + seconds * 1000;
   const worker = async (): Promise<void> => {
-    for (let now = performance.now(); now < endAt; ) {
+    for (let now = performance.now(); now < endAt;) {
       count += 1;
       let isDone = true;
       try {

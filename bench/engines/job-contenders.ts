@@ -1,7 +1,7 @@
 /** A scheduler that runs each cron job on one of several instances. All contenders use the same server. */
 import { type LogFunctionFactory, Logger, parseCronItems, run } from 'graphile-worker';
 import pg from 'pg';
-import PgBoss from 'pg-boss';
+import { type ConstructorOptions, PgBoss, type WorkOptions } from 'pg-boss';
 import { postgres } from 'quorate/engines/postgres';
 
 export interface JobContender {
@@ -13,8 +13,8 @@ export interface JobContender {
 const CONNECTIONS = 10;
 const SILENT: LogFunctionFactory = () => () => {};
 
-/** Creates a pg-boss contender. `options` sets its polling intervals for schedules, scheduled jobs and queues. */
-function pgBoss(name: string, options: PgBoss.ConstructorOptions): JobContender {
+/** Creates a pg-boss contender. `options` sets the polling intervals of schedules, and `polling` that of queues. */
+function pgBoss(name: string, options: ConstructorOptions, polling: WorkOptions = {}): JobContender {
   return {
     name,
     async start(jobs, cron, work) {
@@ -25,7 +25,7 @@ function pgBoss(name: string, options: PgBoss.ConstructorOptions): JobContender 
       for (const job of jobs) {
         await boss.createQueue(job);
         await boss.schedule(job, cron);
-        await boss.work(job, async () => work(job));
+        await boss.work(job, polling, async () => work(job));
       }
       return async () => {
         for (const job of jobs) await boss.unschedule(job);
@@ -55,11 +55,14 @@ export const JOB_CONTENDERS: readonly JobContender[] = [
     },
   },
   pgBoss('pg-boss', {}),
-  pgBoss('pg-boss, shortest polling intervals', {
-    cronMonitorIntervalSeconds: 1,
-    cronWorkerIntervalSeconds: 1,
-    pollingIntervalSeconds: 0.5,
-  }),
+  pgBoss(
+    'pg-boss, shortest polling intervals',
+    {
+      cronMonitorIntervalSeconds: 1,
+      cronWorkerIntervalSeconds: 1,
+    },
+    { pollingIntervalSeconds: 0.5 },
+  ),
   {
     name: 'Quorate',
     async start(jobs, cron, work) {

@@ -1,7 +1,7 @@
 /** A transactional outbox or job queue. All contenders use the same server and the same transactions. */
 import { type LogFunctionFactory, Logger, run, runMigrations } from 'graphile-worker';
 import pg from 'pg';
-import PgBoss from 'pg-boss';
+import { PgBoss } from 'pg-boss';
 import { postgres } from 'quorate/engines/postgres';
 
 export interface Contender {
@@ -34,7 +34,7 @@ export const CONTENDERS: readonly { readonly name: string; open(): Promise<Conte
         async relay(deliver) {
           const options = { batchSize: 500, pollingIntervalSeconds: 0.5 };
           const id = await boss.work('bench', options, async (jobs) => jobs.forEach(deliver));
-          return () => boss.offWork({ id });
+          return () => boss.offWork('bench', { id });
         },
         close: () => boss.stop({ graceful: false }),
       };

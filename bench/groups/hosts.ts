@@ -117,7 +117,7 @@ export class Hosts implements AsyncDisposable {
 
   async #waitForLeaders(): Promise<void> {
     const until = performance.now() + LEADERS_WITHIN_MS;
-    for (let group = 0; group < this.groupCount; ) {
+    for (let group = 0; group < this.groupCount;) {
       const leaders = new Set(this.#hosts.map((host) => host.groups[group]!.status.leader));
       if (leaders.size === 1 && !leaders.has(undefined)) group += 1;
       else if (performance.now() > until) throw new Error(`group ${group} has no leader after ${LEADERS_WITHIN_MS} ms`);

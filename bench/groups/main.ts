@@ -83,7 +83,7 @@ async function load(hosts: Hosts, seconds: number): Promise<[number, number, num
   const [persists, cpu, began] = [hosts.counts.persists, cpuSeconds(), performance.now()];
   const end = began + seconds * 1000;
   const work = async (group: number): Promise<void> => {
-    for (let now = performance.now(); now < end; ) {
+    for (let now = performance.now(); now < end;) {
       await hosts.propose(group, ENTRY);
       const then = performance.now();
       latencies.push(then - now);

@@ -23,7 +23,7 @@ export async function runLoad(
   const errors: unknown[] = [];
   let completed = 0;
   const loop = async (): Promise<void> => {
-    for (let began = performance.now(); began < until; ) {
+    for (let began = performance.now(); began < until;) {
       const hasFailed = await operation(isOver).then(
         () => false,
         (error: unknown) => errors.push(error) > 0,

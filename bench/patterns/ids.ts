@@ -20,7 +20,7 @@ import { parse, v7, version } from 'uuid';
 import type { Row, Rows, TimedSide } from './row.ts';
 
 const IDS = 5_000;
-const random = (target: Uint8Array): unknown => webcrypto.getRandomValues(target);
+const random = (target: Uint8Array): unknown => webcrypto.getRandomValues(target as Uint8Array<ArrayBuffer>);
 const now = (): WallTime => WallTime.of(Date.now());
 
 const made = (name: string, make: () => string): TimedSide & { readonly make: () => string } => ({

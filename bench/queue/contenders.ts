@@ -3,7 +3,7 @@ import { Queue, Worker } from 'bullmq';
 import { type LogFunctionFactory, Logger, makeWorkerUtils, run } from 'graphile-worker';
 import { Redis } from 'ioredis';
 import pg from 'pg';
-import PgBoss10 from 'pg-boss';
+import { PgBoss } from 'pg-boss';
 import { connect } from 'quorate';
 import type { Coordinator } from 'quorate/engines';
 import { postgres } from 'quorate/engines/postgres';
@@ -137,32 +137,10 @@ const graphileWorker: Contender = {
 const hasActive = async (db: { executeSql(text: string, values: never[]): Promise<{ rows: unknown[] }> }) =>
   (await db.executeSql(`select 1 from pgboss.job where state = 'active' limit 1`, [])).rows.length > 0;
 
-const pgBoss10: Contender = {
-  name: 'pg-boss 10',
+const pgBoss: Contender = {
+  name: 'pg-boss',
   server: 'PostgreSQL',
   async open({ port, database }) {
-    const boss = new PgBoss10({ host: '127.0.0.1', port, database, user: 'postgres', max: CONNECTIONS });
-    await boss.on('error', () => {}).start();
-    await boss.createQueue(QUEUE);
-    return {
-      add: ({ data }) => boss.send(QUEUE, data),
-      addMany: (jobs) => boss.insert(jobs.map(({ data }) => ({ name: QUEUE, data }))),
-      // It fetches one batch for each polling interval, so the batch must be large.
-      work: (handle) =>
-        boss.work<Payload>(QUEUE, { batchSize: 5000, pollingIntervalSeconds: 0.5 }, async (jobs) => {
-          for (const { data } of jobs) handle(data);
-        }),
-      hasRunning: () => hasActive(boss.getDb()),
-      close: () => boss.stop({ graceful: false }),
-    };
-  },
-};
-
-const pgBoss12: Contender = {
-  name: 'pg-boss 12',
-  server: 'PostgreSQL',
-  async open({ port, database }) {
-    const { PgBoss } = await import('pg-boss-12');
     const connection = { host: '127.0.0.1', port, database, user: 'postgres', max: CONNECTIONS };
     const boss = new PgBoss({ ...connection, useListenNotify: true });
     await boss.on('error', () => {}).start();
@@ -206,8 +184,7 @@ export const CONTENDERS: readonly Contender[] = [
   { name: 'Quorate', server: 'Redis', open: (address) => openOnRedis(address) },
   SHARDED,
   graphileWorker,
-  // pg-boss 12 needs Node.js 22.
-  Number.parseInt(process.versions.node, 10) >= 22 ? pgBoss12 : pgBoss10,
+  pgBoss,
   {
     name: 'Quorate',
     server: 'PostgreSQL',

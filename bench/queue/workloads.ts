@@ -39,7 +39,7 @@ async function drain(
   await site.analyze();
   await workers.send({ kind: 'open', contender: CONTENDERS.indexOf(contender), address: site.address });
   const startedAt = performance.now();
-  for (let { handled } = await workers.send({ kind: 'work', keepMs }); handled < count; ) {
+  for (let { handled } = await workers.send({ kind: 'work', keepMs }); handled < count;) {
     await sleep(POLL_MS);
     ({ handled } = await workers.send({ kind: 'report' }));
     await onProgress?.(handled);
@@ -111,7 +111,7 @@ export const measureLatency = ({ site }: Rig, contender: Contender, forMs: numbe
     await worker.work(() => onJob());
     await sleep(100);
     const samples: number[] = [];
-    for (const until = performance.now() + forMs; samples.length < 3 || performance.now() < until; ) {
+    for (const until = performance.now() + forMs; samples.length < 3 || performance.now() < until;) {
       await sleep(IDLE_MS);
       const handled = new Promise<number>((resolve) => {
         onJob = () => resolve(performance.now());

@@ -55,7 +55,7 @@ function polling(
 ): EventLog['consume'] {
   const store = 'insert into public.positions values ($1, $2) on conflict (name) do update set position = $2';
   return async (group, onEvent, signal, from = 0) => {
-    for (let after = from; !signal.aborted; ) {
+    for (let after = from; !signal.aborted;) {
       const [last, bodies] = await read(after);
       for (const body of bodies) onEvent(body);
       if (bodies.length > 0) await pool.query(store, [group, last]);

@@ -24,7 +24,7 @@ export class Tally {
 
   /** Waits until it has `total` events, or has received none for two seconds. Returns how many are missing. */
   async missingOf(total: number): Promise<number> {
-    for (let [last, at] = [this.count, performance.now()]; this.count < total && performance.now() - at < 2000; ) {
+    for (let [last, at] = [this.count, performance.now()]; this.count < total && performance.now() - at < 2000;) {
       await delay(1);
       if (this.count > last) [last, at] = [this.count, performance.now()];
     }

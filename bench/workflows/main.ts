@@ -37,7 +37,7 @@ interface Entrant {
 
 async function signalLatency({ name, worker, sender }: Entrant, forMs: number): Promise<number> {
   const latencies: number[] = [];
-  for (const end = performance.now() + forMs; performance.now() < end; ) {
+  for (const end = performance.now() + forMs; performance.now() < end;) {
     const id = randomUUID();
     const received = worker.ask('listen', id);
     await sleep(SETTLE_MS[name] ?? 60);
@@ -108,7 +108,7 @@ export async function benchWorkflows(
     await worker.ask('throughput', size.forMs);
     for (const [row, measure] of Object.entries(measures).filter(([row]) => wants(row))) {
       const values: number[] = [];
-      for (let value = await measure(); value !== null && values.push(value) < runs; ) value = await measure();
+      for (let value = await measure(); value !== null && values.push(value) < runs;) value = await measure();
       const missing = row === 'children' ? `not within ${size.childrenMaxMs} ms` : 'not supported';
       print(`${name}, ${row}: ${values.length > 0 ? median(values).toPrecision(3) : missing}`);
       if (values.length > 0) samples.set(row, (samples.get(row) ?? new Map()).set(name, values));

@@ -62,7 +62,7 @@ const next = () => {
 const router = new CellRouter(table);
 const write = () => {
   const hops = [];
-  for (let route = router.route('acme'); route.kind === 'send'; ) {
+  for (let route = router.route('acme'); route.kind === 'send';) {
     const answer = gates.get(route.cell)?.admit(route.request) ?? { kind: 'not-here' };
     hops.push(`${route.cell} ${answer.kind}`);
     const follows = router.next(route, answer);

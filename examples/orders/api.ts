@@ -39,7 +39,7 @@ export function createApi<Tx>(shared: Coordinator<Tx>, { actors, orders }: Shop)
   api.get('/cart', async (c) => c.json({ items: await actors.cart(customerOf(c)).items() }));
 
   api.post('/cart', async (c) => {
-    const item: unknown = (await c.req.json())?.item;
+    const item = (await c.req.json<{ item?: unknown } | null>())?.item;
     if (!isProduct(item)) return c.json({ error: `item must be one of ${PRODUCTS}` }, 400);
     const isAdded = await actors.cart(customerOf(c)).add(item);
     return isAdded ? c.body(null, 204) : c.json({ error: 'the cart is full' }, 409);
@@ -55,7 +55,7 @@ export function createApi<Tx>(shared: Coordinator<Tx>, { actors, orders }: Shop)
       const digest = createHash('sha256').update(`${customer} ${c.req.header('Idempotency-Key')}`);
       const id = digest.digest('hex').slice(0, 20);
       if ((await orders.get(id)) === undefined) {
-        const listed: unknown = (await c.req.json())?.items;
+        const listed = (await c.req.json<{ items?: unknown } | null>())?.items;
         const items = listed ?? (await actors.cart(customer).items());
         if (!isOrderable(items)) return c.json({ error: `an order needs 1 to ${ITEMS_MAX} of ${PRODUCTS}` }, 400);
         const cents = items.reduce((sum, item) => sum + CENTS.get(item)!, 0);
@@ -75,7 +75,7 @@ export function createApi<Tx>(shared: Coordinator<Tx>, { actors, orders }: Shop)
 
   // The payment provider's webhook. A real one must verify the provider's signature.
   api.post('/payments/:id{[0-9a-f]{20}}', async (c) => {
-    const reference: unknown = (await c.req.json())?.reference;
+    const reference = (await c.req.json<{ reference?: unknown } | null>())?.reference;
     if (typeof reference !== 'string' || !/^[\w-]{1,64}$/.test(reference))
       return c.json({ error: 'reference must be 1 to 64 letters, digits or hyphens' }, 400);
     try {

@@ -1,5 +1,6 @@
 import keyvTestSuite, { keyvIteratorTests } from '@keyv/test-suite';
 import Keyv from 'keyv';
+import Keyv6 from 'keyv-6';
 import { startNode } from 'quorate';
 import { KeyvStore } from 'quorate/adapters/keyv';
 import * as vitest from 'vitest';
@@ -16,6 +17,22 @@ describe("Keyv's own suite", async () => {
   const store = () => new KeyvStore(node.store('cache', { type: 'expiring' }));
   keyvTestSuite(vitest as never, Keyv as never, store as never);
   keyvIteratorTests(vitest as never, Keyv as never, store as never);
+});
+
+// Keyv's own suite exists only for version 5.
+test('Keyv 6 stores, expires, lists and clears the values of a namespace', async () => {
+  const [port] = await freePorts(1);
+  await using node = await startNode({ core: false, port, seeds: [] });
+  const open = (namespace: string) =>
+    new Keyv6({ namespace, store: new KeyvStore(node.store('cache', { type: 'expiring' })) });
+  const [drinks, cakes] = [open('drinks'), open('cakes')];
+  await drinks.set('tea', { cents: 250 });
+  await drinks.set('offer', 1, 50);
+  await cakes.set('tea', 'loaf');
+  await expect.poll(() => drinks.has('offer'), PATIENTLY).toBe(false);
+  expect(await Array.fromAsync(drinks.iterator())).toEqual([['tea', { cents: 250 }]]);
+  await drinks.clear();
+  expect([await drinks.get('tea'), await cakes.get('tea')]).toEqual([undefined, 'loaf']);
 });
 
 test('namespaces stay separate when Keyv leaves prefixing to the store', async () => {

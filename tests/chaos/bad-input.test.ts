@@ -43,7 +43,7 @@ function exchange(port: number, bytes: Uint8Array | string): Promise<Buffer> {
     const chunks: Buffer[] = [];
     const socket = connectSocket({ host: '127.0.0.1', port }, () => socket.write(bytes));
     socket.setTimeout(10_000, () => reject(new Error('not closed within ten seconds')));
-    socket.on('data', (chunk) => chunks.push(chunk));
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     socket.on('error', () => resolve(Buffer.concat(chunks)));
     socket.on('close', () => {
       socket.destroy();

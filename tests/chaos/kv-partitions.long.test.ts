@@ -50,7 +50,7 @@ test.skipIf(Network.unavailableReason !== undefined)(
     const answers = createInterface({ input: app.stdout! })[Symbol.asyncIterator]();
     const tell = async (line: string): Promise<unknown> => {
       app.stdin!.write(`${line}\n`);
-      return JSON.parse((await answers.next()).value);
+      return JSON.parse((await answers.next()).value!);
     };
     expect((await answers.next()).value).toBe('"started"');
 

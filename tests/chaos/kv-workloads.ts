@@ -37,7 +37,7 @@ export class KvWorkloads implements AsyncDisposable {
 
   /** Waits until more transactions have committed. */
   async progress(transactions = 30): Promise<void> {
-    for (const wanted = this.committed + transactions; this.committed < wanted && !this.#isEnding; ) await pause(20);
+    for (const wanted = this.committed + transactions; this.committed < wanted && !this.#isEnding;) await pause(20);
   }
 
   /** Ends the load, reads everything once more, and returns the anomalies. */

@@ -89,7 +89,7 @@ function load({ client, redises }: Connections) {
     written,
     async progress(): Promise<void> {
       for (const numbers of Object.values(written))
-        for (const wanted = numbers.length + 10; numbers.length < wanted; ) await pause(20);
+        for (const wanted = numbers.length + 10; numbers.length < wanted;) await pause(20);
     },
     async [Symbol.asyncDispose](): Promise<void> {
       isEnding = true;

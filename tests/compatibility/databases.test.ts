@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, describe, onTestFinished, test } from 'vitest';
-import { findSqliteNode } from '../../tools/test/sqlite-node.ts';
 import { MysqlServer, mysqlPrograms } from '../peers/engines/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../peers/engines/redis-server.fixture.ts';
@@ -14,7 +13,6 @@ const RELEASES = [
 const postgres = postgresPrograms();
 const redis = redisPrograms().at(-1);
 const mariadb = mysqlPrograms().find(({ name }) => name === 'MariaDB');
-const sqliteNode = findSqliteNode();
 
 describe.skipIf(postgres === undefined)('PostgreSQL', () => {
   let server: PostgresServer;
@@ -54,9 +52,9 @@ describe.skipIf(mariadb === undefined)('MariaDB', () => {
   });
 });
 
-describe.skipIf(sqliteNode === undefined)('SQLite', () => {
+describe('SQLite', () => {
   test('a file of 07bd7404 opens whole', () => {
     const directory = unpack('07bd7404/sqlite');
-    return expectToOpen({ program: '07bd7404/main', part: 'sqlite', directory, node: [sqliteNode!] });
+    return expectToOpen({ program: '07bd7404/main', part: 'sqlite', directory });
   });
 });

@@ -290,7 +290,7 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
       const runsByTurn = new Map<number, number>();
       let [turn, runs] = [0, 0];
       const started = await trial.start(trial.instance(), () => {
-        for (const until = performance.now() + 20; performance.now() < until; );
+        for (const until = performance.now() + 20; performance.now() < until;);
         runsByTurn.set(turn, (runsByTurn.get(turn) ?? 0) + 1);
         runs += 1;
       });

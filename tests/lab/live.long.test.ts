@@ -206,8 +206,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     await page.getByRole('link', { name: 'Members', exact: true }).click();
     await page.goBack();
     expect(await page.getByLabel('Value').inputValue()).toBe('second');
-    let release = (): void => {};
-    const held = new Promise<void>((resolve) => (release = resolve));
+    const { promise: held, resolve: release } = Promise.withResolvers<void>();
     await page.route('**/kv/txn', (route) => held.then(() => route.continue()));
     await click('Save');
     await page.getByRole('button', { name: 'Saving…', disabled: true }).waitFor();

@@ -175,7 +175,7 @@ test.skipIf(programs === undefined)(
     onTestFinished(() => server.stop());
     const project = projects('nest-12');
     const nest = ['common', 'core', 'testing', 'typeorm'].map((name) => `@nestjs/${name}@12`);
-    const others = ['typeorm@1', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@20'];
+    const others = ['typeorm@1', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@26'];
     await project.npmInstall('--ignore-scripts', await tarball(project), ...nest, ...others);
 
     const manual = readFileSync(join(REPOSITORY, 'docs/integrations/nestjs.md'), 'utf8');

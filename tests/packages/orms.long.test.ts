@@ -26,7 +26,7 @@ model Item {
 const INSTALL_MS = 600_000;
 
 beforeAll(async () => {
-  await app.npmInstall('--ignore-scripts', await tarball(app), ...LIBRARIES, ...DRIVERS, ...PRISMA, '@types/node@20');
+  await app.npmInstall('--ignore-scripts', await tarball(app), ...LIBRARIES, ...DRIVERS, ...PRISMA, '@types/node@26');
 }, INSTALL_MS);
 
 /** Type-checks and runs the program, and compares what it reports for each of the libraries. */

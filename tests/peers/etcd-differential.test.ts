@@ -1,5 +1,5 @@
 import { type EtcdGateway, startEtcdGateway } from '@quorate/gateways/etcd';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   ALARM,
@@ -102,7 +102,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
   test(`${OPERATIONS} random requests get the same responses (SEED=${SEED})`, { timeout: 120_000 }, async () => {
     let moment: Moment = { now: 1, compacted: 0 };
     const history: string[] = [];
-    for (const one of fc.sample(operation, { seed: SEED, numRuns: OPERATIONS })) {
+    for (const one of await fc.sample(operation, { seed: SEED, numRuns: OPERATIONS })) {
       const request = one.request(moment);
       const [expected, actual] = await Promise.all(pair.clients.map((client) => outcome(client, one, request)));
       history.push(`${one.method.path} ${JSON.stringify(normal(request))}`);
@@ -189,7 +189,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
   test(`${WATCH_SCRIPTS} random watch scripts receive the same events (SEED=${SEED})`, {
     timeout: 120_000,
   }, async () => {
-    const scripts: WatchScript[] = fc.sample(watchScript, { seed: SEED, numRuns: WATCH_SCRIPTS });
+    const scripts: WatchScript[] = await fc.sample(watchScript, { seed: SEED, numRuns: WATCH_SCRIPTS });
     const runners = pair.clients.map((client) => new WatchRunner(client));
     for (const script of scripts) {
       const [expected, actual] = await Promise.all(runners.map((runner) => runner.run(script)));

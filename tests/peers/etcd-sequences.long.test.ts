@@ -3,7 +3,7 @@
  * response, watch event and hash must match, except as listed in `known-differences.fixture.ts`. To run more sequences,
  * set `SEED=1000 SEQUENCES=10000`.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { KNOWN } from './differential/known-differences.fixture.ts';
 import { Pair } from './differential/pair.fixture.ts';
@@ -34,7 +34,7 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     const work = async (player: Player): Promise<void> => {
       while (next < SEED + SEQUENCES) {
         const seed = next++;
-        const [one] = fc.sample(sequence, { seed, numRuns: 1 });
+        const [one] = await fc.sample(sequence, { seed, numRuns: 1 });
         const found = await player.play(one!);
         if (found !== undefined) expect.fail(`SEED=${seed} SEQUENCES=1\n${await shortest(player, one!, found)}`);
       }

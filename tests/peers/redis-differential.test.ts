@@ -88,7 +88,7 @@ class Line {
 /** Returns the complete replies in the received text. */
 function answersIn(replyText: string): string[] {
   const answers: string[] = [];
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const end = endOf(replyText, at);
     if (end === undefined) return answers;
     answers.push(replyText.slice(at, end));

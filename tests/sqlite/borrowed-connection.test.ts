@@ -3,12 +3,12 @@ import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sqlite } from '@quorate/engines/sqlite';
 import { describe, expect, test, vi } from 'vitest';
-import { column, connect, LACKS_SQLITE, newPath, openApplication } from './database.fixture.ts';
+import { column, connect, newPath, openApplication } from './database.fixture.ts';
 
 const HOUR_MS = 3_600_000;
 const WAIT = { timeout: 30_000, interval: 5 };
 
-describe.skipIf(LACKS_SQLITE)("SQLite on the application's connection", () => {
+describe("SQLite on the application's connection", () => {
   test('a worker fails no deferred transaction that reads, awaits and writes', async () => {
     const { db, shared } = await openApplication();
     db.exec('create table users (name)');

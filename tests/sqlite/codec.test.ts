@@ -3,9 +3,9 @@ import { sqlite } from '@quorate/engines/sqlite';
 import { test } from 'vitest';
 import { expectNoPlainText } from '../contract/plain-text.fixture.ts';
 import { type Connection, realEnv } from '../contract/trial.fixture.ts';
-import { LACKS_SQLITE, newPath } from './database.fixture.ts';
+import { newPath } from './database.fixture.ts';
 
-test.skipIf(LACKS_SQLITE)('with a codec, the files of SQLite contain no value and no error in plain text', async () => {
+test('with a codec, the files of SQLite contain no value and no error in plain text', async () => {
   const path = newPath();
   await using prepared = sqlite(path);
   await prepared.prepare();

@@ -4,13 +4,13 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { openBackend } from '@quorate/engines';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { LACKS_SQLITE, newPath } from './database.fixture.ts';
+import { newPath } from './database.fixture.ts';
 
 const BIN = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 const start = (...args: string[]) => promisify(execFile)(process.execPath, [BIN, ...args]);
 const quorate = async (...args: string[]): Promise<string> => (await start(...args)).stdout;
 
-describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
+describe('SQLite by URL', () => {
   test('openBackend() creates the file, and the command line and the dashboard read it', async () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url);

@@ -6,13 +6,13 @@ import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testCases } from '../peers/engines/cases.fixture.ts';
-import { connect, LACKS_SQLITE, newPath } from './database.fixture.ts';
+import { connect, newPath } from './database.fixture.ts';
 import { RemoteProcess } from './remote-backend.fixture.ts';
 
 const TTL_MS = 900;
 const env = createNodeEnv({ restsWhenIdle: true });
 
-describe.skipIf(LACKS_SQLITE)('SQLite', () => {
+describe('SQLite', () => {
   let remotes: RemoteProcess[];
   beforeAll(async () => {
     remotes = [new RemoteProcess(), new RemoteProcess()];

@@ -2,9 +2,9 @@ import { sqlite } from '@quorate/engines/sqlite';
 import { describe } from 'vitest';
 import { describeContract } from '../contract/contract.fixture.ts';
 import { realEnv } from '../contract/trial.fixture.ts';
-import { LACKS_SQLITE, newPath } from './database.fixture.ts';
+import { newPath } from './database.fixture.ts';
 
-describe.skipIf(LACKS_SQLITE)('SQLite', () =>
+describe('SQLite', () =>
   describeContract({
     name: 'SQLite',
     offers: ['event-loop'],
@@ -20,5 +20,4 @@ describe.skipIf(LACKS_SQLITE)('SQLite', () =>
         },
       });
     },
-  }),
-);
+  }));

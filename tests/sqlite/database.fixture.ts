@@ -1,7 +1,4 @@
-/**
- * Temporary databases and processes. The tests use `node:sqlite`. On a Node.js without a safe version of it, they use
- * better-sqlite3 if `NODE_PATH` leads to it, and are otherwise skipped.
- */
+/** Temporary databases and processes. The driver is `node:sqlite`, or the package in `QUORATE_SQLITE_DRIVER`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
@@ -13,20 +10,9 @@ import type { Coordinator, Warning } from '@quorate/engines';
 import { type SqliteDatabase, type SqliteOptions, sqlite } from '@quorate/engines/sqlite';
 import { afterAll, onTestFinished } from 'vitest';
 
-const require = createRequire(import.meta.url);
-const USES_BUILT_IN = (process.versions['sqlite'] ?? '').localeCompare('3.51.3', 'en', { numeric: true }) >= 0;
-
-function loadDriver(): (new (path: string) => SqliteDatabase) | undefined {
-  try {
-    return USES_BUILT_IN ? require('node:sqlite').DatabaseSync : require('better-sqlite3');
-  } catch {
-    console.log('skipped: SQLite needs Node.js 22.22.3, 24.15 or later on the path, or in QUORATE_SQLITE_NODE');
-    return undefined;
-  }
-}
-
-export const Driver = loadDriver()!;
-export const LACKS_SQLITE: boolean = Driver === undefined;
+const DRIVER = process.env['QUORATE_SQLITE_DRIVER'] ?? 'node:sqlite';
+const loaded = createRequire(import.meta.url)(DRIVER);
+export const Driver: new (path: string) => SqliteDatabase = loaded.DatabaseSync ?? loaded;
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'quorate-sqlite-')));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -84,7 +70,8 @@ export async function openApplication(path: string = newPath(), options: SqliteO
 const PRELUDE = `
   import { createRequire } from 'node:module';
   import { sqlite } from '@quorate/engines/sqlite';
-  const Driver = createRequire(process.cwd() + '/')(${USES_BUILT_IN ? "'node:sqlite').DatabaseSync" : "'better-sqlite3')"};
+  const loaded = createRequire(process.cwd() + '/')('${DRIVER}');
+  const Driver = loaded.DatabaseSync ?? loaded;
   const path = process.argv[1];
   const connect = () => { const db = new Driver(path); db.exec('pragma busy_timeout = 30000'); return db; };
   process.on('disconnect', () => process.exit());`;

@@ -12,7 +12,6 @@ import {
   column,
   connect,
   inTransaction,
-  LACKS_SQLITE,
   newPath,
   nextMessage,
   openApplication,
@@ -42,7 +41,7 @@ function movableClock(): { readonly env: EngineEnv; move(byMs: number): void } {
   };
 }
 
-describe.skipIf(LACKS_SQLITE)('SQLite and other writers', () => {
+describe('SQLite and other writers', () => {
   test('a paused process with the write lock fails writes with that cause, but blocks neither reads nor the thread', async () => {
     const { path, shared, warnings } = await openApplication(newPath(), { busyTimeoutMs: 200 });
     const paused = processForTest(
@@ -172,7 +171,7 @@ describe.skipIf(LACKS_SQLITE)('SQLite and other writers', () => {
   });
 });
 
-describe.skipIf(LACKS_SQLITE)('SQLite and the clock', () => {
+describe('SQLite and the clock', () => {
   test('after a jump forward, the former holder is fenced and the next token is higher', async () => {
     const { env, move } = movableClock();
     const { shared } = await openApplication(newPath(), { env });
@@ -223,7 +222,7 @@ describe.skipIf(LACKS_SQLITE)('SQLite and the clock', () => {
   });
 });
 
-describe.skipIf(LACKS_SQLITE)('SQLite and its file', () => {
+describe('SQLite and its file', () => {
   test('when the database fills up during a group commit, exactly the acknowledged jobs are stored', async () => {
     await using shared = sqlite(newPath(), { onWarning() {} });
     await shared.prepare();

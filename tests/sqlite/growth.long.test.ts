@@ -3,9 +3,9 @@ import { sqlite } from '@quorate/engines/sqlite';
 import { expect, onTestFinished, test } from 'vitest';
 import { realEnv } from '../contract/trial.fixture.ts';
 import { excessiveGrowth } from '../growth/growth.fixture.ts';
-import { Driver, LACKS_SQLITE, newPath } from './database.fixture.ts';
+import { Driver, newPath } from './database.fixture.ts';
 
-test.skipIf(LACKS_SQLITE)('no operation costs more than its work on SQLite', async () => {
+test('no operation costs more than its work on SQLite', async () => {
   /** The statements that have run, and the rows that they have returned. */
   let work = 0;
   const db = new Driver(':memory:');

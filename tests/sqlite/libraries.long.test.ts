@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Coordinator } from '@quorate/engines';
 import { type SqliteDatabase, sqlite } from '@quorate/engines/sqlite';
 import { describe, expect, test, vi } from 'vitest';
-import { column, LACKS_SQLITE, newPath } from './database.fixture.ts';
+import { column, newPath } from './database.fixture.ts';
 
 const LIBRARIES = process.env['QUORATE_SQLITE_LIBRARIES'];
 const load = createRequire(join(LIBRARIES ?? process.cwd(), 'package.json'));
@@ -63,7 +63,7 @@ async function runJob(shared: Coordinator<SqliteDatabase>, data: string): Promis
   return result;
 }
 
-describe.skipIf(LACKS_SQLITE || LIBRARIES === undefined)('SQLite with real libraries', () => {
+describe.skipIf(LIBRARIES === undefined)('SQLite with real libraries', () => {
   test.each(Object.keys(BUILDERS))('the transactions of %s succeed beside a worker, and carry jobs', async (name) => {
     const { db, transaction, close } = await BUILDERS[name]!(newPath());
     db.exec('create table users (id)');

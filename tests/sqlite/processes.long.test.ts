@@ -1,8 +1,7 @@
 import { describe, test } from 'vitest';
-import { LACKS_SQLITE } from './database.fixture.ts';
 import { killRepeatedly, openTogether } from './processes.fixture.ts';
 
-describe.skipIf(LACKS_SQLITE)('SQLite with several processes', () => {
+describe('SQLite with several processes', () => {
   test('sixteen open a new file together', () => openTogether(16, 20));
   test('four lose nothing acknowledged under repeated kill -9', () => killRepeatedly(40));
 });

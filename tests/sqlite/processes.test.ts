@@ -1,8 +1,7 @@
 import { describe, test } from 'vitest';
-import { LACKS_SQLITE } from './database.fixture.ts';
 import { killRepeatedly, openTogether } from './processes.fixture.ts';
 
-describe.skipIf(LACKS_SQLITE)('SQLite with several processes', () => {
+describe('SQLite with several processes', () => {
   test('three open a new file together', () => openTogether(3, 3));
   test('four lose nothing acknowledged when two of them are killed', () => killRepeatedly(2));
 });

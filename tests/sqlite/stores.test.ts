@@ -7,9 +7,9 @@ import {
   expectWakeUps,
   testQueueStore,
 } from '../peers/engines/queue-store.fixture.ts';
-import { column, connect, LACKS_SQLITE, newPath, openApplication } from './database.fixture.ts';
+import { column, connect, newPath, openApplication } from './database.fixture.ts';
 
-describe.skipIf(LACKS_SQLITE)('the SQLite queue store', () => {
+describe('the SQLite queue store', () => {
   const path = newPath();
   const open = async () => (await openApplication(path)).shared;
 
@@ -36,7 +36,7 @@ describe.skipIf(LACKS_SQLITE)('the SQLite queue store', () => {
   });
 });
 
-test.skipIf(LACKS_SQLITE)('a SQLite file of schema version 1 opens whole', async () => {
+test('a SQLite file of schema version 1 opens whole', async () => {
   const path = newPath();
   const db = connect(path);
   db.exec(readFileSync(new URL('testdata/v1.sql', import.meta.url), 'utf8'));
@@ -57,7 +57,7 @@ test.skipIf(LACKS_SQLITE)('a SQLite file of schema version 1 opens whole', async
   await expectSampleRuns(async () => shared);
 });
 
-test.skipIf(LACKS_SQLITE)('the migration to version 2 indexes the delayed jobs of unordered keys', async () => {
+test('the migration to version 2 indexes the delayed jobs of unordered keys', async () => {
   const path = newPath();
   const options = { key: 'é/k', keyConcurrentMax: 2, delayMs: 3_600_000 };
   await (await openApplication(path)).shared.queue('mail').add('later', options);

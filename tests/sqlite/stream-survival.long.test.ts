@@ -1,8 +1,8 @@
 import { describe, test } from 'vitest';
 import { surviveFaults, TOTALS } from '../peers/engines/stream-survival.fixture.ts';
-import { LACKS_SQLITE, openApplication } from './database.fixture.ts';
+import { openApplication } from './database.fixture.ts';
 
-describe.skipIf(LACKS_SQLITE)('a stream on SQLite', () => {
+describe('a stream on SQLite', () => {
   test('has an exact projection while its consumers are killed and stopped', async () => {
     const { db, path, shared } = await openApplication();
     for (const statement of TOTALS) db.exec(statement);

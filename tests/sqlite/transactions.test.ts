@@ -3,7 +3,7 @@ import { idempotency, type QueueSchema } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import { sqlite } from '@quorate/engines/sqlite';
 import { describe, expect, test, vi } from 'vitest';
-import { column, connect, inTransaction, LACKS_SQLITE, newPath, openApplication } from './database.fixture.ts';
+import { column, connect, inTransaction, newPath, openApplication } from './database.fixture.ts';
 
 const invalid = expect.objectContaining({ code: 'invalid-argument' });
 const WAIT = { timeout: 30_000, interval: 5 };
@@ -24,7 +24,7 @@ async function openShop() {
   };
 }
 
-describe.skipIf(LACKS_SQLITE)('SQLite transactions', () => {
+describe('SQLite transactions', () => {
   test('a job, a message and a result commit or roll back with the application', async () => {
     const { db, shared, emails, order, orders } = await openShop();
     const events = shared.outbox<string>('events');

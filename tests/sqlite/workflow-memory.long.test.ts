@@ -1,6 +1,6 @@
 /** Runs that are within their limits, but together larger than the heap of the process that reads them. */
 import { describe, expect, test } from 'vitest';
-import { LACKS_SQLITE, nextMessage, openApplication, processForTest } from './database.fixture.ts';
+import { nextMessage, openApplication, processForTest } from './database.fixture.ts';
 
 const SMALL_HEAP = ['env', 'NODE_OPTIONS=--max-old-space-size=256'];
 
@@ -14,7 +14,7 @@ async function withSmallHeap(program: string): Promise<unknown> {
   return nextMessage(processForTest(whole, path, SMALL_HEAP));
 }
 
-describe.skipIf(LACKS_SQLITE)('with a heap of 256 MiB', () => {
+describe('with a heap of 256 MiB', () => {
   test('list() pages through 600 failed runs with inputs of 512 KiB', async () => {
     const listed = await withSmallHeap(`
       const imports = shared.workflow('imports', () => Promise.reject(new Error('no')));

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { RUNS, runWithFaults } from '../peers/engines/workflow-survival.fixture.ts';
-import { column, LACKS_SQLITE, openApplication, startProcess } from './database.fixture.ts';
+import { column, openApplication, startProcess } from './database.fixture.ts';
 
-describe.skipIf(LACKS_SQLITE)('workflows on SQLite', () => {
+describe('workflows on SQLite', () => {
   test('2,000 runs survive killed workers and a rolling deployment, and book once each', async () => {
     const { shared, db, path } = await openApplication();
     db.exec('create table bookings (n integer)');

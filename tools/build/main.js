@@ -103,7 +103,8 @@ async function bundle(bundles) {
     const build = await rolldown({
       ...input,
       cwd: ROOT,
-      checks: { pluginTimings: false },
+      // These two are advice on speed and size.
+      checks: { pluginTimings: false, ineffectiveChunkOptimization: false },
       // A warning, such as an unresolved import, means that the package would be broken.
       onLog: (level, log, handle) => handle(level === 'warn' ? 'error' : level, log),
     });

@@ -9,7 +9,6 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { KafkaCluster, kcat, newerLibrary } from '../../tests/peers/engines/kafka-cluster.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../../tests/peers/engines/postgres-server.fixture.ts';
 import { openRepo } from '../check/repo.js';
-import { findSqliteNode } from '../test/sqlite-node.ts';
 import { examplesIn, examplesOf, moduleOf } from './readme-examples.js';
 
 const text = `# A
@@ -102,12 +101,13 @@ describe('the manual', () => {
   for (const example of examples.filter((each) => !needsPostgres(each) && !needsSqlite(each)))
     test(`${example.path}:${example.line} runs`, () => run(example));
 
-  const sqliteNode = findSqliteNode();
-  describe.skipIf(sqliteNode === undefined)('with SQLite', () => {
+  describe('with SQLite', () => {
     for (const example of examples.filter(needsSqlite))
       test(`${example.path}:${example.line} runs`, async () => {
         const file = write(`example-${examples.indexOf(example)}.${example.language}`, moduleOf(example));
-        await promisify(execFile)(sqliteNode!, [fileURLToPath(file)], { cwd: mkdtempSync(join(dataDir, 'sqlite-')) });
+        await promisify(execFile)(process.execPath, [fileURLToPath(file)], {
+          cwd: mkdtempSync(join(dataDir, 'sqlite-')),
+        });
       });
   });
 
@@ -155,11 +155,6 @@ describe('the manual', () => {
     await expect(import(/* @vite-ignore */ write('failing.ts', moduleOf(example!)))).rejects.toThrow('a is 1');
   });
   test('has no type errors in its examples', () => {
-    // The types of Node.js 20 lack this module.
-    write(
-      'typed-sqlite.d.ts',
-      "declare module 'node:sqlite' { export const DatabaseSync: new (path: string, options?: object) => import('quorate/engines/sqlite').SqliteDatabase }",
-    );
     for (const [index, example] of examples.entries()) write(`typed-${index}.${example.language}`, moduleOf(example));
     expect(
       typeErrors(

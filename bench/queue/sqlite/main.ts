@@ -165,7 +165,7 @@ const rate = (level: Level, label: string, target: number): Measure => ({
 export async function benchSqlite(options: SqliteBenchOptions): Promise<Figure[] | undefined> {
   if (PEERS_FOLDER === undefined) {
     options.print(
-      'Skipping SQLite: run npm install --prefix FOLDER better-sqlite3@12 plainjob liteque, and set QUORATE_SQLITE_PEERS=FOLDER',
+      'Skipping SQLite: run npm install --prefix FOLDER better-sqlite3@13 plainjob liteque, and set QUORATE_SQLITE_PEERS=FOLDER',
     );
     return undefined;
   }

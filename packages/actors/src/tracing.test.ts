@@ -1,6 +1,6 @@
 import { context, propagation, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { measureOperations } from '@quorate/engines/metrics';
 import { traceOperations } from '@quorate/engines/opentelemetry';
 import { Registry } from 'prom-client';
@@ -11,7 +11,7 @@ import { Fleet } from './simulation/fleet.fixture.ts';
 
 test('a trace follows a call to another process and the message that it sends, and both are measured', async () => {
   const exporter = new InMemorySpanExporter();
-  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }).getTracer('test');
   const registry = new Registry();
   const observers = [traceOperations({ tracer }), measureOperations(registry)];
   context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());

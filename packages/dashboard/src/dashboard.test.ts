@@ -118,7 +118,7 @@ describe('large queues', () => {
   test('pages cover every job once, and a search finds a job by its payload or id', async () => {
     const ids = await shared.queue('emails').addMany(Array.from({ length: 60 }, (_, i) => ({ data: `User ${i}.` })));
     const listed: string[] = [];
-    for (let page: Params | undefined = {}; page !== undefined; ) {
+    for (let page: Params | undefined = {}; page !== undefined;) {
       const { rows, next }: Table = await tableOf('queues', { queue: 'emails', ...page });
       listed.push(...rows.map(({ id }) => id));
       page = next === undefined ? undefined : { page: next };

@@ -53,15 +53,7 @@ export interface File {
 }
 
 export type DiskErrorCode =
-  | 'not-found'
-  | 'exists'
-  | 'no-space'
-  | 'permission-denied'
-  | 'locked'
-  | 'io'
-  | 'not-empty'
-  | 'closed'
-  | 'other';
+  'not-found' | 'exists' | 'no-space' | 'permission-denied' | 'locked' | 'io' | 'not-empty' | 'closed' | 'other';
 
 /**
  * Refines a {@link DiskErrorCode}. `lock-may-be-stale` accompanies `locked`: the holder may be dead, but the lock

@@ -138,8 +138,7 @@ const serviceRegistry: KernelSubject<ServiceRegistryInput, ServiceRegistryEffect
 };
 
 type OutlierInput =
-  | { readonly kind: 'tick' }
-  | { readonly kind: 'record'; readonly slot: number; readonly isWell: boolean };
+  { readonly kind: 'tick' } | { readonly kind: 'record'; readonly slot: number; readonly isWell: boolean };
 
 /** At most two of four endpoints may be ejected at a time, and all must eventually return. */
 const outlierDetector: KernelSubject<OutlierInput, OutlierEffect> = {

@@ -1,6 +1,6 @@
 /** Generates random etcd requests over a few keys, so that conflicts are frequent. */
 import { leaseIdOf } from '@quorate/cluster/core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   COMPACT,
   DELETE_RANGE,

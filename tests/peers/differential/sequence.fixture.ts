@@ -1,6 +1,6 @@
 /** Generates random sequences of all kinds of etcd requests. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HASH_KV } from '../../../bench/etcd-client/index.ts';
 import { at, type Operation, operation, type Revision, revision } from './operations.fixture.ts';
 import { serviceOperation } from './service-operations.fixture.ts';

@@ -2,7 +2,7 @@
  * Generates random Lock, Election, Cluster and Maintenance requests whose responses are comparable between clusters.
  */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ALARM,
   CAMPAIGN,

@@ -1,6 +1,6 @@
 /** Generates random requests to etcd's Auth service, over a few users, roles and ranges. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   AUTH_DISABLE,
   AUTH_ENABLE,

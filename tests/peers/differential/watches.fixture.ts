@@ -1,6 +1,6 @@
 /** Generates and runs random watch scripts over a few keys, and collects the events that each watcher receives. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   COMPACT,
   DELETE_RANGE,

@@ -56,7 +56,7 @@ async function expectBalancing(cluster: DiscoveryNode, port: number): Promise<vo
   await cluster.api.send('PUT agent/check/fail/service:a');
   await eventually(async () => expect(await reached()).toEqual(['b', 'c']));
   await cluster.node.stop();
-  for (const until = performance.now() + 5000; performance.now() < until; ) {
+  for (const until = performance.now() + 5000; performance.now() < until;) {
     expect(await reached()).toEqual(['b', 'c']);
     await new Promise((resolve) => setTimeout(resolve, 250));
   }

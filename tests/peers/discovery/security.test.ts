@@ -1,6 +1,6 @@
 /** Every probe here goes to a server that the test has started on loopback. */
 import { readFileSync } from 'node:fs';
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createHttpsServer, get } from 'node:https';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -10,7 +10,7 @@ import { eventually, HOST, httpServer, listening, scratchDirectory, startDiscove
 
 /** Answers `grpc.health.v1.Health/Check` with SERVING for the empty service name, and NOT_SERVING for any other. */
 function grpcServer(): Promise<number> {
-  const server = createHttp2Server().on('stream', (stream) => {
+  const server = createHttp2Server().on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
     stream.once('data', (request: Buffer) => {
       stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });

@@ -30,7 +30,7 @@ const FEATURES: Readonly<Record<Capability, string>> = {
   'sync-transactions': 'Synchronous SQL transactions',
 };
 
-/** Answers the two questions that `sqlite()` asks, because Node.js 20 has no driver. */
+/** Answers the two questions that `sqlite()` asks, so that no file is needed. */
 class SqliteStandIn {
   readonly isTransaction = false;
   exec(): void {}

@@ -15,10 +15,7 @@ function served(handler: Handler): (signal?: AbortSignal) => Promise<Response> {
 }
 
 test('events are sent as they are produced, and stored after the last one', async () => {
-  let goOn!: () => void;
-  const read = new Promise<void>((resolve) => {
-    goOn = resolve;
-  });
+  const { promise: read, resolve: goOn } = Promise.withResolvers<void>();
   const post = served((c) =>
     streamSSE(c, async (events) => {
       await events.writeSSE({ data: 'first' });

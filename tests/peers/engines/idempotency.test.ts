@@ -117,14 +117,8 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
   });
 
   test('responds 409 while the first request is in progress, and 422 to a different body', async () => {
-    let finish = (): void => {};
-    const finished = new Promise<void>((resolve) => {
-      finish = resolve;
-    });
-    let begin = (): void => {};
-    const begun = new Promise<void>((resolve) => {
-      begin = resolve;
-    });
+    const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
+    const { promise: begun, resolve: begin } = Promise.withResolvers<void>();
     const ask = await served({}, async () => {
       begin();
       await finished;
@@ -388,10 +382,7 @@ describe('Fastify', () => {
     ['in the middle of a Response', false],
   ])('does not store a partial response as complete if the client disconnected %s', async (_when, isEarly) => {
     const client = new AbortController();
-    let cancel = (): void => {};
-    const cancelled = new Promise<void>((resolve) => {
-      cancel = resolve;
-    });
+    const { promise: cancelled, resolve: cancel } = Promise.withResolvers<void>();
     const app = await served((routes) =>
       routes.post('/', async (_request, reply) => {
         if (isEarly) await Promise.all([once(reply.raw, 'close'), client.abort()]);

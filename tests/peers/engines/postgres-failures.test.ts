@@ -251,7 +251,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
   test('a process that is paused while it holds a lock writes nothing after the next holder has written', async () => {
     const options = { postgres: { host: server.host, port: server.port }, ttlMs: 1000, rounds: 4, lanes: 2 };
     // A holder paused inside its guarded transaction is not replaced, so repeat until one is.
-    for (let takenOver = 0; takenOver === 0; ) {
+    for (let takenOver = 0; takenOver === 0;) {
       const seen = await pauseHolders('quorate', options);
       expect(seen.stale).toBe(0);
       takenOver = seen.takenOver;
@@ -373,10 +373,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
 
     const delivered: number[] = [];
     const ran: number[] = [];
-    let back: () => void = () => {};
-    const isBack = new Promise<void>((resolve) => {
-      back = resolve;
-    });
+    const { promise: isBack, resolve: back } = Promise.withResolvers<void>();
     const stop = new AbortController();
     const relayed = outbox.relay(
       async ({ body }) => {

@@ -240,7 +240,7 @@ export function testQueueBatches(connect: (options?: pg.PoolConfig) => pg.Pool):
       const drain = async (limit: number, options?: pg.PoolConfig): Promise<string[]> => {
         const { store } = open(options);
         const all: string[] = [];
-        for (let settlements: Parameters<Store['exchange']>[1] = [], isOver = false; !isOver; ) {
+        for (let settlements: Parameters<Store['exchange']>[1] = [], isOver = false; !isOver;) {
           const claim = request({ limit });
           const { jobs, rejected, dueInMs } = await store.exchange(name, settlements, claim);
           expect(rejected).toEqual([]);

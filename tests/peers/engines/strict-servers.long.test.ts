@@ -54,7 +54,7 @@ function testLargeValues<Tx>(open: () => Promise<Coordinator<Tx>>): void {
     for (const [index, id] of ids.entries())
       expect((await queue.result(id)) === payloads[index], `result ${index}`).toBe(true);
     const listed: string[][] = [];
-    for (let cursor: string | undefined; listed.length === 0 || cursor !== undefined; ) {
+    for (let cursor: string | undefined; listed.length === 0 || cursor !== undefined;) {
       const { jobs, next } = await queue.list('completed', { cursor });
       listed.push(jobs.filter(({ progress }) => progress === textOf(16_384)).map(({ id }) => id));
       cursor = next;

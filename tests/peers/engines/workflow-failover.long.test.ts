@@ -47,10 +47,7 @@ async function replicationLink(primary: Address) {
 }
 
 function gate(): { readonly promise: Promise<void>; resolve(): void } {
-  let resolve!: () => void;
-  const promise = new Promise<void>((open) => {
-    resolve = open;
-  });
+  const { promise, resolve } = Promise.withResolvers<void>();
   return { promise, resolve };
 }
 

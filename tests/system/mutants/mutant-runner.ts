@@ -102,9 +102,7 @@ function run(program: string, input: string): Promise<string> {
     // These processes are too short-lived for inlining to pay off. Disabling it saves a fifth of the time.
     const typed = ['--no-turbo-inlining', '--input-type=module', '--eval', program];
     const options = { cwd: join(ROOT, 'tests'), maxBuffer: OUTPUT_BYTES_MAX, timeout: TRIAL_MS_MAX };
-    // Node.js 24 runs the same simulation in two thirds of the time.
-    const node = process.env['QUORATE_NODE24'] ?? process.execPath;
-    const child = execFile(node, typed, options, (error, stdout, stderr) => {
+    const child = execFile(process.execPath, typed, options, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else reject(new Error(`the simulation failed: ${stderr || error.message}`));
     });

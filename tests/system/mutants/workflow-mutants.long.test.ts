@@ -70,7 +70,7 @@ beforeAll(async () => {
     write: false,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     plugins: [fromBuild],
   });
   fixtures = `data:text/javascript,${encodeURIComponent(outputFiles[0]!.text)}`;

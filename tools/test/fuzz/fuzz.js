@@ -47,6 +47,6 @@ export function fuzz(name, { seed = 1, ms = 1000, from = 0, count = Number.POSIT
     }, INPUT_MS_MAX);
     worker.once('message', end);
     // Worker errors include running out of memory.
-    worker.once('error', (error) => failed(String(error.stack ?? error)));
+    worker.once('error', (/** @type {Error} */ error) => failed(String(error.stack ?? error)));
   });
 }

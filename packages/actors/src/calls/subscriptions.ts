@@ -143,7 +143,7 @@ class Feed {
     // A sandbox loses no response, and frequent polls would make it slow to skip days.
     const holdMs = afterCrash === undefined ? WAIT_MS : settings.leaseMs;
     const waitMs = held === undefined ? 0 : holdMs;
-    for (let version = held?.version; ; ) {
+    for (let version = held?.version; ;) {
       const request = { ...this.#request, poll: { id: this.#id, digest: held?.digest, version, waitMs } };
       const deadline = Instant.add(env.clock.monotonic(), waitMs + timeoutMs);
       const response = await this.#caller.poll(request, deadline, signal);

@@ -27,7 +27,6 @@ export interface RunOptions extends InvocationOptions {
 
 const RUN = new Operation('actor.run');
 
-/** One for the whole process, because before Node.js 24 each instance in use slows down every promise. */
 const CURRENT = new AsyncLocalStorage<Invocation>();
 
 const failed = (error: unknown): Run => ({ outcome: failure(error), effects: undefined });

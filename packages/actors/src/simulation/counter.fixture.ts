@@ -22,10 +22,7 @@ export const counter = defineActor('counter', {
 
 /** A promise that the test resolves. */
 export function latch(): { readonly opened: Promise<void>; open(): void } {
-  let open!: () => void;
-  const opened = new Promise<void>((resolve) => {
-    open = resolve;
-  });
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>();
   return { opened, open };
 }
 

@@ -91,7 +91,7 @@ class MemorySide implements Side {
 
   async *changes(_range: DataRange, from: bigint, signal: AbortSignal): AsyncGenerator<DataRevision | undefined> {
     signal.addEventListener('abort', () => this.#wake());
-    for (let next = from; !signal.aborted; ) {
+    for (let next = from; !signal.aborted;) {
       if (next < this.compacted) {
         yield undefined;
         return;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareBytes } from '../protocol/compare-bytes.ts';
 import { prefixEnd, toBytes, toRange, toText } from './keys.ts';
@@ -12,8 +12,8 @@ const within = (k: Uint8Array, { key: from, rangeEnd }: { key: Uint8Array; range
   return compareBytes(k, from) >= 0 && (toEnd || compareBytes(k, rangeEnd) < 0);
 };
 
-test('a prefix range contains exactly the keys with that prefix', () => {
-  fc.assert(
+test('a prefix range contains exactly the keys with that prefix', async () => {
+  await fc.assert(
     fc.property(key, key, (prefix, k) => {
       if (k.length === 0) return;
       const starts = prefix.every((byte, i) => k[i] === byte);
@@ -36,8 +36,8 @@ test('a range includes its start and excludes its end', () => {
   expect(within(toBytes('a'), toRange({ from: '' }))).toBe(true);
 });
 
-test('a range contains the keys in [start, end), and may be empty', () => {
-  fc.assert(
+test('a range contains the keys in [start, end), and may be empty', async () => {
+  await fc.assert(
     fc.property(key, key, key, (from, to, k) => {
       if (k.length === 0) return;
       expect(within(k, toRange({ from, to }))).toBe(compareBytes(k, from) >= 0 && compareBytes(k, to) < 0);

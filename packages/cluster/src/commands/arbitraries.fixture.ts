@@ -1,5 +1,5 @@
 /** Generators of requests and responses. The domains are small, so that keys collide. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   alarmActions,
   alarmKinds,

@@ -1,5 +1,5 @@
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readRange, writeRange } from '../protocol/codec/key-requests.ts';
 import { readLeaseStatus, readMemberStatus, writeLeaseStatus, writeMemberStatus } from '../protocol/codec/statuses.ts';
@@ -35,16 +35,16 @@ function throughWriter<T>(write: (w: ByteWriter, v: T) => void, read: (r: ByteRe
 }
 
 describe('round trips', () => {
-  test('commands with and without a session', () => {
-    fc.assert(
+  test('commands with and without a session', async () => {
+    await fc.assert(
       fc.property(any.command, any.header, (command, header) => {
         expect(plain(decodeCommand(encodeCommand(command, header)))).toEqual(plain({ header, command }));
       }),
       { numRuns: 1000 },
     );
   });
-  test('responses and errors', () => {
-    fc.assert(
+  test('responses and errors', async () => {
+    await fc.assert(
       fc.property(any.response, (response) => {
         const read = decodeResponse(encodeResponse(response));
         expect(plain(read)).toEqual(plain(response));
@@ -53,8 +53,8 @@ describe('round trips', () => {
       { numRuns: 1000 },
     );
   });
-  test('ranges, watches and statuses', () => {
-    fc.assert(
+  test('ranges, watches and statuses', async () => {
+    await fc.assert(
       fc.property(
         any.range,
         any.watchRequest,
@@ -71,8 +71,8 @@ describe('round trips', () => {
       ),
     );
   });
-  test('a batch is a sequence of length-prefixed commands', () => {
-    fc.assert(
+  test('a batch is a sequence of length-prefixed commands', async () => {
+    await fc.assert(
       fc.property(fc.array(any.bytes, { maxLength: 5 }), (commands) => {
         const reader = new ByteReader(encodeBatch(commands));
         for (const command of commands) expect([...reader.bytes()]).toEqual([...command]);
@@ -97,32 +97,32 @@ describe('decoding any bytes returns a value or an invalid-request error', () =>
       expect((error as CoreError).code).toBe('invalid-request');
     }
   };
-  test('commands', () => {
-    fc.assert(
+  test('commands', async () => {
+    await fc.assert(
       fc.property(any.command, any.header, mutations, fc.nat(3), (command, header, changes, cut) =>
         total(decodeCommand, mutate(encodeCommand(command, header), changes, cut)),
       ),
       { numRuns: 3000 },
     );
   });
-  test('responses', () => {
-    fc.assert(
+  test('responses', async () => {
+    await fc.assert(
       fc.property(any.response, mutations, fc.nat(3), (response, changes, cut) =>
         total(decodeResponse, mutate(encodeResponse(response), changes, cut)),
       ),
       { numRuns: 3000 },
     );
   });
-  test('watch messages', () => {
-    fc.assert(
+  test('watch messages', async () => {
+    await fc.assert(
       fc.property(any.watchMessage, mutations, fc.nat(3), (message, changes, cut) =>
         total(decodeWatchMessage, mutate(encodeWatchMessage(message), changes, cut)),
       ),
       { numRuns: 2000 },
     );
   });
-  test('arbitrary bytes', () => {
-    fc.assert(
+  test('arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
         for (const decode of [decodeCommand, decodeResponse, decodeWatchMessage]) total(decode, bytes);
         for (const read of [readRange, readWatchRequest, readLeaseStatus, readMemberStatus]) {

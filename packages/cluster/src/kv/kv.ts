@@ -93,7 +93,7 @@ export class Kv extends KvReader implements Disposable {
     checkOptions('deleteRange', options, ['signal']);
     let deleted = 0;
     try {
-      for (let rest = spanOf(selector); rest.start < rest.end; ) {
+      for (let rest = spanOf(selector); rest.start < rest.end;) {
         const scan = { ...rest, limit: DELETE_BATCH_SIZE, reverse: false, keysOnly: true };
         const page = await unlessAborted(options?.signal, () => this.#latest.scan(scan));
         const mutations = page.map(({ key }): KvMutation => ({ kind: 'delete', key }));

@@ -14,8 +14,7 @@ export interface KvEntry<T = unknown> {
 
 /** The result of reading a key. If the key does not exist, `value` and `versionstamp` are null. */
 export type KvEntryMaybe<T = unknown> =
-  | KvEntry<T>
-  | { readonly key: KvKey; readonly value: null; readonly versionstamp: null };
+  KvEntry<T> | { readonly key: KvKey; readonly value: null; readonly versionstamp: null };
 
 /** The result of a successful write. */
 export interface KvCommitted {

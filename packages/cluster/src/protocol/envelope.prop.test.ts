@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FrameDecoder, PREFACE, WireError } from '../wire/index.ts';
 import { ItemWriter, readItems } from './envelope.ts';
@@ -32,8 +32,8 @@ class Sink {
   }
 }
 
-test('items round-trip through frames, except canceled ones', () => {
-  fc.assert(
+test('items round-trip through frames, except canceled ones', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(item, fc.boolean()), { maxLength: 12 }), (written) => {
       const writer = new ItemWriter(new ByteWriter(), 64);
       for (const [{ id, code, body }, canceled] of written) {
@@ -56,8 +56,8 @@ test('items round-trip through frames, except canceled ones', () => {
   );
 });
 
-test('any frame decodes to items or throws a WireError', () => {
-  fc.assert(
+test('any frame decodes to items or throws a WireError', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (payload) => {
       const sink = new Sink();
       try {

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareLeaseIds, exactLeaseId, isLeaseId, isLong, leaseIdOf, readLeaseId, writeLeaseId } from './lease-id.ts';
 
@@ -11,8 +11,8 @@ const NEAR = ENDS.flatMap((end) => [end - 2n, end - 1n, end, end + 1n, end + 2n]
 );
 const anyId = fc.oneof(fc.constantFrom(...NEAR), fc.bigInt({ min: 0n, max: LAST }));
 
-test('every 63-bit id maps to a distinct number, and safe integers map to themselves', () => {
-  fc.assert(
+test('every 63-bit id maps to a distinct number, and safe integers map to themselves', async () => {
+  await fc.assert(
     fc.property(anyId, (id) => {
       const held = leaseIdOf(id);
       expect(exactLeaseId(held)).toBe(id);
@@ -23,8 +23,8 @@ test('every 63-bit id maps to a distinct number, and safe integers map to themse
   expect(new Set(NEAR.map(leaseIdOf)).size).toBe(new Set(NEAR).size);
 });
 
-test('ids keep their order, also relative to other integers', () => {
-  fc.assert(
+test('ids keep their order, also relative to other integers', async () => {
+  await fc.assert(
     fc.property(anyId, anyId, (a, b) => {
       expect(Math.sign(compareLeaseIds(leaseIdOf(a), leaseIdOf(b)))).toBe(a < b ? -1 : a > b ? 1 : 0);
       expect(compareLeaseIds(-7, leaseIdOf(a))).toBeLessThan(0);
@@ -32,8 +32,8 @@ test('ids keep their order, also relative to other integers', () => {
   );
 });
 
-test('ids round-trip, and safe ones encode like any integer', () => {
-  fc.assert(
+test('ids round-trip, and safe ones encode like any integer', async () => {
+  await fc.assert(
     fc.property(anyId, (id) => {
       const writer = new ByteWriter();
       writeLeaseId(writer, leaseIdOf(id));

@@ -129,7 +129,7 @@ function spanOf(request: DeleteRangeRequest): Span {
 function union(a: readonly Span[], b: readonly Span[]): readonly Span[] {
   if (a.length === 0 || b.length === 0) return a.length === 0 ? b : a;
   const merged: Span[] = [];
-  for (let i = 0, j = 0; i < a.length || j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
     const next = j === b.length || (i < a.length && a[i]!.low <= b[j]!.low) ? a[i++]! : b[j++]!;
     const last = merged.at(-1);
     if (last === undefined || last.high < next.low) merged.push(next);

@@ -1,5 +1,5 @@
 import { Instant } from '@quorate/patterns/base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Deadlines } from './deadlines.ts';
 
@@ -8,12 +8,12 @@ interface Member {
   deadline: Instant | undefined;
 }
 
-test('returns exactly the items that are due, however deadlines change', () => {
+test('returns exactly the items that are due, however deadlines change', async () => {
   const act = fc.oneof(
     fc.record({ kind: fc.constant('move' as const), member: fc.nat(4), to: fc.option(fc.nat(30), { nil: undefined }) }),
     fc.record({ kind: fc.constant('look' as const), ms: fc.nat(8) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 60 }), (acts) => {
       const deadlines = new Deadlines<Member>();
       const members: Member[] = [0, 1, 2, 3, 4].map((name) => ({ name, deadline: undefined }));

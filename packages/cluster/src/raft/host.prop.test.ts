@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Asked, TestCluster, type TestNode } from './cluster.fixture.ts';
 
@@ -106,7 +106,7 @@ class Story {
 
 test('under any faults, each proposal has one correct outcome, reads are linearizable, and nodes converge', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.nat(1000), fc.array(act, { minLength: 10, maxLength: 60 }), async (seed, acts) => {
+    fc.property(fc.nat(1000), fc.array(act, { minLength: 10, maxLength: 60 }), async (seed, acts) => {
       const story = new Story(seed);
       await story.cluster.start();
       await story.cluster.leader();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Asked } from './cluster.fixture.ts';
 import { PendingProposals } from './pending-proposals.ts';
@@ -12,8 +12,8 @@ const act = fc.oneof(
   fc.record({ kind: fc.constant('skip' as const), count: fc.integer({ min: 1, max: 3 }) }),
 );
 
-test('each proposal is claimed, rejected or lost exactly once, and never matched to another term’s entry', () => {
-  fc.assert(
+test('each proposal is claimed, rejected or lost exactly once, and never matched to another term’s entry', async () => {
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 40 }), (acts) => {
       const pending = new PendingProposals(1000);
       const all: Asked[] = [];

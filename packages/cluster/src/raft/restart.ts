@@ -111,7 +111,7 @@ export async function restoreMachine(
   if (reader === undefined) return undefined;
   const open = reader;
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    for (let position = 0; position < open.sizeBytes; ) {
+    for (let position = 0; position < open.sizeBytes;) {
       const chunk = await open.read(position, READ_BYTES);
       if (chunk.length === 0) return;
       position += chunk.length;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { WireError } from '../wire/index.ts';
 import { configuration } from '../wire/wire.fixture.ts';
@@ -35,8 +35,8 @@ const reply: fc.Arbitrary<SnapshotReply> = fc.oneof(
   fc.record({ kind: fc.constant('rejected' as const), reason: fc.string({ maxLength: 100 }) }),
 );
 
-test('requests and replies round-trip', () => {
-  fc.assert(
+test('requests and replies round-trip', async () => {
+  await fc.assert(
     fc.property(request, reply, (asked, answered) => {
       expect(decodeSnapshotRequest(encodeSnapshotRequest(asked))).toEqual(asked);
       expect(decodeSnapshotReply(encodeSnapshotReply(answered))).toEqual(answered);
@@ -44,8 +44,8 @@ test('requests and replies round-trip', () => {
   );
 });
 
-test('arbitrary bytes decode to a value or throw a WireError', () => {
-  fc.assert(
+test('arbitrary bytes decode to a value or throw a WireError', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 30 }),
       fc.constantFrom(decodeSnapshotRequest, decodeSnapshotReply),

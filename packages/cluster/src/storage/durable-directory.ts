@@ -6,7 +6,7 @@ import { type Disk, DiskError } from '@quorate/env';
  */
 export async function makeDurableDirectory(disk: Disk, path: string): Promise<void> {
   await disk.makeDirectory(path);
-  for (let below = path; below !== '/'; ) {
+  for (let below = path; below !== '/';) {
     below = below.slice(0, below.lastIndexOf('/')) || '/';
     await syncIfOurs(disk, below);
   }

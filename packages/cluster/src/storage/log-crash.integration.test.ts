@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crashEverywhere, killThenCrashEverywhere, type Script, type Step } from './log-crash.fixture.ts';
 import { entries, mark, request } from './storage.fixture.ts';
@@ -78,7 +78,7 @@ test('syncs what a killed process left in the page cache before building on it',
 
 test('overlapping disk operations may complete in any order', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.nat(5), { minLength: 1, maxLength: 40 }), async (order) => {
+    fc.property(fc.array(fc.nat(5), { minLength: 1, maxLength: 40 }), async (order) => {
       let next = 0;
       await crashEverywhere(script, { goOnEvery: 50, choose: (waiting) => order[next++ % order.length]! % waiting });
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crashEverywhere, type Script, type Step } from './log-crash.fixture.ts';
 import { entries, mark, request } from './storage.fixture.ts';
@@ -63,7 +63,7 @@ function scriptOf(choices: readonly (typeof choice extends fc.Arbitrary<infer T>
 
 test('random scripts survive a power failure after any operation', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(choice, { minLength: 5, maxLength: 60 }), async (choices) => {
+    fc.property(fc.array(choice, { minLength: 5, maxLength: 60 }), async (choices) => {
       await crashEverywhere(scriptOf(choices), { goOnEvery: 5 });
     }),
     { numRuns: 100 },
@@ -71,7 +71,7 @@ test('random scripts survive a power failure after any operation', async () => {
 });
 
 test('a script of a thousand disk operations survives a power failure after any of them', async () => {
-  const [choices] = fc.sample(fc.array(choice, { minLength: 470, maxLength: 470 }), { numRuns: 1, seed: 20 });
+  const [choices] = await fc.sample(fc.array(choice, { minLength: 470, maxLength: 470 }), { numRuns: 1, seed: 20 });
   const tally = await crashEverywhere(scriptOf(choices!), { goOnEvery: 11 });
   expect(tally.crashes).toBeGreaterThan(1000);
 });

@@ -61,7 +61,7 @@ export class ChunkedSnapshotWriter implements SnapshotWriter {
 
   async write(content: Uint8Array): Promise<void> {
     const file = this.#opened();
-    for (let taken = 0; taken < content.length; ) {
+    for (let taken = 0; taken < content.length;) {
       const count = Math.min(content.length - taken, CHUNK_BYTES - this.#filled);
       this.#chunk.set(content.subarray(taken, taken + count), this.#filled);
       this.#filled += count;

@@ -1,5 +1,5 @@
 import { NodeId } from '@quorate/patterns/consensus/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeHello, FrameKind, FrameWriter, PREFACE } from '../wire/index.ts';
 import { joined } from '../wire/wire.fixture.ts';
@@ -32,7 +32,7 @@ const frame = fc
 
 test('arbitrary bytes after the handshake do not affect the node or its other connections', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom('peer' as const, 'client' as const, undefined),
       fc.array(fc.oneof(frame, fc.uint8Array({ maxLength: 20 })), { minLength: 1, maxLength: 6 }),
       async (role, frames) => {

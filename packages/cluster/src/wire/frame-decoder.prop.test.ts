@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   FRAME_BYTES_MAX,
@@ -34,8 +34,8 @@ function open(): { decoder: FrameDecoder; seen: Seen[] } {
   return { decoder, seen };
 }
 
-test('frames round-trip for any chunking of the stream', () => {
-  fc.assert(
+test('frames round-trip for any chunking of the stream', async () => {
+  await fc.assert(
     fc.property(fc.array(frame, { maxLength: 6 }), sizes, (frames, chunkSizes) => {
       const writer = new FrameWriter();
       for (const { kind, payload } of frames) writer.simple(kind, payload);
@@ -50,8 +50,8 @@ test('frames round-trip for any chunking of the stream', () => {
   );
 });
 
-test('arbitrary chunks yield frames or a WireError, and buffer at most twice the received bytes', () => {
-  fc.assert(
+test('arbitrary chunks yield frames or a WireError, and buffer at most twice the received bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), sizes, (bytes, chunkSizes) => {
       const { decoder, seen } = open();
       try {

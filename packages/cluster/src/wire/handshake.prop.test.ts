@@ -1,5 +1,5 @@
 import { NodeId } from '@quorate/patterns/consensus/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeHello,
@@ -44,13 +44,13 @@ const welcome = fc.record({
   frameBytesMax: number,
 });
 
-test('hello, welcome and refusal messages round-trip', () => {
-  fc.assert(
+test('hello, welcome and refusal messages round-trip', async () => {
+  await fc.assert(
     fc.property(hello, (value) => {
       expect(decodeHello(encodeHello(value))).toEqual(value);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(welcome, (value) => {
       expect(decodeWelcome(encodeWelcome(value))).toEqual(value);
     }),
@@ -59,8 +59,8 @@ test('hello, welcome and refusal messages round-trip', () => {
   expect(decodeRefusal(encodeRefusal(refusal))).toEqual(refusal);
 });
 
-test('skips trailing fields that a later version adds', () => {
-  fc.assert(
+test('skips trailing fields that a later version adds', async () => {
+  await fc.assert(
     fc.property(hello, (value) => {
       const bytes = encodeHello({ ...value, versionMax: 8 });
       expect(decodeHello(new Uint8Array([...bytes, 1, 2, 3]))).toEqual({ ...value, versionMax: 8 });
@@ -88,8 +88,8 @@ test('even the longest hello and refusal fit into a handshake frame', () => {
   expect(encodeRefusal({ code: 'other', message: clientId }).length).toBeLessThan(HANDSHAKE_BYTES_MAX);
 });
 
-test('arbitrary bytes decode to a value or throw a WireError', () => {
-  fc.assert(
+test('arbitrary bytes decode to a value or throw a WireError', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 30 }),
       fc.constantFrom(decodeHello, decodeWelcome, decodeRefusal),

@@ -1,5 +1,5 @@
 import type { RaftMessage } from '@quorate/patterns/consensus/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EntryEncoder, type GroupMessage, RaftFrame, readRaftMessages, WireError } from './index.ts';
 import { joined, raftMessage } from './wire.fixture.ts';
@@ -19,16 +19,16 @@ function decode(bytes: Uint8Array): GroupMessage[] {
   return out;
 }
 
-test('any number of messages of any groups round-trip through a frame', () => {
-  fc.assert(
+test('any number of messages of any groups round-trip through a frame', async () => {
+  await fc.assert(
     fc.property(pairs, (messages) => {
       expect(decode(encode(messages))).toEqual(messages);
     }),
   );
 });
 
-test('the encoding is canonical: a mutated frame that decodes re-encodes to the same bytes', () => {
-  fc.assert(
+test('the encoding is canonical: a mutated frame that decodes re-encodes to the same bytes', async () => {
+  await fc.assert(
     fc.property(pairs, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 }), (messages, changes) => {
       const bytes = encode(messages);
       for (const [at, value] of changes) if (bytes.length > 0) bytes[at % bytes.length] = value;
@@ -45,8 +45,8 @@ test('the encoding is canonical: a mutated frame that decodes re-encodes to the 
   );
 });
 
-test('arbitrary bytes decode to messages or throw a WireError without leaving state behind', () => {
-  fc.assert(
+test('arbitrary bytes decode to messages or throw a WireError without leaving state behind', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       const out: GroupMessage[] = [];
       try {

@@ -1,5 +1,5 @@
 import { type Configuration, type Entry, NodeId, type RaftMessage } from '@quorate/patterns/consensus/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Generators of well-formed values, drawn from tiny domains and from the boundaries of large ones. */
 const number = fc.oneof(fc.nat(3), fc.constantFrom(127, 128, 2 ** 32, 2 ** 53 - 1));

@@ -190,10 +190,7 @@ export const stalledTransactionCase: EngineCase = {
     const count = Object.keys(STALLS).length + Object.keys(PROBES).length;
     await withClients(subject, count, async (...clients) => {
       const unused = [...clients];
-      let resume!: () => void;
-      const resumed = new Promise<void>((resolve) => {
-        resume = resolve;
-      });
+      const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
       try {
         for (const [what, begin] of Object.entries(STALLS)) {
           const client = unused.pop()!;

@@ -9,10 +9,7 @@ const QUICK = { pollMs: 50 };
 
 const descendantsCase = (stop: 'cancel' | 'terminate', end: string): EngineCase =>
   workflowCase(`${stop}() reaches a grandchild that is being started`, async ({ client, queue, until }) => {
-    let onCall!: () => void;
-    const called = new Promise<void>((resolve) => {
-      onCall = resolve;
-    });
+    const { promise: called, resolve: onCall } = Promise.withResolvers<void>();
     const nest = (wf: WorkflowScope<unknown>, depth: number): Promise<unknown> => {
       if (depth === 1) onCall();
       return depth === 2 ? wf.receive('never') : wf.child('child', nested, depth + 1);

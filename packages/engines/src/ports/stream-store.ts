@@ -58,8 +58,7 @@ export interface StreamAppend {
  * - `early`: the append that it follows has not been stored.
  */
 export type StreamRefusal =
-  | { readonly kind: 'version'; readonly version: number | undefined }
-  | { readonly kind: 'unversioned' | 'early' };
+  { readonly kind: 'version'; readonly version: number | undefined } | { readonly kind: 'unversioned' | 'early' };
 
 /** A committed event that has been numbered. No number has gaps, so a reader can tell that events are missing. */
 export interface StoredStreamEvent extends Omit<NewStreamEvent, 'hash' | 'isUnique'> {

@@ -143,7 +143,7 @@ export class Shutdown {
 
   async #handOver(): Promise<void> {
     // A second call of `close` may add a grace period meanwhile.
-    for (let awaited = 0; awaited < this.#waits.size; )
+    for (let awaited = 0; awaited < this.#waits.size;)
       awaited = (await Promise.allSettled(this.#waits.values())).length;
     await Promise.allSettled([...this.#participants].map((each) => each.handOver?.()));
   }

@@ -100,7 +100,7 @@ export function sandbox(options: AllOptions = {}): Sandbox<unknown> {
     void closed.then(() => {
       isClosed = true;
     });
-    for (await timeline.advance(0); !isClosed; ) await timeline.advance(CLOSE_STEP_MS);
+    for (await timeline.advance(0); !isClosed;) await timeline.advance(CLOSE_STEP_MS);
     timeline.stop();
     parts.sql?.close();
     stopped.abort(new EngineError('closed', 'the sandbox was closed before the promise settled'));

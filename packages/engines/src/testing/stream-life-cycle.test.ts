@@ -219,10 +219,7 @@ describe('consumers', () => {
     const prices = box.instance().stream('prices', { partitions: 1 });
     await prices.append(numbered(3));
     const seen: number[] = [];
-    let open!: () => void;
-    const gate = new Promise<void>((resolve) => {
-      open = resolve;
-    });
+    const { promise: gate, resolve: open } = Promise.withResolvers<void>();
     const handle = ({ position }: StreamEvent) => (seen.push(position) === 1 ? gate : undefined);
     for (const _ of [1, 2]) box.instance().stream('prices').consume('g', handle, { concurrentMax: 1 });
     await box.advance(0);

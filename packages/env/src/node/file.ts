@@ -139,7 +139,7 @@ export class NodeFile implements File {
   async #writeInPool(fd: number, chunks: readonly Uint8Array[], position: number): Promise<void> {
     const sizeBytes = total(chunks);
     let left = chunks;
-    for (let written = 0; written < sizeBytes; ) {
+    for (let written = 0; written < sizeBytes;) {
       const taken = await this.#call<number>('write', (done) => writev(fd, left, position + written, done));
       if (taken === 0)
         throw new DiskError('io', this.path, `write ${this.path}: the operating system accepted 0 bytes`);

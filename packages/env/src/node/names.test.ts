@@ -43,8 +43,7 @@ const bind = (host: string, heard: (from: Address) => void = () => {}): Promise<
   env.net.bind({ host, port: 0 }, heard);
 
 async function arrives(from: string, bound: string, to: string): Promise<Address> {
-  let hear: (from: Address) => void = () => {};
-  const heard = new Promise<Address>((resolve) => (hear = resolve));
+  const { promise: heard, resolve: hear } = Promise.withResolvers<Address>();
   const server = await bind(bound, (sender) => hear(sender));
   const client = await bind(from);
   client.send({ host: to, port: server.address.port }, Uint8Array.of(1));

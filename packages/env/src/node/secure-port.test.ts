@@ -18,10 +18,7 @@ async function connect(
 ): Promise<{ readonly known?: CallerIdentity | undefined; readonly refusal?: string }> {
   const server = env.secured(await Credentials.open(own));
   const client = caller === undefined ? env : env.secured(await Credentials.open(caller));
-  let heard!: (said: Awaited<ReturnType<typeof connect>>) => void;
-  const answer = new Promise<Awaited<ReturnType<typeof connect>>>((resolve) => {
-    heard = resolve;
-  });
+  const { promise: answer, resolve: heard } = Promise.withResolvers<Awaited<ReturnType<typeof connect>>>();
   const ignore: ConnectionHandler = { data() {}, closed() {} };
   const listener = await server.net.listen({ host: '127.0.0.1', port: 0 }, (connection) => {
     if (!isRefused) heard({ known: connection.caller });

@@ -83,10 +83,7 @@ async function call(
 ): Promise<CallerIdentity | string | undefined> {
   const envOf = async (keys: readonly string[]) => (keys.length === 0 ? env : env.secured(await keysOf(...keys)));
   const [theirs, own] = [await envOf(server), await envOf(caller)];
-  let heard!: (said: CallerIdentity | string | undefined) => void;
-  const answer = new Promise<CallerIdentity | string | undefined>((resolve) => {
-    heard = resolve;
-  });
+  const { promise: answer, resolve: heard } = Promise.withResolvers<CallerIdentity | string | undefined>();
   const ignore: ConnectionHandler = { data() {}, closed() {} };
   const listener = await theirs.net.listen({ host: '127.0.0.1', port: 0 }, (connection) => {
     heard(connection.caller);

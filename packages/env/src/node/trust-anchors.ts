@@ -7,7 +7,7 @@ export const CERTIFICATE: RegExp = /-----BEGIN CERTIFICATE-----[^-]*-----END CER
 /**
  * Marks the CA certificates in a PEM text as trust anchors, so that an intermediate CA is trusted without its root, as
  * in Go and Java. OpenSSL otherwise requires a chain up to a root, but cert-manager and Vault often provide only the
- * intermediate. Node.js 20.18 added an option for this, but its servers do not pass it on.
+ * intermediate. Node.js has an option for this, but its servers do not pass it on.
  */
 export function asTrustAnchors(text: string): string {
   const all = (text.match(CERTIFICATE) ?? []).map((block) => new X509Certificate(block));

@@ -62,7 +62,7 @@ export class PrefixFeed implements Disposable {
     const entries: KeyValue[] = [];
     let revision = 0;
     try {
-      for (let key = this.#range.key, more = true; more; ) {
+      for (let key = this.#range.key, more = true; more;) {
         const request = { kind: 'range', ...this.#range, key, revision, limit: PAGE_KEYS } as const;
         const page = await this.#core.range(request, { signal });
         entries.push(...page.kvs);

@@ -5,9 +5,7 @@
 import { type CheckOutcome, check, type Progress } from './check.ts';
 
 export type FromChecker =
-  | { readonly judged: CheckOutcome }
-  | { readonly progress: Progress }
-  | { readonly problem: string };
+  { readonly judged: CheckOutcome } | { readonly progress: Progress } | { readonly problem: string };
 
 /** The minimum interval between progress reports. */
 const REPORT_MS = 200;

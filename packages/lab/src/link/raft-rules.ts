@@ -14,11 +14,7 @@ export const RULES: Readonly<Record<RuleName, { readonly seed: number; readonly 
 };
 
 export type RuleName =
-  | 'vote-twice'
-  | 'acknowledge-before-sync'
-  | 'commit-old-term'
-  | 'new-disk-votes'
-  | 'stale-lease-read';
+  'vote-twice' | 'acknowledge-before-sync' | 'commit-old-term' | 'new-disk-votes' | 'stale-lease-read';
 
 export const RULE_NAMES: readonly RuleName[] = Object.keys(RULES) as RuleName[];
 

@@ -12,10 +12,7 @@ const LINK = readLink('seed=3&nodes=3&do=kill.n1@700');
 async function recorded(untilMs: number, known = new Recording()): Promise<Recording> {
   const recording = known;
   const before = known.untilMs;
-  let arrived = (): void => {};
-  const reached = new Promise<void>((resolve) => {
-    arrived = resolve;
-  });
+  const { promise: reached, resolve: arrived } = Promise.withResolvers<void>();
   const driver = new Driver((message: FromWorker) => {
     const { observations, steps } = message as Slice;
     recording.add(

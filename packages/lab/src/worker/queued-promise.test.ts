@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { drain, QueuedPromise } from './queued-promise.ts';
 
@@ -51,7 +51,7 @@ function play(Any: Kind, numbers: readonly number[]): string[] {
 
 test('callbacks run in the same order as with native promises', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.nat(1000), { maxLength: 12 }), async (numbers) => {
+    fc.property(fc.array(fc.nat(1000), { maxLength: 12 }), async (numbers) => {
       const expected = play(Promise as unknown as Kind, numbers);
       await new Promise((resolve) => setImmediate(resolve));
       const found = play(QueuedPromise as unknown as Kind, numbers);

@@ -32,7 +32,7 @@ class Bench {
   /** Releases revoked partitions until no revocation is pending. */
   settle(now: number, effects: DirectoryEffect[]): DirectoryEffect[] {
     const all: DirectoryEffect[] = [];
-    for (let open = effects; open.length > 0; ) {
+    for (let open = effects; open.length > 0;) {
       all.push(...open);
       open = open.flatMap((effect) =>
         effect.kind === 'revoke' ? this.step(now, { ...effect, kind: 'released' }) : [],

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { type AskEffect, type AskInput, Asks, type AsksOptions, deadlineOnArrival } from './index.ts';
@@ -83,8 +83,8 @@ describe('an ask', () => {
   });
 });
 
-test('deadlines never grow along a call chain if transit stays within the margin', () => {
-  fc.assert(
+test('deadlines never grow along a call chain if transit stays within the margin', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ timeoutMs: fc.nat(50), workMs: fc.nat(8), wayMs: fc.nat(3), skewMs: fc.nat(1000) }), {
         minLength: 1,
@@ -111,13 +111,13 @@ test('deadlines never grow along a call chain if transit stays within the margin
   );
 });
 
-test('every ask completes exactly once under random inputs', () => {
+test('every ask completes exactly once under random inputs', async () => {
   const move = fc.record({
     kind: fc.constantFrom('ask', 'ask', 'reply', 'refused', 'cancel', 'lost', 'tick'),
     id: fc.nat(6),
     ms: fc.nat(3),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(move, { maxLength: 40 }), (moves) => {
       const { asks, step } = asking({ waitingMax: 3 });
       const ended = new Map<string, number>();

@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Deque } from './deque.ts';
 import { same } from './same.fixture.ts';
 
-test('a deque behaves like an array under random operations, including growth', () => {
+test('a deque behaves like an array under random operations, including growth', async () => {
   const move = fc.record({
     kind: fc.constantFrom('push', 'push', 'pushFront', 'pushFront', 'shift', 'pop'),
     times: fc.integer({ min: 1, max: 12 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(move, { maxLength: 30 }), (moves) => {
       const deque = new Deque<number>();
       const array: number[] = [];

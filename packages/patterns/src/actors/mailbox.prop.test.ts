@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { test } from 'vitest';
 import { Mailbox, type Overflow } from './index.ts';
 import { same } from './same.fixture.ts';
@@ -69,8 +69,8 @@ const move = fc.oneof(
   fc.constant({ kind: 'room', message: 0, priority: 0 }),
 );
 
-test('a mailbox matches the model under random operations and counts every dropped message', () => {
-  fc.assert(
+test('a mailbox matches the model under random operations and counts every dropped message', async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom<Overflow>('refuse', 'drop-oldest', 'drop-newest'),
       fc.integer({ min: 1, max: 5 }),

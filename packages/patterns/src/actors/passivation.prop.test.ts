@@ -1,16 +1,16 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { Passivation } from './index.ts';
 import { same } from './same.fixture.ts';
 
-test('selects the same actors as a sorted list under random idle and busy events', () => {
+test('selects the same actors as a sorted list under random idle and busy events', async () => {
   const move = fc.record({
     kind: fc.constantFrom('idle', 'idle', 'busy', 'due', 'oldest'),
     actor: fc.constantFrom('a', 'b', 'c', 'd'),
     ms: fc.nat(4),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(move, { maxLength: 60 }), (moves) => {
       const passivation = new Passivation({ idleMs: 10 });
       let list: { actor: string; since: number }[] = [];

@@ -25,8 +25,7 @@ export interface TreeSpec extends ChildSpec {
 }
 
 export type TreeInput =
-  | { readonly kind: 'start' | 'stop' | 'tick' }
-  | (ChildEvent & { readonly path: string; readonly generation: number });
+  { readonly kind: 'start' | 'stop' | 'tick' } | (ChildEvent & { readonly path: string; readonly generation: number });
 
 /** Like `SupervisorEffect`, but only for leaves. `up` and `down` refer to the root. */
 export type TreeEffect =

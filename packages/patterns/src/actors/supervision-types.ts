@@ -15,9 +15,7 @@ export type RestartType = 'permanent' | 'transient' | 'temporary';
  * timeout, and `kill` kills it immediately.
  */
 export type StopPolicy =
-  | { readonly kind: 'ask'; readonly timeoutMs: number }
-  | { readonly kind: 'wait' }
-  | { readonly kind: 'kill' };
+  { readonly kind: 'ask'; readonly timeoutMs: number } | { readonly kind: 'wait' } | { readonly kind: 'kill' };
 
 export interface ChildSpec {
   /** Unique among the children of its supervisor. */

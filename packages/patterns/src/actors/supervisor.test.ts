@@ -62,7 +62,7 @@ class Bench {
   /** Reports `started` until no child is starting. */
   up(): this {
     this.step({ kind: 'start' });
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       more = false;
       for (const { id, state } of this.supervisor.children) {
         if (state !== 'starting') continue;

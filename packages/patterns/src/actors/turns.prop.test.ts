@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { assert, Instant, randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -131,8 +131,8 @@ describe('under random tells, calls, awaits and completions', () => {
     });
 });
 
-test('a ready actor waits for at most `throughput` turns of each actor ahead of it', () => {
-  fc.assert(
+test('a ready actor waits for at most `throughput` turns of each actor ahead of it', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 4 }),
       fc.array(fc.tuple(fc.nat(3), fc.nat(5)), { minLength: 1, maxLength: 40 }),

@@ -409,7 +409,7 @@ export class VirtualActors {
   }
 
   run(ms: number): void {
-    for (const until = this.world.now + ms; this.world.now < until; ) {
+    for (const until = this.world.now + ms; this.world.now < until;) {
       this.addOne();
       this.world.run(this.world.now + 25);
       this.checkHeld();

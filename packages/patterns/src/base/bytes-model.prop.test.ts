@@ -1,5 +1,5 @@
 /** Tests the writer against a model (a list of bytes), and the reader against the definition of the format. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteReader, BytesError, ByteWriter, InvariantError } from './index.ts';
 
@@ -102,8 +102,8 @@ function perform(writer: ByteWriter, what: Act): Uint8Array | undefined {
   }
 }
 
-test('a writer behaves like a list of bytes, and never changes a record that it has returned', () => {
-  fc.assert(
+test('a writer behaves like a list of bytes, and never changes a record that it has returned', async () => {
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 60, size: 'max' }), fc.nat(40), (acts, initial) => {
       const writer = new ByteWriter(initial);
       const kept: [handed: Uint8Array, bytes: readonly number[]][] = [];
@@ -158,9 +158,9 @@ function read(input: readonly number[]): readonly [value: bigint, bytes: number]
   return undefined;
 }
 
-test('an integer is read as the format defines it, or refused', () => {
+test('an integer is read as the format defines it, or refused', async () => {
   const byte = fc.oneof(fc.constantFrom(0, 1, 0x0f, 0x10, 0x7f, 0x80, 0x81, 0xff), fc.nat(255));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(byte, { minLength: 1, maxLength: 12, size: 'max' }), (input) => {
       const defined = read(input);
       const reader = new ByteReader(Uint8Array.from(input));

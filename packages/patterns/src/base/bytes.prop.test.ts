@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, BytesError, ByteWriter, uintSize } from './index.ts';
 
@@ -46,8 +46,8 @@ function write(writer: ByteWriter, f: Field): void {
   else writer[f.kind](f.value);
 }
 
-test('what is written is read back, and nothing is left', () => {
-  fc.assert(
+test('what is written is read back, and nothing is left', async () => {
+  await fc.assert(
     fc.property(fc.array(field), fc.nat(40), (fields, initial) => {
       const writer = new ByteWriter(initial);
       for (const f of fields) write(writer, f);
@@ -62,8 +62,8 @@ test('what is written is read back, and nothing is left', () => {
   );
 });
 
-test('uintSize is the number of bytes that uint takes', () => {
-  fc.assert(
+test('uintSize is the number of bytes that uint takes', async () => {
+  await fc.assert(
     fc.property(unsigned, (value) => {
       const writer = new ByteWriter();
       writer.uint(value);
@@ -72,13 +72,13 @@ test('uintSize is the number of bytes that uint takes', () => {
   );
 });
 
-test('truncated or arbitrary input yields a value or a BytesError, never another error', () => {
+test('truncated or arbitrary input yields a value or a BytesError, never another error', async () => {
   const kinds = fc.array(
     fc.constantFrom('u8', 'u32', 'uint', 'int', 'f64', 'boolean', 'bytes', 'text', 'count') as fc.Arbitrary<
       Field['kind'] | 'count'
     >,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), kinds, (input, reads) => {
       const reader = new ByteReader(input);
       try {
@@ -92,8 +92,8 @@ test('truncated or arbitrary input yields a value or a BytesError, never another
   );
 });
 
-test('an integer has one encoding only: what was read, when written again, gives the same bytes', () => {
-  fc.assert(
+test('an integer has one encoding only: what was read, when written again, gives the same bytes', async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ minLength: 1, maxLength: 10 }),
       fc.constantFrom('uint' as const, 'int' as const),

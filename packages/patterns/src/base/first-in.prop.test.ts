@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FirstIn } from './first-in.ts';
 
-test('the oldest entry matches a fresh iteration after any insertions and deletions', () => {
+test('the oldest entry matches a fresh iteration after any insertions and deletions', async () => {
   const steps = fc.array(
     fc.tuple(fc.constantFrom('put', 'move', 'drop', 'take', 'look'), fc.integer({ min: 0, max: 5 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const map = new Map<number, object>();
       const first = new FirstIn(map);

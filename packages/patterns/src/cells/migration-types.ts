@@ -25,15 +25,7 @@ export type CellCommand =
   | { readonly kind: 'clean' | 'unfence' | 'discard' | 'merge'; readonly unit: Unit; readonly move: number };
 
 export type CellConfirmationKind =
-  | 'received'
-  | 'fenced'
-  | 'caught-up'
-  | 'activated'
-  | 'forwarded'
-  | 'cleaned'
-  | 'unfenced'
-  | 'discarded'
-  | 'merged';
+  'received' | 'fenced' | 'caught-up' | 'activated' | 'forwarded' | 'cleaned' | 'unfenced' | 'discarded' | 'merged';
 
 /** A cell's confirmation that it has durably executed a command. */
 export interface CellConfirmation {

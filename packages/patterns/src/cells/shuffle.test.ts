@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { hashKey } from '../partitioning/key-hash.ts';
 import {
@@ -42,8 +42,8 @@ describe('overlap between hands', () => {
   test('with 2,048 name servers and 4 per customer, there are 730 billion shards (AWS, Route 53)', () => {
     expect(Number(handCount(one(2_048, 4))) / 1e9).toBeCloseTo(730.9, 0);
   });
-  test('matches brute-force enumeration, with and without zones', () => {
-    fc.assert(
+  test('matches brute-force enumeration, with and without zones', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 2 }),
         fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 1, maxLength: 3 }),

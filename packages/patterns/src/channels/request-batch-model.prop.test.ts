@@ -1,5 +1,5 @@
 /** Compares `RequestBatch` with a model based on a plain list. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant, InvariantError } from '../base/index.ts';
 import { RequestBatch, type RequestBatchOptions } from './request-batch.ts';
@@ -65,8 +65,8 @@ const act = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom('wait' as const, 'clear' as const), by: fc.nat(3) }) },
 );
 
-test('batches, limits and deadlines match the model under random operations', () => {
-  fc.assert(
+test('batches, limits and deadlines match the model under random operations', async () => {
+  await fc.assert(
     fc.property(options, fc.array(act, { maxLength: 80, size: 'max' }), (bounds, acts) => {
       const model = new Model(bounds);
       const batch = new RequestBatch<number>(bounds);

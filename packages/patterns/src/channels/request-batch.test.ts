@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { RequestBatch } from './request-batch.ts';
@@ -71,13 +71,13 @@ describe('a request batch', () => {
     expect(batch.queued).toBe(0);
   });
 
-  test('sends each item once, in order and within the limits, under random events', () => {
+  test('sends each item once, in order and within the limits, under random events', async () => {
     const event = fc.oneof(
       fc.integer({ min: 1, max: 7 }).map((size) => ({ size })),
       fc.constant('take' as const),
       fc.constant('answered' as const),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 80 }), fc.constantFrom(0, 3), (events, lingerMs) => {
         const batch = new RequestBatch<{ n: number; size: number }>({
           itemsMax: 3,

@@ -1,5 +1,5 @@
 /** Compares `RequestPipeline` with a model: a plain queue and a list of requests in flight. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { InvariantError } from '../base/index.ts';
 import { RequestPipeline } from './request-pipeline.ts';
@@ -23,8 +23,8 @@ const bounds = fc.record({
   queuedMax: fc.integer({ min: 1, max: 9 }),
 });
 
-test('order, window, limits and responses match the model under random operations', () => {
-  fc.assert(
+test('order, window, limits and responses match the model under random operations', async () => {
+  await fc.assert(
     fc.property(bounds, fc.array(act, { maxLength: 100, size: 'max' }), (options, acts) => {
       const pipeline = new RequestPipeline<number>(options);
       let waiting: { request: number; size: number }[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RequestPipeline } from './request-pipeline.ts';
 
@@ -64,8 +64,8 @@ describe('a request pipeline', () => {
     expect([pipeline.add('a', 1), pipeline.add('b', 1)]).toEqual([true, false]);
   });
 
-  test('matches every response and keeps in-flight ids distinct as slots are reused', () => {
-    fc.assert(
+  test('matches every response and keeps in-flight ids distinct as slots are reused', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 4 }), { maxLength: 200 }), (events) => {
         const pipeline = new RequestPipeline<number>({ windowMax: 4, queuedMax: 5 });
         const underWay = new Map<number, number>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { RequestWaitingList, type WaitEnd } from './request-waiting-list.ts';
@@ -110,13 +110,13 @@ describe('a request waiting list', () => {
     expect([list.cancel(1), list.cancel(1), list.size, list.deadline]).toEqual([true, false, 0, undefined]);
   });
 
-  test('completes every request exactly once under random inputs', () => {
+  test('completes every request exactly once under random inputs', async () => {
     const event = fc.record({
       id: fc.integer({ min: 0, max: 4 }),
       kind: fc.constantFrom('good', 'bad', 'lost', 'tick'),
       from: fc.constantFrom('a', 'b', 'c'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 40 }), (events) => {
         const list = new RequestWaitingList<number, string, number>();
         const ends: Ends = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FrameError, FrameReader, FrameWriter } from './frames.ts';
 import {
@@ -35,9 +35,9 @@ describe('frames', () => {
     expect(writer.take()).toBeUndefined();
   });
 
-  test('round-trip however the stream is split into chunks', () => {
+  test('round-trip however the stream is split into chunks', async () => {
     const payload = fc.uint8Array({ maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ id: fc.nat(0xffff_ffff), payload }), { maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1, maxLength: 6 }),

@@ -122,7 +122,7 @@ function joinLists<T>(
   cb: DotContext,
 ): readonly Dotted<T>[] {
   const joined: Dotted<T>[] = [];
-  for (let i = 0, j = 0; i < a.length || j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
     const [x, y] = [a[i], b[j]];
     const order = x === undefined ? 1 : y === undefined ? -1 : compareDots(x, y);
     if (order === 0 || (order < 0 && !cb.has(x!.actor, x!.counter))) joined.push(x!);

@@ -57,7 +57,7 @@ function mergeLeaves<V>(a: Leaf<V> | Bucket<V>, b: Leaf<V> | Bucket<V>, rule: Me
   const [mine, theirs] = [leavesOf(a), leavesOf(b)];
   const merged: Leaf<V>[] = [];
   let kept = 0;
-  for (let i = 0, j = 0; i < mine.length || j < theirs.length; ) {
+  for (let i = 0, j = 0; i < mine.length || j < theirs.length;) {
     const [x, y] = [mine[i], theirs[j]];
     const isMine = y === undefined || (x !== undefined && x.key <= y.key);
     const isTheirs = x === undefined || (y !== undefined && y.key <= x.key);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { build, compareLeaves, equalNodes, hashOf, leafOf, type Maybe, remove } from './hash-trie.ts';
 import { type MergeRule, mergeNodes } from './hash-trie-merge.ts';
@@ -18,8 +18,8 @@ const UNION: MergeRule<number> = { both: (mine) => mine, theirs: (theirs) => the
 const negative = (node: Maybe<number>): Maybe<number> =>
   mergeNodes(undefined, node, 0, { ...UNION, theirs: (theirs) => -1 - theirs });
 
-test('equal maps have the same structure, whether built, merged or reduced by removal', () => {
-  fc.assert(
+test('equal maps have the same structure, whether built, merged or reduced by removal', async () => {
+  await fc.assert(
     fc.property(keys, keys, (a, b) => {
       const one = built(a);
       const onlyHere = a.filter((key) => !b.includes(key));
@@ -42,9 +42,9 @@ test('equal maps have the same structure, whether built, merged or reduced by re
   );
 });
 
-test('a merge or removal that changes nothing returns the same node', () => {
+test('a merge or removal that changes nothing returns the same node', async () => {
   const keeping: MergeRule<number> = { both: (mine) => mine, theirs: () => undefined, mine: (mine) => mine };
-  fc.assert(
+  await fc.assert(
     fc.property(keys, keys, (a, b) => {
       const one = built(a);
       expect(mergeNodes(one, negative(built(b)), 0, keeping)).toBe(one);
@@ -57,13 +57,13 @@ test('a merge or removal that changes nothing returns the same node', () => {
   );
 });
 
-test('compares keys and values, and does not call the comparator for identical values', () => {
+test('compares keys and values, and does not call the comparator for identical values', async () => {
   const asked: number[] = [];
   const judge = (x: number, y: number): boolean => {
     asked.push(x);
     return x === -1 - y;
   };
-  fc.assert(
+  await fc.assert(
     fc.property(keys, keys, (a, b) => {
       const isSame = a.length === b.length && a.every((key) => b.includes(key));
       expect(equalNodes(built(a), built(b), judge)).toBe(isSame);

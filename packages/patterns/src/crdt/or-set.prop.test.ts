@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { embedded, orMap, orSet, pnCounter } from './index.ts';
 
@@ -30,8 +30,8 @@ const union = (a: Model, b: Model): Model => ({
 const present = ({ added, removed }: Model): string[] =>
   [...new Set([...added].filter(([n]) => !removed.has(n)).map(([, element]) => element))].sort();
 
-test('contains exactly the elements with an uncancelled addition, under late, lost and duplicate deltas and crashes', () => {
-  fc.assert(
+test('contains exactly the elements with an uncancelled addition, under late, lost and duplicate deltas and crashes', async () => {
+  await fc.assert(
     fc.property(moves, (all) => {
       const replicas = ['a', 'b', 'c'].map((actor) => ({ actor, set: orSet.empty, model: NOTHING, epoch: 0 }));
       const sent: { delta: typeof orSet.empty; model: Model }[] = [];
@@ -87,11 +87,11 @@ test('an actor restored from a backup without a new epoch loses writes', () => {
   expect(orSet.value(orSet.merge(elsewhere, add(before, 'kept', 'a~1')))).toContain('kept');
 });
 
-test('a map of counters counts each actor’s changes since the last removal it observed', () => {
+test('a map of counters counts each actor’s changes since the last removal it observed', async () => {
   const counter = embedded(pnCounter);
   const scores = orMap(counter);
   const steps = fc.array(fc.record({ remove: fc.boolean(), by: fc.integer({ min: 1, max: 4 }) }), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       let state = scores.empty;
       let expected = 0;

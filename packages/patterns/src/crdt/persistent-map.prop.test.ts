@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type MergeRule, PersistentMap, PersistentMapBuilder } from './index.ts';
 
@@ -7,8 +7,8 @@ const changes = fc.array(
   { maxLength: 120 },
 );
 
-test('behaves like a Map, and leaves earlier versions unchanged', () => {
-  fc.assert(
+test('behaves like a Map, and leaves earlier versions unchanged', async () => {
+  await fc.assert(
     fc.property(changes, (all) => {
       let map = PersistentMap.empty<number>();
       const model = new Map<string, number>();
@@ -44,11 +44,11 @@ test('behaves like a Map, and leaves earlier versions unchanged', () => {
   );
 });
 
-test('paging returns every key that is present throughout, despite concurrent changes', () => {
+test('paging returns every key that is present throughout, despite concurrent changes', async () => {
   const names = fc.uniqueArray(fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom(...colliding())), {
     maxLength: 80,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(names, names, fc.integer({ min: 1, max: 9 }), fc.integer(), (staying, passing, count, seed) => {
       const gone = passing.filter((key) => !staying.includes(key));
       let map = PersistentMap.of([...staying, ...gone].map((key) => [key, 1] as const));
@@ -125,7 +125,7 @@ function model(a: PersistentMap<number>, b: PersistentMap<number>, by: MergeRule
   return merged;
 }
 
-test('merges key by key into the same structure as a bulk-built map', () => {
+test('merges key by key into the same structure as a bulk-built map', async () => {
   const keys = fc.oneof(
     fc.nat(40).map((n) => `k${n}`),
     fc.constantFrom(...COLLIDING),
@@ -135,7 +135,7 @@ test('merges key by key into the same structure as a bulk-built map', () => {
     { maxLength: 50 },
   );
   const same = (x: number, y: number): boolean => x === y;
-  fc.assert(
+  await fc.assert(
     fc.property(some, some, some, (common, here, there) => {
       const changed = (map: PersistentMap<number>, all: typeof common): PersistentMap<number> =>
         all.reduce((m, { key, value }) => (value === undefined ? m.delete(key) : m.set(key, value)), map);

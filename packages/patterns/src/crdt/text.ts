@@ -200,7 +200,7 @@ function collect(state: TextState, stable: TextState): TextState {
   let blocks = state.blocks;
   const dropped: Dot[] = [];
   const dropWithParents = (leaf: TextBlock): void => {
-    for (let block: TextBlock | undefined = leaf; block !== undefined; ) {
+    for (let block: TextBlock | undefined = leaf; block !== undefined;) {
       if (children.has(block) || !isGone(block) || !wasGone(block, stable)) return;
       dropped.push(block.id);
       blocks = blocks.without(block.id);

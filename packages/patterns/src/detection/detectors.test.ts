@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -134,8 +134,8 @@ describe('interval history, with Akka’s test values', () => {
       expect(seen[index]![1]).toBeCloseTo(variance, 5);
     }
   });
-  test('the statistics depend only on the samples in the window', () => {
-    fc.assert(
+  test('the statistics depend only on the samples in the window', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
         fc.array(fc.double({ min: 0, max: 1e6, noNaN: true })),
@@ -220,8 +220,8 @@ describe('every detector', () => {
   ];
   test.each(makers)(
     '%s: becomes unavailable exactly at its deadline, and suspicion never decreases between heartbeats',
-    (_name, make) => {
-      fc.assert(
+    async (_name, make) => {
+      await fc.assert(
         fc.property(fc.array(fc.integer({ min: 1, max: 3000 }), { minLength: 1, maxLength: 12 }), (intervals) => {
           const detector = make();
           let now = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareMemberStates, joinMemberStates, type MemberState, MembershipTable, refute } from './index.ts';
 
@@ -16,8 +16,8 @@ const tableOf = (all: readonly (readonly [string, MemberState])[]): MembershipTa
 const runs = { numRuns: 300, seed: 3 };
 
 describe('laws of a join-semilattice', () => {
-  test('the join of states is associative, commutative and idempotent, and an upper bound', () => {
-    fc.assert(
+  test('the join of states is associative, commutative and idempotent, and an upper bound', async () => {
+    await fc.assert(
       fc.property(state, state, state, (a, b, c) => {
         expect(joinMemberStates(a, joinMemberStates(b, c))).toEqual(joinMemberStates(joinMemberStates(a, b), c));
         expect(joinMemberStates(a, b)).toEqual(joinMemberStates(b, a));
@@ -27,9 +27,9 @@ describe('laws of a join-semilattice', () => {
       runs,
     );
   });
-  test('tables that receive the same updates are equal, regardless of order and duplicates', () => {
-    fc.assert(
-      fc.property(news, fc.infiniteStream(fc.nat()), (all, order) => {
+  test('tables that receive the same updates are equal, regardless of order and duplicates', async () => {
+    await fc.assert(
+      fc.property(news, fc.iterator(fc.nat(), { minLength: Infinity }), (all, order) => {
         const shuffled = [...all, ...all].map((one) => [order.next().value as number, one] as const);
         const other = shuffled.sort((x, y) => x[0] - y[0]).map(([, one]) => one);
         expect(tableOf(other).equals(tableOf(all))).toBe(true);
@@ -37,8 +37,8 @@ describe('laws of a join-semilattice', () => {
       runs,
     );
   });
-  test('merging tables equals observing the updates of both, and is idempotent', () => {
-    fc.assert(
+  test('merging tables equals observing the updates of both, and is idempotent', async () => {
+    await fc.assert(
       fc.property(news, news, (mine, theirs) => {
         const merged = tableOf(mine);
         merged.merge(tableOf(theirs));
@@ -52,8 +52,8 @@ describe('laws of a join-semilattice', () => {
 
 describe('precedence', () => {
   const of = (epoch: number, sequence: number, rank: MemberState['rank']): MemberState => ({ epoch, sequence, rank });
-  test('a restart overrides every state of the previous run', () => {
-    fc.assert(
+  test('a restart overrides every state of the previous run', async () => {
+    await fc.assert(
       fc.property(state, (said) => {
         const restarted = of(said.epoch + 1, 0, 'alive');
         expect(joinMemberStates(said, restarted)).toEqual(restarted);

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -90,8 +90,8 @@ describe('transcripts', () => {
   }
 });
 
-test('every round ends in exactly one verdict, and an ack that arrived while the loop was blocked is never overlooked', () => {
-  fc.assert(
+test('every round ends in exactly one verdict, and an ack that arrived while the loop was blocked is never overlooked', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 1500 }),
       fc.array(fc.integer({ min: 0, max: 3000 }), { maxLength: 3 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -73,8 +73,8 @@ function registryOf(
 
 const instances = fc.array(instance, { maxLength: 5 });
 
-test('no name exists below an NXDOMAIN (RFC 8020)', () => {
-  fc.assert(
+test('no name exists below an NXDOMAIN (RFC 8020)', async () => {
+  await fc.assert(
     fc.property(instances, name, label, type, (of, parent, child, asked) => {
       const view = { catalog: registryOf(of).catalog, freshness: FRESH };
       const ask = (question: string): string =>
@@ -85,8 +85,8 @@ test('no name exists below an NXDOMAIN (RFC 8020)', () => {
   );
 });
 
-test('every response fits, ignores case, and lists only healthy instances outside panic mode', () => {
-  fc.assert(
+test('every response fits, ignores case, and lists only healthy instances outside panic mode', async () => {
+  await fc.assert(
     fc.property(instances, name, type, transport, (of, question, asked, by) => {
       const { catalog } = registryOf(of);
       const view = { catalog, freshness: FRESH };

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { AliasTable, EarliestDeadline } from './index.ts';
 
 const weights = fc.array(fc.constantFrom(0.001, 0.5, 1, 1, 2, 3, 100), { minLength: 1, maxLength: 12 });
 
 describe('the alias table', () => {
-  test('gives each item exactly its part of the unit interval', () => {
-    fc.assert(
+  test('gives each item exactly its part of the unit interval', async () => {
+    await fc.assert(
       fc.property(weights, (of) => {
         const table = new AliasTable();
         table.build(of.length, (item) => of[item]!);
@@ -38,8 +38,8 @@ const action = fc.record({
 });
 
 describe('the earliest-deadline scheduler', () => {
-  test('matches a model with linear search', () => {
-    fc.assert(
+  test('matches a model with linear search', async () => {
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
         const turns = new EarliestDeadline(6);
         const model = new Map<number, { due: number; order: number }>();
@@ -65,8 +65,8 @@ describe('the earliest-deadline scheduler', () => {
     );
   });
 
-  test('never leaves an item more than one pick behind its share', () => {
-    fc.assert(
+  test('never leaves an item more than one pick behind its share', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(1, 2, 3, 5), { minLength: 2, maxLength: 6 }), (weightsOf) => {
         const turns = new EarliestDeadline(weightsOf.length);
         for (const [item, weight] of weightsOf.entries()) turns.add(item, weight);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { type Candidates, Endpoints, isPanic, NO_SLOT } from './index.ts';
@@ -94,8 +94,8 @@ const action = fc.record({
   weight: fc.constantFrom(1, 1, 2),
 });
 
-test('the candidates of each zone match a model with linear search', () => {
-  fc.assert(
+test('the candidates of each zone match a model with linear search', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), fc.constantFrom(0, 0.5, 0.8), (actions, panicShare) => {
       const endpoints = new Endpoints({ endpointsMax: 8, panicShare });
       const model = new Map<string, Model>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { LoadBand } from './index.ts';
@@ -55,8 +55,8 @@ describe('a load band', () => {
   });
 });
 
-test('under steady load the size settles within the band', () => {
-  fc.assert(
+test('under steady load the size settles within the band', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 60 }), fc.integer({ min: 1, max: 60 }), (first, then) => {
       const band = new LoadBand({ sizeMax: 1_000, smoothMs: 100 }, at(0));
       load(band, first, 0, 2_000);

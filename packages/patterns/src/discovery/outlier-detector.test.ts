@@ -1,5 +1,5 @@
 /** Tests of outlier detection. The success-rate figures are taken from Envoy's own tests. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -277,13 +277,13 @@ describe('across all endpoints', () => {
   });
 });
 
-test('the ejected count is correct and within the limit under random inputs', () => {
+test('the ejected count is correct and within the limit under random inputs', async () => {
   const action = fc.record({
     kind: fc.constantFrom('add', 'remove', 'fail', 'fail', 'win', 'tick', 'check'),
     slot: fc.integer({ min: 0, max: 5 }),
     waitMs: fc.constantFrom(0, 400, 1_000, 3_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
       const bench = new Bench(0, {
         intervalMs: 1_000,

@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -52,8 +52,8 @@ const statusOf = (m: Model): InstanceStatus => {
   return m.draining ? 'draining' : all.includes('warning') ? 'warning' : 'passing';
 };
 
-test('the registry and a cached copy always match a model with linear search', () => {
-  fc.assert(
+test('the registry and a cached copy always match a model with linear search', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), fc.constantFrom(0, 2, 100), (actions, changesMax) => {
       const registry = new ServiceRegistry({ removeCriticalMs: REMOVE_MS, expiriesPerSecondMax: 1e9, changesMax });
       const copy = new CatalogCopy({ changesMax });
@@ -126,8 +126,8 @@ describe('addresses', () => {
       .map((parts) => parts.join('.')),
     fc.tuple(fc.constantFrom('::', '::ffff:', '1:2:3:4:5:6:', 'a::b:'), fc.ipV4()).map(([head, v4]) => head + v4),
   );
-  test('are read as the platform reads them', () => {
-    fc.assert(
+  test('are read as the platform reads them', async () => {
+    await fc.assert(
       fc.property(text, (address) => {
         expect(parseIpAddress(address)?.family).toBe(isIPv4(address) ? 4 : isIPv6(address) ? 6 : undefined);
       }),

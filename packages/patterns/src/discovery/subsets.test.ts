@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { deterministicAperture, deterministicSubset, rendezvousSubset } from './index.ts';
 import { backendsOf, churnOf, SUBSET_RULES, spreadOf, subsetFigures } from './subset-figures.fixture.ts';
@@ -12,8 +12,8 @@ const setting = fc.record({
 
 test.each(Object.entries(SUBSET_RULES))(
   '%s: returns at least `size` distinct backends, regardless of input order',
-  (_name, rule) => {
-    fc.assert(
+  async (_name, rule) => {
+    await fc.assert(
       fc.property(setting, ({ clients, backends, size }) => {
         const ids = backendsOf(backends);
         for (let client = 0; client < clients; client++) {
@@ -45,8 +45,8 @@ describe('deterministic subsetting', () => {
     expect(new Set(subsets.flat()).size).toBe(11);
   });
 
-  test('gives no backend more than one connection more than another', () => {
-    fc.assert(
+  test('gives no backend more than one connection more than another', async () => {
+    await fc.assert(
       fc.property(setting, (of) => {
         const { fewest, most } = spreadOf(SUBSET_RULES['deterministic']!, of);
         expect(most - fewest).toBeLessThanOrEqual(1);
@@ -75,8 +75,8 @@ describe('deterministic subsetting', () => {
 });
 
 describe('rendezvous subsetting', () => {
-  test('changes at most one connection of a client when a backend comes or goes', () => {
-    fc.assert(
+  test('changes at most one connection of a client when a backend comes or goes', async () => {
+    await fc.assert(
       fc.property(setting, ({ backends, size }) => {
         const ids = backendsOf(backends + 1);
         const [few, many] = [ids.slice(0, -1), ids].map((known) => new Set(rendezvousSubset(known, 'a', size)));
@@ -112,8 +112,8 @@ describe('the deterministic aperture', () => {
     ]);
   });
 
-  test('loads all backends equally, within rounding error', () => {
-    fc.assert(
+  test('loads all backends equally, within rounding error', async () => {
+    await fc.assert(
       fc.property(setting, (of) => {
         const { lightest, heaviest } = spreadOf(SUBSET_RULES['aperture']!, of);
         expect([lightest, heaviest]).toEqual([expect.closeTo(1, 9), expect.closeTo(1, 9)]);

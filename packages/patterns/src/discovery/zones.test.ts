@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { HashRing, hashKey, Maglev } from '../partitioning/index.ts';
@@ -70,8 +70,8 @@ test('rejects NaN amounts', () => {
   );
 });
 
-test('when all callers follow their plans, every zone gets its part of the capacity and no more', () => {
-  fc.assert(
+test('when all callers follow their plans, every zone gets its part of the capacity and no more', async () => {
+  await fc.assert(
     fc.property(perZone, perZone, (callersOf, capacityOf) => {
       const [callers, capacity] = [amounts(callersOf), amounts(capacityOf)];
       const totals = [callersOf, capacityOf].map((of) => of.x + of.y + of.z);

@@ -31,8 +31,7 @@ export interface RingElectionOptions {
 }
 
 export type RingMessage =
-  | { readonly kind: 'election'; readonly candidate: string }
-  | { readonly kind: 'elected'; readonly leader: string };
+  { readonly kind: 'election'; readonly candidate: string } | { readonly kind: 'elected'; readonly leader: string };
 
 export type RingElectionInput =
   | { readonly kind: 'elect' }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { assert, Instant, randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -311,9 +311,9 @@ describe('emergent leader', () => {
     expect(group.leaders.length).toBeLessThanOrEqual(1);
     expect(() => new EmergentLeader({ self: 'a', retryMs: 0 })).toThrow(/retryMs/);
   });
-  test('each token has one leader under false suspicions, losses, delays, joins and crashes, and a leader emerges afterwards', () => {
+  test('each token has one leader under false suspicions, losses, delays, joins and crashes, and a leader emerges afterwards', async () => {
     let tokens = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
         const random = seeded(seed);
         const group = new Group(['a', 'b', 'c', 'd', 'e'].slice(0, 3 + randomBelow(random, 3)));

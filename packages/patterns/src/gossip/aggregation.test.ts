@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -30,8 +30,8 @@ describe('push-sum, Kempe et al. 2003', () => {
       expect(roundsUntil(count, size, 0.01)).toBeLessThan(bound);
     },
   );
-  test('conserves mass across members and shares in flight', () => {
-    fc.assert(
+  test('conserves mass across members and shares in flight', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: -9, max: 9 }), { minLength: 2, maxLength: 6 }),
         fc.array(fc.tuple(fc.nat(5), fc.nat(5)), { maxLength: 40 }),
@@ -76,8 +76,8 @@ describe('extrema', () => {
   const extrema = fc
     .array(fc.integer({ min: -3, max: 3 }), { maxLength: 3 })
     .map((values) => values.reduce((all, value) => all.merge(Extrema.of(value)), Extrema.none));
-  test('merging is associative, commutative and idempotent, with Extrema.none as identity', () => {
-    fc.assert(
+  test('merging is associative, commutative and idempotent, with Extrema.none as identity', async () => {
+    await fc.assert(
       fc.property(extrema, extrema, extrema, (a, b, c) => {
         expect(a.merge(b.merge(c)).equals(a.merge(b).merge(c))).toBe(true);
         expect(a.merge(b).equals(b.merge(a))).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { WallTime } from '../base/index.ts';
 import { SeededRandom } from '../testing/random.fixture.ts';
@@ -100,9 +100,9 @@ describe('ULID, by its specification', () => {
     ])
       expect(ulidToBytes(bad)).toBeUndefined();
   });
-  test('bytes and text are the same 128 bits, in the same order, in either case', () => {
+  test('bytes and text are the same 128 bits, in the same order, in either case', async () => {
     const bytes = fc.uint8Array({ minLength: 16, maxLength: 16 });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, (a, b) => {
         expect(ulidToBytes(ulidFromBytes(a))).toEqual(a);
         expect(ulidToBytes(ulidFromBytes(a).toLowerCase())).toEqual(a);
@@ -151,8 +151,8 @@ describe('UUID version 7, by RFC 9562', () => {
     expect(() => uuidV7Of(2 ** 48, new Uint8Array(10))).toThrow('48');
     expect(() => uuidV7Of(1, new Uint8Array(9))).toThrow('tail must have ten bytes, not 9');
   });
-  test('bytes and text are the same 128 bits', () => {
-    fc.assert(
+  test('bytes and text are the same 128 bits', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 16, maxLength: 16 }), (bytes) => {
         expect(uuidToBytes(uuidFromBytes(bytes))).toEqual(bytes);
       }),
@@ -164,8 +164,8 @@ describe.each([
   ['ULID', (options: object) => new UlidGenerator({ random: seeded(9), ...options }), ulidTime],
   ['UUID version 7', (options: object) => new UuidV7Generator({ random: seeded(9), ...options }), uuidV7Time],
 ] as const)('a generator of %s', (_name, make, timeOf) => {
-  test('is monotonic under clock jumps within backMaxMs', () => {
-    fc.assert(
+  test('is monotonic under clock jumps within backMaxMs', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(9), { minLength: 2, maxLength: 40 }), (times) => {
         const generator = make({ backMaxMs: 9 });
         const ids = times.map((ms) => generator.next(at(1e12 + ms)));
@@ -216,9 +216,9 @@ describe('KSUID, by segmentio/ksuid', () => {
     expect(ksuidTime('123')).toBeUndefined();
     expect(() => ksuidFromBytes(new Uint8Array(19))).toThrow('20 bytes, not 19');
   });
-  test('bytes and text are the same 160 bits, in the same order', () => {
+  test('bytes and text are the same 160 bits, in the same order', async () => {
     const bytes = fc.uint8Array({ minLength: 20, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, bytes, (a, b) => {
         expect(ksuidToBytes(ksuidFromBytes(a))).toEqual(a);
         expect(ksuidFromBytes(a) < ksuidFromBytes(b)).toBe(Buffer.compare(a, b) < 0);

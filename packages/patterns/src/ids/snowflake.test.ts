@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { WallTime } from '../base/index.ts';
 import {
@@ -61,8 +61,8 @@ test.each<[string, string, SnowflakeLayout, string]>([
 
 describe('an id is a 64-bit integer', () => {
   const word = fc.oneof(fc.constantFrom(0, 1, 2 ** 31, 2 ** 32 - 1, 999_999, 1_000_000), fc.nat(2 ** 32 - 1));
-  test('and its text is that of the integer', () => {
-    fc.assert(
+  test('and its text is that of the integer', async () => {
+    await fc.assert(
       fc.property(word, word, (high, low) => {
         const id = new SnowflakeId(high, low);
         const value = (BigInt(high) << 32n) | BigInt(low);
@@ -74,8 +74,8 @@ describe('an id is a 64-bit integer', () => {
       { numRuns: 500 },
     );
   });
-  test('and ids compare as the integers do', () => {
-    fc.assert(
+  test('and ids compare as the integers do', async () => {
+    await fc.assert(
       fc.property(word, word, word, word, (a, b, c, d) => {
         const [x, y] = [new SnowflakeId(a, b), new SnowflakeId(c, d)];
         const difference = x.toBigInt() - y.toBigInt();
@@ -215,12 +215,12 @@ describe('when the clock is behind or the sequence is exhausted', () => {
   });
 });
 
-test('ids are monotonic and within the borrowing limit for any clock and policy', () => {
+test('ids are monotonic and within the borrowing limit for any clock and policy', async () => {
   const policy = fc.oneof(
     fc.record({ kind: fc.constantFrom('wait', 'borrow' as const), maxMs: fc.nat(4) }),
     fc.constant({ kind: 'refuse' as const }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(policy, fc.array(fc.nat(8), { maxLength: 80 }), (clock, times) => {
       const generator = new Snowflake({ worker: 2, layout: tiny, clock });
       let last: SnowflakeId | undefined;

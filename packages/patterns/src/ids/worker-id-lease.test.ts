@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant, WallTime } from '../base/index.ts';
 import {
@@ -185,7 +185,7 @@ interface Held {
   reserved: number;
 }
 
-test('simulation: three processes sharing two worker ids produce no duplicates under lost responses and clock jumps', () => {
+test('simulation: three processes sharing two worker ids produce no duplicates under lost responses and clock jumps', async () => {
   const layout: SnowflakeLayout = {
     epochMs: 0,
     unitMs: 10,
@@ -201,7 +201,7 @@ test('simulation: three processes sharing two worker ids produce no duplicates u
     jump: fc.constantFrom(0, 0, 0, -300, 300),
   });
   let made = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { minLength: 20, maxLength: 60 }), (events) => {
       const registry = new Map<number, Held>();
       const reserved = new Map<number, number>();

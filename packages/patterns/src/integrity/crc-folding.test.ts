@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SeededRandom } from '../testing/random.fixture.ts';
 import { foldingCrc, LEAST_BYTES, PIECE_BYTES } from './crc-folding.ts';
@@ -69,10 +69,10 @@ describe.each([
     expect(crc(0x1234_5678, bytes, 5)).toBe(oracle(polynomial, 0x1234_5678, bytes.subarray(5)));
   });
 
-  test('folding matches the tables at any offset and initial value', () => {
+  test('folding matches the tables at any offset and initial value', async () => {
     const fold = folding();
     const bytes = noise(3_000, 7);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(2_996), fc.nat(3_000), fc.nat(0xffff_ffff), (a, b, start) => {
         const from = Math.min(a, b);
         const to = Math.max(a, b, from + LEAST_BYTES);
@@ -81,11 +81,11 @@ describe.each([
     );
   });
 
-  test('is the same by tables, by folding and in pieces of any length', () => {
+  test('is the same by tables, by folding and in pieces of any length', async () => {
     const bytes = noise(5_000, 11);
     const whole = oracle(polynomial, 0, bytes);
     expect(crc(0, bytes)).toBe(whole);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat(600), { maxLength: 12 }), (lengths) => {
         let [at, c] = [0, 0];
         for (const length of lengths) {

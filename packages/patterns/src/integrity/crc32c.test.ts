@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { crc32c } from './index.ts';
 
@@ -33,8 +33,8 @@ describe('published values', () => {
   });
 });
 
-test('matches the reference, in one call and incrementally, at any alignment', () => {
-  fc.assert(
+test('matches the reference, in one call and incrementally, at any alignment', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), fc.nat(200), (bytes, a, b) => {
       const from = Math.min(a, b, bytes.length);
       const to = Math.min(Math.max(a, b), bytes.length);

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   CRC32,
@@ -101,9 +101,9 @@ function xxhOracle(bytes: Uint8Array, seed: bigint): string {
   return (h ^ (h >> 32n)).toString(16).padStart(16, '0');
 }
 
-test('xxHash64 agrees with its specification at every length, alignment and seed', () => {
+test('xxHash64 agrees with its specification at every length, alignment and seed', async () => {
   const seed = fc.oneof(fc.constantFrom(0, 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1), fc.maxSafeNat());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 140 }), fc.nat(8), seed, (bytes, skip, s) => {
       const from = Math.min(skip, bytes.length);
       xxHash64(bytes, out, s, from);
@@ -117,8 +117,8 @@ describe('xxHash64 of long inputs', () => {
   const PIECE_BYTES = 32 * 1024;
   const long = Uint8Array.from({ length: 2 * PIECE_BYTES + 200 }, (_, i) => (i * i * 31 + i * 7) >>> 3);
 
-  test('matches the specification regardless of earlier calls', () => {
-    fc.assert(
+  test('matches the specification regardless of earlier calls', async () => {
+    await fc.assert(
       fc.property(fc.nat(600), fc.nat(600), fc.maxSafeNat(), (a, b, seed) => {
         const [from, to] = [Math.min(a, b), Math.max(a, b)];
         const expected = xxhOracle(long.subarray(from, to), BigInt(seed));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   answerMerkle,
@@ -49,8 +49,8 @@ const treeOf = (levels: number, items: Iterable<readonly [number, number]>, dige
 
 const versions = fc.array(fc.tuple(fc.nat(40), fc.nat(2)), { maxLength: 30 }).map((pairs) => new Map(pairs));
 
-test('finds exactly the buckets that differ', () => {
-  fc.assert(
+test('finds exactly the buckets that differ', async () => {
+  await fc.assert(
     fc.property(versions, versions, fc.integer({ min: 1, max: 3 }), (a, b, levels) => {
       const [left, right] = [treeOf(levels, a), treeOf(levels, b)];
       const keys = [...new Set([...a.keys(), ...b.keys()])].filter((key) => a.get(key) !== b.get(key));
@@ -61,8 +61,8 @@ test('finds exactly the buckets that differ', () => {
   );
 });
 
-test('adding and removing items restores the root, in any order and with any intermediate reads', () => {
-  fc.assert(
+test('adding and removing items restores the root, in any order and with any intermediate reads', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(20), fc.nat(2), fc.boolean())), (changes) => {
       const tree = new MerkleTree({ levels: 2, digest: SHA256 });
       const held = new Map<number, number>();
@@ -163,7 +163,7 @@ test.each([1, 3, 20, 5000])('resumed comparisons of %i buckets find every differ
   const differing = [...new Set(Array.from({ length: 200 }, (_, key) => bucketOf(asker, key)))].sort((a, b) => a - b);
   for (const bucket of differing) asker.add(bucket, item(bucket, 1));
   const found: number[] = [];
-  for (let from: number | undefined = 0; from !== undefined; ) {
+  for (let from: number | undefined = 0; from !== undefined;) {
     const diff: MerkleDiff = new MerkleDiff(asker, { bucketsMax, from });
     while (diff.question !== undefined) diff.accept(answerMerkle(answerer, diff.question));
     expect(diff.buckets.length).toBeLessThanOrEqual(bucketsMax);

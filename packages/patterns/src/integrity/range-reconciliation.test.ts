@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteWriter, binaryFromBytes } from '../base/index.ts';
 import { CRC32C, RangeReconciliation, type RangeReconciliationOptions, RangeSet, SHA256 } from './index.ts';
@@ -33,9 +33,9 @@ describe('a range set', () => {
     fc.record({ add: fc.boolean(), item: fc.uint8Array({ minLength: 2, maxLength: 2, max: 3 }) }),
     { maxLength: 60 },
   );
-  test('matches a sorted array, including its range sums', () => {
+  test('matches a sorted array, including its range sums', async () => {
     const bound = fc.option(fc.uint8Array({ maxLength: 3, max: 3 }), { nil: undefined });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, bound, fc.nat(16), fc.nat(16), (changes, upper, x, y) => {
         const set = new RangeSet(2, SHA256);
         const list = new Map<string, Uint8Array>();
@@ -71,14 +71,14 @@ describe('a range set', () => {
   });
 });
 
-test('both sides find exactly the symmetric difference, even with small messages', () => {
+test('both sides find exactly the symmetric difference, even with small messages', async () => {
   const subset = fc.uniqueArray(fc.nat(200), { maxLength: 120 });
   const options = fc.record({
     parts: fc.constantFrom(2, 4),
     listedMax: fc.constantFrom(4, 9),
     messageBytesMax: fc.constantFrom(0, 40, 5000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(subset, subset, options, (a, b, o) => {
       const { asker, other } = exchange(setOf(a.map((n) => item(n))), setOf(b.map((n) => item(n))), o);
       const onlyA = hex(a.filter((n) => !b.includes(n)).map((n) => item(n)));

@@ -72,7 +72,7 @@ export class RangeSet {
   rank(bound: Uint8Array | undefined): number {
     if (bound === undefined) return this.size;
     let rank = 0;
-    for (let at = this.#root; at !== NONE; ) {
+    for (let at = this.#root; at !== NONE;) {
       if (this.#compare(at, bound) >= 0) at = this.#left[at]!;
       else {
         rank += this.#sizeOf(this.#left[at]!) + 1;
@@ -86,7 +86,7 @@ export class RangeSet {
   at(rank: number): Uint8Array {
     if (!(rank >= 0 && rank < this.size)) throw new RangeError(`rank must be from 0 to ${this.size - 1}, not ${rank}`);
     let at = this.#root;
-    for (let left = rank; ; ) {
+    for (let left = rank; ;) {
       const before = this.#sizeOf(this.#left[at]!);
       if (left < before) at = this.#left[at]!;
       else if (left === before) return this.#items.slice(at * this.itemBytes, (at + 1) * this.itemBytes);
@@ -109,7 +109,7 @@ export class RangeSet {
   /** Adds the digests of the first `count` items to `total`, or subtracts them if `sign` is −1. */
   #addPrefix(count: number, total: Uint32Array, sign: 1 | -1): void {
     let left = count;
-    for (let at = this.#root; at !== NONE && left > 0; ) {
+    for (let at = this.#root; at !== NONE && left > 0;) {
       const before = this.#sizeOf(this.#left[at]!);
       if (left <= before) at = this.#left[at]!;
       else {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteWriter } from '../base/index.ts';
 import { RatelessDecoder, RatelessEncoder, SHA256, sipKey } from './index.ts';
@@ -14,7 +14,7 @@ function reconcile(theirs: readonly Uint8Array[], mine: readonly Uint8Array[], i
   for (const each of theirs) encoder.add(each);
   for (const each of mine) decoder.add(each);
   let bytes = 0;
-  for (let state = 'more'; state === 'more'; ) {
+  for (let state = 'more'; state === 'more';) {
     const symbols = encoder.produce(batch);
     bytes += symbols.length;
     state = decoder.receive(symbols);
@@ -22,9 +22,9 @@ function reconcile(theirs: readonly Uint8Array[], mine: readonly Uint8Array[], i
   return { missing: decoder.missing, surplus: decoder.surplus, symbols: decoder.received, bytes };
 }
 
-test('the receiver finds exactly the symmetric difference', () => {
+test('the receiver finds exactly the symmetric difference', async () => {
   const set = fc.uniqueArray(fc.nat(60), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       set,
       set,

@@ -85,7 +85,7 @@ function rateless(mine: readonly Uint8Array[], theirs: readonly Uint8Array[]): C
   for (const each of mine) encoder.add(each);
   for (const each of theirs) decoder.add(each);
   let bytes = 0;
-  for (let done = 'more'; done === 'more'; ) {
+  for (let done = 'more'; done === 'more';) {
     const symbols = encoder.produce(Math.max(4, encoder.produced >> 5));
     bytes += symbols.length;
     done = decoder.receive(symbols);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -104,12 +104,12 @@ describe('a verified read', () => {
   });
 });
 
-test('ends once, succeeds if a valid copy arrives in time, and never repairs a valid copy', () => {
+test('ends once, succeeds if a valid copy arrives in time, and never repairs a valid copy', async () => {
   const answer = fc.record({
     at: fc.constantFrom(0, 50, 99, 150),
     what: fc.constantFrom(good, bad, undefined, 'error' as const),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(answer, { minLength: 3, maxLength: 3 }), (answers) => {
       const read = new VerifiedRead({ ...options, sources: [0, 1, 2] });
       const due: { at: number; source: number }[] = [];

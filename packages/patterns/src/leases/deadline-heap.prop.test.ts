@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DeadlineHeap, type Due } from './index.ts';
 
@@ -6,13 +6,13 @@ interface Item extends Due {
   readonly id: number;
 }
 
-test('the heap agrees with a linear search on the earliest item, and skips removed ones', () => {
+test('the heap agrees with a linear search on the earliest item, and skips removed ones', async () => {
   const action = fc.record({
     kind: fc.constantFrom('add', 'add', 'take', 'remove'),
     dueAt: fc.nat(9),
     pick: fc.nat(200),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 300, size: 'max' }), (actions) => {
       const heap = new DeadlineHeap<Item>();
       const model: Item[] = [];

@@ -58,9 +58,7 @@ interface Attempt<C> {
 }
 
 type PendingRequest<C> =
-  | Attempt<C>
-  | { readonly kind: 'queue'; readonly permit: number }
-  | { readonly kind: 'withdrawn' };
+  Attempt<C> | { readonly kind: 'queue'; readonly permit: number } | { readonly kind: 'withdrawn' };
 
 /** One process's client for a distributed semaphore whose permits are leases. */
 export class LeaseSemaphore<C> {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { LeaseTable, type LeaseTableEffect, type LeaseTableInput, type LeaseTableOptions } from './index.ts';
@@ -135,8 +135,8 @@ const action = fc.record({
   waitMs: fc.constantFrom(0, 5, 10, 25, 60),
 });
 
-test('the table agrees with a linear search on which leases expire, and when', () => {
-  fc.assert(
+test('the table agrees with a linear search on which leases expire, and when', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 150 }), (actions) => {
       const bench = new Bench({ expiriesPerSecondMax: 1e9, retryMs: 40 });
       bench.promote(0, 1);

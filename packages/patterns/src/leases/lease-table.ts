@@ -203,7 +203,7 @@ export class LeaseTable {
     if (earned > 0) this.#credit = Math.min(this.#creditMax, this.#credit + earned);
     this.#creditAt = now;
     this.#throttledUntil = Number.NEGATIVE_INFINITY;
-    for (let left = this.#perTickMax; this.#credit >= 1; ) {
+    for (let left = this.#perTickMax; this.#credit >= 1;) {
       const next = left >= 1 ? wheel.takeDue(now) : undefined;
       if (next === undefined) return;
       if (next.expiresAt <= now) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { FencedResource } from '../election/leadership.ts';
@@ -140,8 +140,8 @@ const action = fc.record({
   mode: fc.constantFrom<LockMode>('exclusive', 'shared'),
 });
 
-test('the table agrees with a list of requests on the holders and their order, and tokens increase', () => {
-  fc.assert(
+test('the table agrees with a list of requests on the holders and their order, and tokens increase', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const table = new LockTable();
       /** Periodically reloaded from a snapshot. It must behave like the original. */

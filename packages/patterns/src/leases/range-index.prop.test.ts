@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RangeIndex } from './index.ts';
 
@@ -10,8 +10,8 @@ interface Interval {
 const edge = fc.stringMatching(/^[a-d]{0,2}$/);
 const interval: fc.Arbitrary<Interval> = fc.record({ low: edge, high: fc.option(edge, { nil: undefined }) });
 
-test('finds exactly the intervals that contain the key, after any additions and removals', () => {
-  fc.assert(
+test('finds exactly the intervals that contain the key, after any additions and removals', async () => {
+  await fc.assert(
     fc.property(
       fc.array(interval, { maxLength: 120 }),
       fc.array(fc.nat(119), { maxLength: 120 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { RevisionLog, StateWatch, type Watcher, type WatchNotice, type WatchRange } from './index.ts';
 
@@ -258,8 +258,8 @@ function checkWatcher(ear: RecordingWatcher, source: Source): void {
   }
 }
 
-test('every watcher receives each change of its range once, in order and in whole revisions, or is cancelled', () => {
-  fc.assert(
+test('every watcher receives each change of its range once, in order and in whole revisions, or is cancelled', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       const source = new Source();
       const hub = hubOf(source, 2);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { TimingWheel, WheelTimer } from './index.ts';
@@ -82,7 +82,7 @@ describe('a timing wheel (Varghese and Lauck 1987, scheme 7)', () => {
   });
 });
 
-test('the wheel agrees with a linear search on timers and their order, and its deadline is never late', () => {
+test('the wheel agrees with a linear search on timers and their order, and its deadline is never late', async () => {
   const wait = fc.constantFrom(0, 1, 3, 62, 63, 64, 65, 500, 4095, 4096, 300_000);
   const action = fc.record({
     kind: fc.constantFrom('start', 'start', 'stop', 'pass', 'pass', 'jump'),
@@ -90,7 +90,7 @@ test('the wheel agrees with a linear search on timers and their order, and its d
     ms: wait,
     part: fc.constantFrom(0, 0, 0.5),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), fc.constantFrom(0, 7, 4095, 1e9), (actions, begin) => {
       const wheel = new TimingWheel<Named>(at(begin));
       const timers = Array.from({ length: 8 }, (_, i) => new Named(`${i}`));

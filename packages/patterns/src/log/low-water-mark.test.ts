@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LowWaterMark } from './index.ts';
 
@@ -85,7 +85,7 @@ describe('low-water mark', () => {
   });
 });
 
-test('a removable segment holds no live, unreleased entry, according to a list model', () => {
+test('a removable segment holds no live, unreleased entry, according to a list model', async () => {
   const operation = fc.oneof(
     fc.record({
       kind: fc.constant('write' as const),
@@ -97,7 +97,7 @@ test('a removable segment holds no live, unreleased entry, according to a list m
     fc.record({ kind: fc.constant('roll' as const) }),
     fc.record({ kind: fc.constant('remove' as const) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 40 }), (operations) => {
       const mark = new LowWaterMark();
       let newest = 1;

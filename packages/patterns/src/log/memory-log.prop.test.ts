@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { WallTime } from '../base/index.ts';
 import { MemoryLog, MemorySegment } from './index.ts';
@@ -32,9 +32,9 @@ const operation = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('wait' as const), ms: fc.constantFrom(5, 20, 60) }) },
 );
 
-test('a log behaves like a list of its records under retention and compaction, which changes no key’s value', () => {
+test('a log behaves like a list of its records under retention and compaction, which changes no key’s value', async () => {
   let [dropped, retained, deleted] = [0, 0, 0];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 20, maxLength: 80 }), (operations) => {
       const log = new MemoryLog({
         index: { intervalBytes: 30 },
@@ -163,15 +163,15 @@ function readerSeesAll(before: readonly unknown[], during: readonly unknown[], t
 }
 const steps = fc.array(step, { minLength: 5, maxLength: 40 });
 
-test('a reader that finishes before tombstones expire sees every deletion, despite compaction', () => {
-  fc.assert(
+test('a reader that finishes before tombstones expire sees every deletion, despite compaction', async () => {
+  await fc.assert(
     fc.property(steps, steps, (before, during) => readerSeesAll(before, during, TOMBSTONE_MS)),
     { numRuns: 300 },
   );
 });
 
-test('it misses deletions if tombstones expire too early, so the check can fail', () => {
-  const runs = fc.sample(fc.tuple(steps, steps), { numRuns: 500, seed: 1 });
+test('it misses deletions if tombstones expire too early, so the check can fail', async () => {
+  const runs = await fc.sample(fc.tuple(steps, steps), { numRuns: 500, seed: 1 });
   expect(runs.filter(([before, during]) => !readerSeesAll(before, during, 0)).length).toBeGreaterThan(0);
 });
 

@@ -115,7 +115,7 @@ export class MemorySegment {
   }
 
   *#frames(from: number): Generator<{ record: LogRecord; position: number; sizeBytes: number }> {
-    for (let position = from; position < this.#sizeBytes; ) {
+    for (let position = from; position < this.#sizeBytes;) {
       const { record, sizeBytes } = readFrame(this.#bytes, position, this.#sizeBytes);
       yield { record, position, sizeBytes };
       position += sizeBytes;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { brief, record, SegmentBuilder, scan, type TestRecord } from './segment.fixture.ts';
 
@@ -28,8 +28,8 @@ function countOf(all: readonly (readonly TestRecord[])[], count: number): number
   return all.slice(0, count).reduce((sum, each) => sum + each.length, 0);
 }
 
-test('what was written is read', () => {
-  fc.assert(
+test('what was written is read', async () => {
+  await fc.assert(
     fc.property(batches, (all) => {
       const found = scan(built(all).bytes());
       expect(found.verdict).toEqual({ kind: 'clean' });
@@ -38,8 +38,8 @@ test('what was written is read', () => {
   );
 });
 
-test('whichever sectors of the last batch were written, earlier batches survive and no damage is reported', () => {
-  fc.assert(
+test('whichever sectors of the last batch were written, earlier batches survive and no damage is reported', async () => {
+  await fc.assert(
     fc.property(batches, fc.nat(), (all, missing) => {
       const builder = built(all);
       const bytes = builder.bytes();
@@ -55,9 +55,9 @@ test('whichever sectors of the last batch were written, earlier batches survive 
   );
 });
 
-test('after any corruption, no unwritten record is returned and missing ones are reported', () => {
+test('after any corruption, no unwritten record is returned and missing ones are reported', async () => {
   const harm = fc.record({ at: fc.nat(), length: fc.constantFrom(1, 1, 4, 512, 513), value: fc.nat(255) });
-  fc.assert(
+  await fc.assert(
     fc.property(batches, fc.array(harm, { minLength: 1, maxLength: 3 }), fc.boolean(), (all, harms, last) => {
       const builder = built(all);
       const bytes = builder.bytes();
@@ -80,8 +80,8 @@ test('after any corruption, no unwritten record is returned and missing ones are
   );
 });
 
-test('the scan terminates on arbitrary bytes', () => {
-  fc.assert(
+test('the scan terminates on arbitrary bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), fc.boolean(), (noise, last) => {
       const bytes = new Uint8Array(512 + noise.length);
       bytes.set(noise, 512);

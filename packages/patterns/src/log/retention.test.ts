@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { WallTime } from '../base/index.ts';
 import { expiredSegments, type LogMarks, MemoryLog, planCompaction, rollReason, type SegmentSummary } from './index.ts';
@@ -47,10 +47,10 @@ describe('retention', () => {
     expect(() => gone([], { retentionMs: -1 }, NOBODY, time(0))).toThrow(/retentionMs/);
     expect(() => gone([], { retentionBytes: -1 }, NOBODY, time(0))).toThrow(/retentionBytes/);
   });
-  test('agrees with a direct implementation of the rules', () => {
+  test('agrees with a direct implementation of the rules', async () => {
     const shape = fc.record({ at: fc.nat(9), sizeBytes: fc.nat(3) });
     const mark = fc.constantFrom(0, 5, 10, 20, 25, 40, Number.POSITIVE_INFINITY);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(shape, { maxLength: 5 }),
         fc.nat(9),

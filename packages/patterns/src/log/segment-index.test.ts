@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { WallTime } from '../base/index.ts';
 import { type IndexedBatch, SegmentIndex, SparseIndex } from './index.ts';
@@ -87,14 +87,14 @@ describe('the index of a segment', () => {
   });
 });
 
-test('a lookup never passes its target, and leaves at most one index interval plus one batch to scan', () => {
+test('a lookup never passes its target, and leaves at most one index interval plus one batch to scan', async () => {
   const batch = fc.record({
     gap: fc.constantFrom(0, 0, 1, 5),
     records: fc.integer({ min: 1, max: 3 }),
     timestamp: fc.integer({ min: 0, max: 12 }),
     sizeBytes: fc.integer({ min: 1, max: 50 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(batch, { maxLength: 30 }),
       fc.constantFrom(1, 20, 60),

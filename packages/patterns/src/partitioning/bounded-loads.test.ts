@@ -1,13 +1,13 @@
 /** Tests the guarantees of Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads", SODA 2018. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BoundedLoads, HashRing } from './index.ts';
 
 const ring = HashRing.of([{ id: 'a' }, { id: 'b' }, { id: 'c', weight: 2 }], { pointsPerWeight: 16 });
 
 describe('bounded loads', () => {
-  test('an assignment never takes a node above ⌈(1 + ε) · total · share⌉', () => {
-    fc.assert(
+  test('an assignment never takes a node above ⌈(1 + ε) · total · share⌉', async () => {
+    await fc.assert(
       fc.property(
         fc.array(
           fc.oneof(

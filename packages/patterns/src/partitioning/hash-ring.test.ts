@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { HashRing, hashKey, type PlacementNode } from './index.ts';
 
@@ -40,8 +40,8 @@ describe('a hash ring', () => {
     for (const key of keys.slice(0, 1000)) expect(other.ownerOf(key)).toBe(ring.ownerOf(key));
   });
 
-  test('matches a linear search at every point boundary', () => {
-    fc.assert(
+  test('matches a linear search at every point boundary', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5 }),
         fc.integer({ min: 1, max: 9 }),

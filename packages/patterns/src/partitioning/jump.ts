@@ -27,7 +27,7 @@ export function jump(keyHigh: number, keyLow: number, buckets: number): number {
   let high = keyHigh | 0;
   let low = keyLow | 0;
   let bucket = 0;
-  for (let next = 0; next < buckets; ) {
+  for (let next = 0; next < buckets;) {
     bucket = next;
     // key = key · FACTOR + 1 modulo 2^64
     const carried = (multiplyHigh(low, FACTOR_LOW) + Math.imul(high, FACTOR_LOW) + Math.imul(low, FACTOR_HIGH)) | 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { adviseRanges, type KeyRange, KeyRanges, type RangeLoad, splitPoint } from './index.ts';
 
@@ -32,9 +32,9 @@ describe('key ranges', () => {
     expect(() => ranges.move(1, ['a'])).toThrow(/no range 1/);
   });
 
-  test('always hold each key exactly once, and survive being stored', () => {
+  test('always hold each key exactly once, and survive being stored', async () => {
     const key = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.boolean(), key), { maxLength: 20 }), key, key, (script, probe, other) => {
         let ranges = KeyRanges.whole(['n']);
         for (const [split, at] of script) {

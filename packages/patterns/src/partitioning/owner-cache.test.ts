@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Ketama } from './ketama.ts';
 import { OwnerCache } from './owner-cache.ts';
@@ -27,8 +27,8 @@ describe('an owner cache', () => {
     expect(keys).toHaveLength(101);
   });
 
-  test('matches its placement, stays within keysMax, and retains the most recent half', () => {
-    fc.assert(
+  test('matches its placement, stays within keysMax, and retains the most recent half', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 9 }),
         fc.array(fc.integer({ min: 0, max: 12 }), { maxLength: 100 }),

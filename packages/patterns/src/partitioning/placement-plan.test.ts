@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { describePlan, PartitionTable, type PlacementNode, type PlacementPlan, planPlacement } from './index.ts';
 
@@ -96,8 +96,8 @@ describe('a plan', () => {
     expect(plan.replicas[3]![0]).toBe('n3');
   });
 
-  test('copies no more than any other placement within the quotas', () => {
-    fc.assert(
+  test('copies no more than any other placement within the quotas', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 4 }),
         fc.integer({ min: 1, max: 2 }),
@@ -117,8 +117,8 @@ describe('a plan', () => {
     );
   });
 
-  test('stays within the quotas through many changes of the nodes', () => {
-    fc.assert(
+  test('stays within the quotas through many changes of the nodes', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.record({ node: fc.nat(9), weight: fc.constantFrom(1, 2, 3) }), { minLength: 1, maxLength: 6 }),
         (script) => {

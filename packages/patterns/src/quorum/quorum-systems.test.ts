@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   availability,
@@ -45,8 +45,8 @@ describe('weighted voting', () => {
     expect(blocked(third)).toEqual(['0.0000010', '0.030']);
   });
 
-  test('accepts exactly the thresholds with which reads see writes and writes see each other', () => {
-    fc.assert(
+  test('accepts exactly the thresholds with which reads see writes and writes see each other', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 1, maxLength: 4 }),
         fc.integer({ min: 1, max: 8 }),
@@ -139,8 +139,8 @@ describe('a grid', () => {
     }
   });
 
-  test('picks a quorum whenever one is up, and only of those that are', () => {
-    fc.assert(
+  test('picks a quorum whenever one is up, and only of those that are', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 9 }),
         fc.integer({ min: 1, max: 4 }),

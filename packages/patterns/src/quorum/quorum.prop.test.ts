@@ -1,5 +1,5 @@
 /** Tests quorum counting against brute-force oracles. The domains are tiny, so that ties occur. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { committedIndex, jointCommittedIndex, jointVoteResult, type VoteResult, voteResult } from './index.ts';
 
@@ -28,8 +28,8 @@ function slowVote(of: readonly number[], voteOf: (voter: number) => boolean | un
   return all.every((majority) => majority.some((voter) => voteOf(voter) === false)) ? 'lost' : 'pending';
 }
 
-test('the committed index of a majority is the best that some majority has reached', () => {
-  fc.assert(
+test('the committed index of a majority is the best that some majority has reached', async () => {
+  await fc.assert(
     fc.property(voters, values, (of, known) => {
       const valueOf = (voter: number): number => known[voter] ?? 0;
       expect(committedIndex(of, valueOf)).toBe(slowCommitted(of, valueOf));
@@ -38,8 +38,8 @@ test('the committed index of a majority is the best that some majority has reach
   );
 });
 
-test('the committed index of a joint quorum is the best that majorities of both halves have reached', () => {
-  fc.assert(
+test('the committed index of a joint quorum is the best that majorities of both halves have reached', async () => {
+  await fc.assert(
     fc.property(voters, voters, values, (incoming, outgoing, known) => {
       const valueOf = (voter: number): number => known[voter] ?? 0;
       const slow = Math.min(slowCommitted(incoming, valueOf), slowCommitted(outgoing, valueOf));
@@ -50,8 +50,8 @@ test('the committed index of a joint quorum is the best that majorities of both 
   );
 });
 
-test('a vote is won, lost or pending as the majorities say', () => {
-  fc.assert(
+test('a vote is won, lost or pending as the majorities say', async () => {
+  await fc.assert(
     fc.property(voters, votes, (of, cast) => {
       const voteOf = (voter: number): boolean | undefined => cast[voter];
       expect(voteResult(of, voteOf)).toBe(slowVote(of, voteOf));
@@ -60,8 +60,8 @@ test('a vote is won, lost or pending as the majorities say', () => {
   );
 });
 
-test('a joint vote is won when both halves are, lost as soon as one is', () => {
-  fc.assert(
+test('a joint vote is won when both halves are, lost as soon as one is', async () => {
+  await fc.assert(
     fc.property(voters, voters, votes, (incoming, outgoing, cast) => {
       const voteOf = (voter: number): boolean | undefined => cast[voter];
       const halves = [slowVote(incoming, voteOf), slowVote(outgoing, voteOf)];
@@ -72,8 +72,8 @@ test('a joint vote is won when both halves are, lost as soon as one is', () => {
   );
 });
 
-test('any two quorums share a voter', () => {
-  fc.assert(
+test('any two quorums share a voter', async () => {
+  await fc.assert(
     fc.property(voters, fc.uniqueArray(fc.nat(8)), fc.uniqueArray(fc.nat(8)), (of, first, second) => {
       const wins = (set: number[]): boolean => voteResult(of, (voter) => set.includes(voter)) === 'won';
       const share = of.some((voter) => first.includes(voter) && second.includes(voter));

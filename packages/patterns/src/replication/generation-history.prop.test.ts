@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { GenerationHistory } from './index.ts';
 
@@ -16,8 +16,8 @@ const historyOf = (log: readonly number[], start = 0): GenerationHistory =>
   log.reduce((history, generation, at) => history.appended(generation, start + at), GenerationHistory.empty);
 
 describe('the history of a log', () => {
-  test('knows the generation of each index, and where that generation ends', () => {
-    fc.assert(
+  test('knows the generation of each index, and where that generation ends', async () => {
+    await fc.assert(
       fc.property(logs, (log) => {
         const history = historyOf(log);
         for (let index = 0; index <= log.length; index++) {
@@ -30,8 +30,8 @@ describe('the history of a log', () => {
       }),
     );
   });
-  test('returns the largest generation not above the requested one, and its end (KIP-279)', () => {
-    fc.assert(
+  test('returns the largest generation not above the requested one, and its end (KIP-279)', async () => {
+    await fc.assert(
       fc.property(logs, fc.integer({ min: 0, max: 12 }), (log, asked) => {
         const known = log.filter((generation) => generation <= asked);
         expect(historyOf(log).endOf(asked, log.length)).toEqual({
@@ -41,8 +41,8 @@ describe('the history of a log', () => {
       }),
     );
   });
-  test('describes the remaining records after truncating or trimming', () => {
-    fc.assert(
+  test('describes the remaining records after truncating or trimming', async () => {
+    await fc.assert(
       fc.property(logs, fc.nat({ max: 20 }), (log, at) => {
         const end = Math.min(at, log.length);
         expect(historyOf(log).truncated(end).starts).toEqual(historyOf(log.slice(0, end)).starts);
@@ -51,7 +51,7 @@ describe('the history of a log', () => {
       }),
     );
   });
-  test('lets two logs find where they diverge by exchanging two numbers at a time', () => {
+  test('lets two logs find where they diverge by exchanging two numbers at a time', async () => {
     // Each generation's leader appends to its own log, and the others copy all or part of it.
     const lives = fc.array(
       fc.record({
@@ -61,7 +61,7 @@ describe('the history of a log', () => {
       }),
       { maxLength: 6 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(lives, (life) => {
         const copies: number[][] = [[], [], []];
         for (const [at, { leader, length, copied }] of life.entries()) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant, randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -234,9 +234,9 @@ describe('under random faults', () => {
     }
     return sum;
   }
-  test('each hint is delivered, refused or expired exactly once, limits hold, and misses are reported', () => {
+  test('each hint is delivered, refused or expired exactly once, limits hold, and misses are reported', async () => {
     const sum = { delivered: 0, refused: 0, expired: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
         const one = live({ seed });
         sum.delivered += one.delivered;

@@ -69,7 +69,7 @@ export class LogBench {
   /** Lets time pass, with all timers. */
   wait(ms: number): void {
     this.pump();
-    for (const until = this.now + ms; this.now < until; ) {
+    for (const until = this.now + ms; this.now < until;) {
       const due = [...this.replicas.values()].map(({ deadline }) => deadline ?? Number.POSITIVE_INFINITY);
       this.now = Math.min(until, Math.max(this.now + 1, Math.min(...due)));
       for (const name of this.replicas.keys()) this.step(name, { kind: 'tick' });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant, randomBelow } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -133,8 +133,8 @@ describe('changes among several leaders', () => {
     leaders.settle();
     expect(leaders.changesSent).toBe(topology.kind === 'ring' ? 5 * 6 : 5 * 4);
   });
-  test('all leaders converge after loss, duplication, reordering and outages, with any resolution', () => {
-    fc.assert(
+  test('all leaders converge after loss, duplication, reordering and outages, with any resolution', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e9 }), fc.constantFrom(...topologies), (seed, topology) => {
         const random = seeded(seed);
         const leaders = new Leaders(names, topology, 6);
@@ -292,7 +292,7 @@ describe('a record that several leaders write', () => {
     const right = none.write('right', { actor: 'b', stamp: stamp(1, 'n') });
     expect(left.merge(right).resolve(last)).toEqual(right.merge(left).resolve(last));
   });
-  test('merging is commutative, associative and idempotent: the law of convergence', () => {
+  test('merging is commutative, associative and idempotent: the law of convergence', async () => {
     const write = fc.record({
       at: fc.nat({ max: 2 }),
       with: fc.nat({ max: 2 }),
@@ -300,7 +300,7 @@ describe('a record that several leaders write', () => {
       merge: fc.boolean(),
       value: fc.constantFrom('x', 'y', undefined),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { maxLength: 10 }), (history) => {
         const states = [none, none, none];
         for (const { at, with: other, wallMs, merge, value } of history)

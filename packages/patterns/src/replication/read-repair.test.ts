@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant, randomBelow, randomSample } from '../base/index.ts';
 import { seeded } from '../testing/random.fixture.ts';
@@ -145,12 +145,12 @@ describe('digests', () => {
     digest('b', twin);
     expect(state('b', twin)[0]).toEqual({ kind: 'corrupt', nodes: ['a', 'b'] });
   });
-  test('give the same result as full states', () => {
+  test('give the same result as full states', async () => {
     const states = fc.array(fc.constantFrom(undefined, v1, v2, beside, v2.merge(beside)), {
       minLength: 3,
       maxLength: 3,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(states, fc.constantFrom('blocking', 'asynchronous', 'none'), (held, repair) => {
         const results = [undefined, digestOf].map((hash) =>
           play(held, hash === undefined ? { repair, read: 3 } : { repair, read: 3, digestOf: hash }),

@@ -9,9 +9,7 @@
 import { assert } from '../base/index.ts';
 
 export type LeaderTopology =
-  | { readonly kind: 'all-to-all' }
-  | { readonly kind: 'ring' }
-  | { readonly kind: 'star'; readonly hub: string };
+  { readonly kind: 'all-to-all' } | { readonly kind: 'ring' } | { readonly kind: 'star'; readonly hub: string };
 
 /**
  * Returns the `links` and `relay` options of `MultiLeader` for one member. All members must list `members` in the same

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bulkhead } from './bulkhead.ts';
 import type { Policy } from './call.ts';
@@ -105,9 +105,9 @@ describe('a bulkhead', () => {
   });
 });
 
-test('a gate is FIFO and never leaks or idles a permit under random arrivals, releases and cancellations', () => {
+test('a gate is FIFO and never leaks or idles a permit under random arrivals, releases and cancellations', async () => {
   const input = fc.constantFrom('ask', 'leave', 'give up first', 'give up last', 'grow', 'shrink');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(input, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), (inputs, limit) => {
       const gate = new Gate(limit, 4);
       const entered: number[] = [];

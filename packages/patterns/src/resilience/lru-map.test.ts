@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LruMap } from './lru-map.ts';
 
@@ -20,10 +20,10 @@ class Oracle {
   }
 }
 
-test('matches the model under random gets, sets and deletes', () => {
+test('matches the model under random gets, sets and deletes', async () => {
   const key = fc.constantFrom('a', 'b', 'c', 'd', 'e');
   const step = fc.record({ kind: fc.constantFrom('get', 'set', 'set', 'peek', 'delete'), key });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 4 }), (steps, max) => {
       const map = new LruMap<number>(max);
       const oracle = new Oracle();

@@ -11,12 +11,7 @@ import { withoutStack } from '../base/index.ts';
  * - `throttled`: the service is rejecting many requests, so this one was not sent.
  */
 export type ResilienceErrorCode =
-  | 'timed-out'
-  | 'circuit-open'
-  | 'bulkhead-full'
-  | 'limit-reached'
-  | 'rate-limited'
-  | 'throttled';
+  'timed-out' | 'circuit-open' | 'bulkhead-full' | 'limit-reached' | 'rate-limited' | 'throttled';
 
 /** Whether a rejected or abandoned call may have taken effect. */
 export type CallOutcome = 'not-applied' | 'unknown';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { RetryQueue, type RetryQueueEffect, type RetryQueueInput, type RetryQueueOptions } from './retry-queue.ts';
@@ -99,8 +99,8 @@ describe('a retry queue', () => {
     expect(queue.size).toBe(2);
   });
 
-  test('every item succeeds or is dead-lettered exactly once, within attemptsMax', () => {
-    fc.assert(
+  test('every item succeeds or is dead-lettered exactly once, within attemptsMax', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.boolean(), { minLength: 1, maxLength: 60 }),
         fc.integer({ min: 1, max: 3 }),

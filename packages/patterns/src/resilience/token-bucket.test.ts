@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compose } from './compose.ts';
 import { RateLimit } from './rate-limit.ts';
@@ -117,9 +117,9 @@ describe('golang.org/x/time/rate, rate_test.go', () => {
   });
 });
 
-test('token bucket: no interval consumes more than burst + rate · time', () => {
+test('token bucket: no interval consumes more than burst + rate · time', async () => {
   const step = fc.record({ gapMs: fc.constantFrom(0, 1, 7, 100, 250), n: fc.integer({ min: 1, max: 3 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const bucket = bucketOf(20, 3);
       const taken: { at: number; n: number }[] = [];
@@ -140,19 +140,24 @@ test('token bucket: no interval consumes more than burst + rate · time', () => 
   );
 });
 
-test('token bucket: cancelling all reservations in any order refunds all tokens', () => {
+test('token bucket: cancelling all reservations in any order refunds all tokens', async () => {
   const counts = fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 30 });
-  fc.assert(
-    fc.property(counts, fc.constantFrom(0.3, 1, 7, 1_000), fc.infiniteStream(fc.nat()), (all, rate, order) => {
-      const bucket = bucketOf(rate, 3);
-      bucket.take(3, 5);
-      const reserved = all.map((count) => ({ count, dueAt: 5 + bucket.reserve(count, 5) }));
-      while (reserved.length > 0) {
-        const [one] = reserved.splice(order.next().value! % reserved.length, 1);
-        bucket.cancel(one!.count, one!.dueAt, 5);
-      }
-      expect(bucket.tokens(5)).toBeCloseTo(0, 6);
-    }),
+  await fc.assert(
+    fc.property(
+      counts,
+      fc.constantFrom(0.3, 1, 7, 1_000),
+      fc.iterator(fc.nat(), { minLength: Infinity }),
+      (all, rate, order) => {
+        const bucket = bucketOf(rate, 3);
+        bucket.take(3, 5);
+        const reserved = all.map((count) => ({ count, dueAt: 5 + bucket.reserve(count, 5) }));
+        while (reserved.length > 0) {
+          const [one] = reserved.splice(order.next().value! % reserved.length, 1);
+          bucket.cancel(one!.count, one!.dueAt, 5);
+        }
+        expect(bucket.tokens(5)).toBeCloseTo(0, 6);
+      },
+    ),
     { numRuns: 300 },
   );
 });

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CountWindow } from './call-window.ts';
 import { DueItem, DueList } from './due-list.ts';
 import { SlidingWindow } from './sliding-window.ts';
 
-test('a sliding window counts its most recent buckets, with any gaps in time', () => {
+test('a sliding window counts its most recent buckets, with any gaps in time', async () => {
   const step = fc.record({ gapMs: fc.constantFrom(0, 3, 10, 25, 99, 1_000), kind: fc.nat(1) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: -200, max: 200 }), (steps, startMs) => {
       const window = new SlidingWindow(100, 10, 2);
       const seen: { at: number; kind: number }[] = [];
@@ -39,8 +39,8 @@ test('a sliding window rejects non-finite times and resets when the clock jumps 
   expect(totals).toEqual([1, 2, 1, 2, 2]);
 });
 
-test('a count window holds the most recent calls', () => {
-  fc.assert(
+test('a count window holds the most recent calls', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.boolean(), fc.boolean()), { maxLength: 40 }),
       fc.integer({ min: 1, max: 9 }),
@@ -61,9 +61,9 @@ test('a count window holds the most recent calls', () => {
   );
 });
 
-test('a due list yields items by due time, then in insertion order, without removed ones', () => {
+test('a due list yields items by due time, then in insertion order, without removed ones', async () => {
   const input = fc.record({ dueAt: fc.nat(5), remove: fc.option(fc.nat(20), { nil: undefined }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(input, { maxLength: 20 }), (inputs) => {
       const list = new DueList<DueItem>();
       const items: DueItem[] = [];

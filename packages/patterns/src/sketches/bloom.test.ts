@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Hash64, sipHash, sipKey } from '../integrity/index.ts';
 import {
@@ -26,8 +26,8 @@ const keys = fc.array(fc.oneof(fc.string({ maxLength: 6, unit: 'grapheme' }), fc
 });
 
 describe.each(Object.entries(kinds))('a %s filter', (_name, make) => {
-  test('has no false negatives', () => {
-    fc.assert(
+  test('has no false negatives', async () => {
+    await fc.assert(
       fc.property(keys, (added) => {
         const filter = make();
         for (const key of added) filter.add(key);
@@ -35,11 +35,11 @@ describe.each(Object.entries(kinds))('a %s filter', (_name, make) => {
       }),
     );
   });
-  test('contains nothing when empty', () => {
-    fc.assert(fc.property(keys, (asked) => asked.every((key) => !make().has(key))));
+  test('contains nothing when empty', async () => {
+    await fc.assert(fc.property(keys, (asked) => asked.every((key) => !make().has(key))));
   });
-  test('survives a round trip and rejects truncated input', () => {
-    fc.assert(
+  test('survives a round trip and rejects truncated input', async () => {
+    await fc.assert(
       fc.property(keys, (added) => {
         const filter = make();
         for (const key of added) filter.add(key);
@@ -156,9 +156,9 @@ describe('a plain filter', () => {
 });
 
 describe('a counting filter', () => {
-  test('removes only the given key, in any order and with duplicates', () => {
+  test('removes only the given key, in any order and with duplicates', async () => {
     const steps = fc.array(fc.record({ add: fc.boolean(), key: fc.nat(12).map(String) }), { maxLength: 120 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (changes) => {
         const filter = new CountingBloomFilter({ bits: 40, hashes: 3 });
         const held = new Map<string, number>();

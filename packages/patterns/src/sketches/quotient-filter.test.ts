@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { QUOTIENT_LOAD_MAX, QuotientFilter, type QuotientFilterOptions, quotientRate, quotientSize } from './index.ts';
 
@@ -19,8 +19,8 @@ const all = Array.from({ length: 128 }, (_, f) => f);
 const step = fc.record({ kind: fc.constantFrom('add', 'add', 'remove', 'grow' as const), fingerprint: fc.nat(127) });
 
 describe('after any sequence of adding, removing and growing', () => {
-  test('matches a multiset of fingerprints, so it has no false negatives', () => {
-    fc.assert(
+  test('matches a multiset of fingerprints, so it has no false negatives', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const filter = new QuotientFilter(small);
         const oracle = new Oracle();
@@ -51,9 +51,9 @@ describe('after any sequence of adding, removing and growing', () => {
       { numRuns: 300 },
     );
   });
-  test('a merged filter contains the fingerprints of both, for any sizes', () => {
+  test('a merged filter contains the fingerprints of both, for any sizes', async () => {
     const adds = fc.array(fc.nat(127), { maxLength: 30 });
-    fc.assert(
+    await fc.assert(
       fc.property(adds, adds, fc.nat(2), fc.nat(2), (a, b, growA, growB) => {
         const make = (fingerprints: readonly number[], grow: number) => {
           const filter = new QuotientFilter(small);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { seeded } from '../testing/random.fixture.ts';
 import { SpaceSaving, spaceSavingCounters } from './index.ts';
@@ -28,8 +28,8 @@ function expectSummary(summary: SpaceSaving<string>, truth: ReadonlyMap<string, 
 }
 
 describe('Metwally et al., section 3', () => {
-  test('counts are never too low and at most total / counters too high, and no frequent key is missed', () => {
-    fc.assert(
+  test('counts are never too low and at most total / counters too high, and no frequent key is missed', async () => {
+    await fc.assert(
       fc.property(stream, fc.integer({ min: 1, max: 12 }), (items, counters) => {
         const summary = new SpaceSaving<string>(counters);
         for (const [key, weight] of items) summary.add(key, weight);
@@ -43,8 +43,8 @@ describe('Metwally et al., section 3', () => {
       { numRuns: 300 },
     );
   });
-  test('with a counter for each key it is exact', () => {
-    fc.assert(
+  test('with a counter for each key it is exact', async () => {
+    await fc.assert(
       fc.property(stream, (items) => {
         const summary = new SpaceSaving<string>(16);
         for (const [key, weight] of items) summary.add(key, weight);
@@ -64,8 +64,8 @@ describe('Metwally et al., section 3', () => {
   });
 });
 
-test('a merged summary keeps the error bound for the combined stream', () => {
-  fc.assert(
+test('a merged summary keeps the error bound for the combined stream', async () => {
+  await fc.assert(
     fc.property(stream, stream, fc.integer({ min: 1, max: 8 }), (a, b, counters) => {
       const [left, right] = [new SpaceSaving<string>(counters), new SpaceSaving<string>(counters)];
       for (const [key, weight] of a) left.add(key, weight);
@@ -115,9 +115,9 @@ test('merging a full summary with a non-full one keeps a bound for untracked key
   expect(merged.get('y')).toEqual({ key: 'y', count: 4, error: 3 });
 });
 
-test('summaries of different sizes merge, and later additions are never undercounted', () => {
+test('summaries of different sizes merge, and later additions are never undercounted', async () => {
   const size = fc.integer({ min: 1, max: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(stream, stream, stream, size, size, (first, second, later, mine, theirs) => {
       const [one, other] = [new SpaceSaving<string>(mine), new SpaceSaving<string>(theirs)];
       for (const [key, weight] of first) one.add(key, weight);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import { DotContext, VectorClock } from './index.ts';
@@ -8,8 +8,8 @@ const contexts = dots.map((all) => DotContext.of(all));
 const setOf = (context: DotContext): string[] =>
   ['a', 'b', 'c'].flatMap((a) => [...Array(12).keys()].filter((n) => context.has(a, n)).map((n) => `${a}${n}`));
 
-test('a context holds the dots that were added, and no others', () => {
-  fc.assert(
+test('a context holds the dots that were added, and no others', async () => {
+  await fc.assert(
     fc.property(dots, (all) => {
       const expected = [...new Set(all.map((d) => `${d.actor}${d.counter}`))].sort();
       expect(setOf(DotContext.of(all))).toEqual(expected);
@@ -21,8 +21,8 @@ test('a context holds the dots that were added, and no others', () => {
   );
 });
 
-test('merge, includes and equals match their set equivalents', () => {
-  fc.assert(
+test('merge, includes and equals match their set equivalents', async () => {
+  await fc.assert(
     fc.property(contexts, contexts, (a, b) => {
       const [x, y] = [setOf(a), setOf(b)];
       expect(setOf(a.merge(b))).toEqual([...new Set([...x, ...y])].sort());
@@ -35,8 +35,8 @@ test('merge, includes and equals match their set equivalents', () => {
   );
 });
 
-test('without keeps only the other actors’ dots', () => {
-  fc.assert(
+test('without keeps only the other actors’ dots', async () => {
+  await fc.assert(
     fc.property(dots, fc.subarray(['a', 'b', 'c']), (all, actors) => {
       const left = DotContext.of(all.filter(({ actor }) => !actors.includes(actor)));
       expect(String(DotContext.of(all).without(actors))).toBe(String(left));
@@ -49,8 +49,8 @@ test('merging into an empty context returns the other instance', () => {
   expect(DotContext.empty.merge(context)).toBe(context);
 });
 
-test('the encoding is canonical and survives a round trip', () => {
-  fc.assert(
+test('the encoding is canonical and survives a round trip', async () => {
+  await fc.assert(
     fc.property(contexts, contexts, (a, b) => {
       const bytes = (c: DotContext): Uint8Array => {
         const writer = new ByteWriter();
@@ -65,8 +65,8 @@ test('the encoding is canonical and survives a round trip', () => {
   );
 });
 
-test('an actor’s next dot is above all its known dots', () => {
-  fc.assert(
+test('an actor’s next dot is above all its known dots', async () => {
+  await fc.assert(
     fc.property(contexts, (context) => {
       const next = context.next('b');
       expect([...Array(20).keys()].filter((n) => n >= next.counter && context.has('b', n))).toEqual([]);

@@ -231,7 +231,7 @@ function append(runs: number[], first: number, last: number): void {
 
 function runsHave(runs: Runs, counter: number): boolean {
   // Use binary search, because clearing a large set can produce one run per element, and each element is looked up.
-  for (let low = 0, high = runs.length / 2; low < high; ) {
+  for (let low = 0, high = runs.length / 2; low < high;) {
     const middle = (low + high) >> 1;
     if (counter < runs[2 * middle]!) high = middle;
     else if (counter <= runs[2 * middle + 1]!) return true;
@@ -248,7 +248,7 @@ function runsMerge(a: Runs, b: Runs): Runs {
   if (b.length === 2 && b[0] === a[end]! + 1) return withReplaced(a, end, b[1]!);
   if (b[0]! >= a[end - 1]! && b[b.length - 1]! <= a[end]!) return a;
   const merged: number[] = [];
-  for (let i = 0, j = 0; i < a.length || j < b.length; ) {
+  for (let i = 0, j = 0; i < a.length || j < b.length;) {
     if (j >= b.length || (i < a.length && a[i]! <= b[j]!)) {
       append(merged, a[i]!, a[i + 1]!);
       i += 2;

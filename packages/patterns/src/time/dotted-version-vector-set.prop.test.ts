@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DottedVersionVectorSet as Dvv, VectorClock } from './index.ts';
 
@@ -20,8 +20,8 @@ const moves = fc.array(
   { maxLength: 25 },
 );
 
-test('a value is current if and only if no known write had read it', () => {
-  fc.assert(
+test('a value is current if and only if no known write had read it', async () => {
+  await fc.assert(
     fc.property(moves, (steps) => {
       const replicas: Replica[] = [0, 1, 2].map(() => ({
         dvv: Dvv.of<number>([]),

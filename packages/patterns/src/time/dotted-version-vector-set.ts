@@ -92,7 +92,7 @@ export class DottedVersionVectorSet<V> {
           ? this.anonymous
           : [...new Set([...this.anonymous, ...other.anonymous])];
     const entries: DvvEntry<V>[] = [];
-    for (let i = 0, j = 0; i < this.entries.length || j < other.entries.length; ) {
+    for (let i = 0, j = 0; i < this.entries.length || j < other.entries.length;) {
       const a = this.entries[i];
       const b = other.entries[j];
       if (b === undefined || (a !== undefined && a.actor < b.actor)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareHybrid, HybridClock, type HybridTimestamp, hybridTimestamp } from './index.ts';
 
@@ -14,8 +14,8 @@ const steps = fc.array(
   { maxLength: 40 },
 );
 
-test('timestamps respect causality and stay near wall time under sends, receives, restarts and backward jumps', () => {
-  fc.assert(
+test('timestamps respect causality and stay near wall time under sends, receives, restarts and backward jumps', async () => {
+  await fc.assert(
     fc.property(steps, fc.tuple(fc.nat(4), fc.nat(4), fc.nat(4)), (all, skew) => {
       let trueMs = 100;
       const off = [...skew];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import { IntervalTreeClock } from './index.ts';
@@ -14,8 +14,8 @@ const moves = fc.array(
   { maxLength: 30 },
 );
 
-test('stamps order exactly as causal histories do, over any forks, events, messages and retirements', () => {
-  fc.assert(
+test('stamps order exactly as causal histories do, over any forks, events, messages and retirements', async () => {
+  await fc.assert(
     fc.property(moves, (steps) => {
       const members: Member[] = [{ clock: IntervalTreeClock.seed, past: new Set() }];
       for (const [n, { kind, at, other }] of steps.entries()) {

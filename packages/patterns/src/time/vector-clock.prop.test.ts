@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '../base/index.ts';
 import { VectorClock } from './index.ts';
@@ -7,8 +7,8 @@ const counters = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.nat(3));
 const clocks = counters.map((c) => VectorClock.of(Object.entries(c)));
 const at = (c: VectorClock): number[] => ['a', 'b', 'c', 'd'].map((actor) => c.get(actor));
 
-test('compare, descends, equals and merge match their pointwise definitions', () => {
-  fc.assert(
+test('compare, descends, equals and merge match their pointwise definitions', async () => {
+  await fc.assert(
     fc.property(clocks, clocks, (a, b) => {
       const below = at(a).every((n, i) => n <= at(b)[i]!);
       const above = at(a).every((n, i) => n >= at(b)[i]!);
@@ -21,8 +21,8 @@ test('compare, descends, equals and merge match their pointwise definitions', ()
   );
 });
 
-test('a clock survives a round trip', () => {
-  fc.assert(
+test('a clock survives a round trip', async () => {
+  await fc.assert(
     fc.property(clocks, (clock) => {
       const writer = new ByteWriter();
       clock.write(writer);
@@ -33,10 +33,10 @@ test('a clock survives a round trip', () => {
   );
 });
 
-test('the clock order matches happened-before in a model of event sets', () => {
+test('the clock order matches happened-before in a model of event sets', async () => {
   const actors = ['a', 'b', 'c'];
   const moves = fc.array(fc.record({ to: fc.nat(2), from: fc.option(fc.nat(2)) }), { maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(moves, (steps) => {
       const clock = actors.map(() => VectorClock.empty);
       const past = actors.map(() => new Set<number>());

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import { IdempotencyKeys, type KeyResult } from './index.ts';
@@ -105,8 +105,8 @@ const call = fc.record({
   waitMs: fc.constantFrom(0, 0, 10, 30, 60),
 });
 
-test('the table agrees with a linear search, across expiry and reloads', () => {
-  fc.assert(
+test('the table agrees with a linear search, across expiry and reloads', async () => {
+  await fc.assert(
     fc.property(fc.array(call, { maxLength: 60 }), fc.boolean(), (calls, forgets) => {
       const options = {
         keysMax: 3,

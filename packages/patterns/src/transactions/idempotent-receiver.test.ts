@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { IdempotentReceiver } from './index.ts';
 
@@ -124,8 +124,8 @@ const call = fc.record({
   acknowledged: fc.integer({ min: 0, max: 12 }),
 });
 
-test('no request is executed twice, and a reloaded receiver behaves like the original', () => {
-  fc.assert(
+test('no request is executed twice, and a reloaded receiver behaves like the original', async () => {
+  await fc.assert(
     fc.property(fc.array(call, { maxLength: 60 }), (calls) => {
       const options = { sessionsMax: 3, windowMax: 8, weightMax: 40, weigh: (r: Reply): number => r.text.length };
       const original = new IdempotentReceiver<Reply>(options);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -147,8 +147,8 @@ describe('an outbox and an idempotent receiver: each effect exactly once, in the
     expect(Math.max(...counts)).toBeGreaterThan(STORED.length);
   });
 
-  test('with repeated crashes', () => {
-    fc.assert(
+  test('with repeated crashes', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom('a table of keys', 'a window of numbers'),
         fc.array(fc.integer({ min: 1, max: 30 })),

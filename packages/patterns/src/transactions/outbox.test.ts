@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Instant } from '../base/index.ts';
 import {
@@ -337,13 +337,13 @@ describe('a relay', () => {
 
 test.each(['up-to', 'each'] as const)(
   'with acknowledges %s, under any failures and response order, each key’s messages first arrive in order and all settle',
-  (acknowledges) => {
+  async (acknowledges) => {
     const event = fc.record({
       kind: fc.constantFrom('put', 'put', 'put', 'answer', 'answer', 'answer', 'fail', 'poison', 'tick', 'unpark'),
       key: fc.constantFrom('a', 'b', 'c'),
       pick: fc.nat(10),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 80 }), (events) => {
         const bench = new Bench({ sendingMax: 2, aheadMax: 4, attemptsMax: 3, acknowledges });
         const first: string[] = [];

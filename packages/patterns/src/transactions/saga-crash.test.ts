@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { resumeSaga, runSaga, type SagaEnd, SagaPlan } from './index.ts';
 import { type Behaviour, Crash, inForce, MemorySagaLog, namesOf, Services, stepsOf } from './saga.fixture.ts';
@@ -85,7 +85,7 @@ test('under any failures and crashes, all effects or none remain, each applied o
   const soft = fc.constantFrom<Behaviour>('ok', 'busy', 'lost-request', 'lost-answer');
   const ends = new Set<string>();
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom('ccprr', 'ccc', 'cp', 'ccr'),
       fc.array(fc.array(behaviour, { maxLength: 4 }), { minLength: 3, maxLength: 3 }),
       fc.array(fc.array(soft, { maxLength: 4 }), { minLength: 5, maxLength: 5 }),

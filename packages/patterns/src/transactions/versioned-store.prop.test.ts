@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type Cell, SortedArrayMap, VersionedStore, versionBefore } from './index.ts';
 
@@ -101,8 +101,8 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ kind: 'reload' as const }) },
 );
 
-test('a store behaves like a list of all changes, across compaction, pruning and reloading', () => {
-  fc.assert(
+test('a store behaves like a list of all changes, across compaction, pruning and reloading', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 25 }), (actions) => {
       const dropped = new Set<V>();
       let store = open(dropped);
@@ -133,8 +133,8 @@ test('a store behaves like a list of all changes, across compaction, pruning and
   );
 });
 
-test('pruning drops each unreadable version exactly once, and nothing readable', () => {
-  fc.assert(
+test('pruning drops each unreadable version exactly once, and nothing readable', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 25 }), (actions) => {
       const dropped = new Set<V>();
       const store = open(dropped);

@@ -186,7 +186,7 @@ async function* stream(file: string, lengthBytes: number): AsyncGenerator<Uint8A
 }
 
 async function* read(handle: FileHandle, lengthBytes: number): AsyncGenerator<Uint8Array> {
-  for (let at = 0; at < lengthBytes; ) {
+  for (let at = 0; at < lengthBytes;) {
     const chunk = Buffer.alloc(Math.min(READ_BYTES, lengthBytes - at));
     const { bytesRead } = await handle.read(chunk, 0, chunk.length, at);
     if (bytesRead === 0) return;

@@ -10,9 +10,8 @@ import { type StartNodeSettings, startNode } from './start-node.ts';
 const directory = mkdtempSync(join(tmpdir(), 'quorate-sharing-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-// These ports are below the ephemeral range and unused by other tests. They depend on the Node.js version, because runs
-// on several versions may overlap.
-const FIRST = 7300 + 20 * Number.parseInt(process.versions.node, 10);
+// These ports are below the ephemeral range and unused by other tests.
+const FIRST = 7820;
 const PORTS = [FIRST, FIRST + 1];
 const settings = (at: number): StartNodeSettings => ({
   name: `n${at}`,

@@ -86,7 +86,7 @@ export class SwimGroup {
   }
 
   run(forMs: number): void {
-    for (const untilMs = this.#nowMs + forMs; this.#nowMs < untilMs; ) {
+    for (const untilMs = this.#nowMs + forMs; this.#nowMs < untilMs;) {
       this.#nowMs += 1;
       const events = this.#events.get(this.#nowMs) ?? [];
       this.#events.delete(this.#nowMs);

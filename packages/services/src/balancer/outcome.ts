@@ -17,13 +17,7 @@ import { fieldOf } from '@quorate/patterns/base';
  * - `cancelled`: the caller gave up, or caused the failure.
  */
 export type AttemptOutcome =
-  | 'success'
-  | 'server-error'
-  | 'unavailable'
-  | 'no-response'
-  | 'not-connected'
-  | 'connection-closed'
-  | 'cancelled';
+  'success' | 'server-error' | 'unavailable' | 'no-response' | 'not-connected' | 'connection-closed' | 'cancelled';
 
 /** What a client observed of an attempt that got no response. */
 export type Failure =

@@ -10,8 +10,7 @@ export const REFUSAL_HEADER = 'quorate-cell-refusal';
  * `to` when the routing table had this `epoch`.
  */
 export type CellRefusal =
-  | { readonly kind: 'moving' }
-  | { readonly kind: 'moved'; readonly to: string; readonly epoch: number };
+  { readonly kind: 'moving' } | { readonly kind: 'moved'; readonly to: string; readonly epoch: number };
 
 export const formatRefusal = (refusal: CellRefusal): string =>
   refusal.kind === 'moving' ? 'moving' : `moved; to=${refusal.to}; epoch=${refusal.epoch}`;

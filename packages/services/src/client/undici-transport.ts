@@ -23,7 +23,7 @@ export interface Dispatcher {
 type Connect = (to: { hostname: string; port: string }, done: (error: unknown, socket?: Socket) => void) => void;
 type UndiciAgent = Dispatcher & { close(): Promise<void> };
 
-/** Where undici keeps its global dispatcher. Node.js 26 adds the second, for handlers of the newer shape. */
+/** Where undici keeps its global dispatcher. The second is for handlers of the newer shape. */
 const DISPATCHER_V1 = Symbol.for('undici.globalDispatcher.1');
 const DISPATCHER_V2 = Symbol.for('undici.globalDispatcher.2');
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkHistory } from './check-history.ts';
 import { ILLEGAL, type Model } from './model.ts';
@@ -76,13 +76,13 @@ const storeOperation = (
   );
 
 /** Runs a property and returns how often each verdict came up. */
-function compare<I, O, S>(
+async function compare<I, O, S>(
   histories: fc.Arbitrary<Operation<I, O>[]>,
   model: Model<I, O, S>,
   whole = model,
-): Record<Verdict, number> {
+): Promise<Record<Verdict, number>> {
   const seen = { linearizable: 0, illegal: 0, unknown: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(histories, (history) => {
       const { verdict } = checkHistory(history, model);
       seen[verdict] += 1;
@@ -94,28 +94,28 @@ function compare<I, O, S>(
 }
 
 describe('the checker and the definition agree', () => {
-  test('on registers', () => {
-    const seen = compare(historyOf(registerOperation), registerModel);
+  test('on registers', async () => {
+    const seen = await compare(historyOf(registerOperation), registerModel);
     expect(Math.min(seen.linearizable, seen.illegal)).toBeGreaterThan(1000);
   });
 
-  test('on several keys under one revision', () => {
-    const seen = compare(historyOf(storeOperation(fc.constantFrom(undefined, 1, 2, 3))), storeModel);
+  test('on several keys under one revision', async () => {
+    const seen = await compare(historyOf(storeOperation(fc.constantFrom(undefined, 1, 2, 3))), storeModel);
     expect(Math.min(seen.linearizable, seen.illegal)).toBeGreaterThan(300);
   });
 
-  test('on several keys split into those touched together', () => {
+  test('on several keys split into those touched together', async () => {
     const split: typeof storeModel = {
       ...storeModel,
       partition: (operations) => partitionByTouchedKeys(operations, (input) => input.put ?? input.get ?? []),
     };
-    const seen = compare(historyOf(storeOperation(fc.constant(undefined))), split, storeModel);
+    const seen = await compare(historyOf(storeOperation(fc.constant(undefined))), split, storeModel);
     expect(Math.min(seen.linearizable, seen.illegal)).toBeGreaterThan(300);
   });
 });
 
-test('the longest order is valid and excludes the rejected operation', () => {
-  fc.assert(
+test('the longest order is valid and excludes the rejected operation', async () => {
+  await fc.assert(
     fc.property(historyOf(registerOperation), (history) => {
       for (const part of checkHistory(history, registerModel).parts) {
         let state = registerModel.initial;

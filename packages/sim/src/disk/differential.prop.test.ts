@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Disk, File } from '@quorate/env';
 import { createNodeEnv } from '@quorate/env/node';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { SimDisk } from './index.ts';
 
@@ -127,7 +127,7 @@ async function onFile(file: File | undefined, each: Extract<Step, { handle: numb
 test('any list of operations gives the same results on simulated and on real files', async () => {
   let runs = 0;
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
       const all = [...PRELUDE, ...steps];
       const base = join(root, String(runs++));
       await real.disk.makeDirectory(base);

@@ -2,7 +2,7 @@
  * How pending promise callbacks are run between two events. This is the only part of the simulator that uses the host's
  * event loop. Without draining, the order of events would depend on the length of promise chains in drivers.
  *
- * - `synchronous`: Node's `process._tickCallback` (undocumented, present in Node.js 20 to 26) empties the microtask
+ * - `synchronous`: Node's `process._tickCallback` (undocumented) empties the microtask
  *   queue during the call. It works only outside a microtask, so a run starts in a fresh macrotask. It takes about 15
  *   ns if the queue is empty.
  * - A function that empties the queue, for hosts with their own promise implementation.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EventQueue } from './event-queue.ts';
 import { EventCode, IDLE, SimEvent } from './sim-event.ts';
@@ -28,8 +28,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('next' as const), limitUs: fc.nat(25) }) },
 );
 
-test('events are ordered by time and then by scheduling order, with arbitrary cancellations', () => {
-  fc.assert(
+test('events are ordered by time and then by scheduling order, with arbitrary cancellations', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const queue = new EventQueue();
       const all: Noted[] = [];

@@ -62,7 +62,7 @@ export class SeededStream implements RandomStream {
   }
 
   fill(target: Uint8Array): Uint8Array {
-    for (let i = 0; i < target.length; ) {
+    for (let i = 0; i < target.length;) {
       let word = this.uint32();
       for (const end = Math.min(i + 4, target.length); i < end; i++) {
         target[i] = word;

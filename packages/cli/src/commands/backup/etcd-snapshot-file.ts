@@ -94,7 +94,7 @@ class FileSource implements BoltSource, Disposable {
 
   read(at: number, length: number): Buffer {
     const bytes = Buffer.allocUnsafe(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const count = readSync(this.#handle, bytes, done, length - done, at + done);
       if (count === 0) throw new BoltError(`truncated at byte ${at + done}`);
       done += count;

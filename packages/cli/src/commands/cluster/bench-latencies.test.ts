@@ -1,13 +1,13 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Latencies } from './bench-latencies.ts';
 
-test('quantiles are at most 1% above the exact value, and never below it', () => {
+test('quantiles are at most 1% above the exact value, and never below it', async () => {
   const durations = fc.array(
     fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: 100_000 }), fc.integer({ min: 0, max: 2 ** 32 - 1 })),
     { minLength: 1, maxLength: 50 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(durations, fc.constantFrom(0, 0.5, 0.9, 0.99, 1), (micros, share) => {
       const latencies = new Latencies();
       for (const each of micros) latencies.note(each / 1000);

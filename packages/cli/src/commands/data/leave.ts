@@ -72,7 +72,7 @@ export function shortText({ partitions }: SeenRing): string | undefined {
 }
 
 async function drain(client: DataClient, tell: (text: string) => void): Promise<void> {
-  for (let before = 0; ; ) {
+  for (let before = 0; ;) {
     const { left, isDone = left === 0 } = await client.ask({ ask: 'drain' });
     if (isDone) break;
     if (left > 0 && left !== before) tell(leftText(left));

@@ -21,7 +21,7 @@ export async function storesOf(flags: DataFlags): Promise<SeenStore[]> {
 export async function keysOf(flags: DataFlags, store: string, prefix: string | undefined): Promise<string[]> {
   const lists = await inStore(flags, store, async (client) => {
     const found: string[] = [];
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       const page = await client.ask({ ask: 'keys', store, prefix, after: found.at(-1) });
       found.push(...page.keys);
       ({ hasMore } = page);

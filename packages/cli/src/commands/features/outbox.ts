@@ -10,7 +10,7 @@ async function allDeadLetters(
   time: ListOptions,
 ): Promise<readonly Omit<DeadLetter, 'body' | 'position'>[]> {
   const letters: Omit<DeadLetter, 'body' | 'position'>[] = [];
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const page = await shared.outbox(name).deadLetters({ limit: PAGE_MAX, after, ...time });
     if (page.length === 0) return letters;
     for (const { id, key, why, errorDetails, holdsKey } of page)

@@ -60,7 +60,7 @@ async function tailStart(
 ): Promise<number | undefined> {
   if (key === undefined) return limit < status.events ? status.position - limit : undefined;
   let from: number | undefined = status.position;
-  for (let left = limit; left > 0 && from !== undefined; ) {
+  for (let left = limit; left > 0 && from !== undefined;) {
     const page = await stream.browse({ key, from, reverse: true, limit: Math.min(left, 1000) });
     left -= page.events.length;
     from = page.next;

@@ -30,7 +30,7 @@ export async function backUp(
   const snapshot = store.snapshot();
   let keys = 0;
   async function* blocks(): AsyncGenerator<Uint8Array> {
-    for (let { start } = ALL_KEYS; ; ) {
+    for (let { start } = ALL_KEYS; ;) {
       const scan = { start, end: ALL_KEYS.end, limit: ENTRIES_PER_BLOCK, reverse: false, keysOnly: false };
       const entries = (await snapshot.read([scan], { signal }))[0]!;
       const block = new ByteWriter();
@@ -123,7 +123,7 @@ async function* commitsOf(blocks: AsyncIterable<Uint8Array>): AsyncGenerator<KvM
     const reader = new ByteReader(block);
     while (reader.remaining > 0) {
       const mutations: KvMutation[] = [];
-      for (const first = reader.offset; reader.remaining > 0 && reader.offset - first < fullBytes; ) {
+      for (const first = reader.offset; reader.remaining > 0 && reader.offset - first < fullBytes;) {
         const key = reader.bytes(KV_LIMITS.keyBytes);
         const value = { encoding: reader.u8(), data: reader.bytes(KV_LIMITS.valueBytes) };
         mutations.push({ kind: 'set', key, value, expireAtMs: reader.uint() || undefined });

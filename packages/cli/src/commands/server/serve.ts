@@ -49,13 +49,13 @@ interface Runnable {
  * status. Rejects if `prepare` throws.
  */
 export async function runNode(prepare: () => Runnable): Promise<number> {
-  // A diagnostic report includes the environment, which may contain a password. Node.js 22.13 and later can omit it.
+  // A diagnostic report includes the environment, which may contain a password.
   Object.assign(process.report ?? {}, { excludeEnv: true });
   try {
     return await serve(prepare());
   } finally {
     // An open IPC channel would keep the process alive.
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect!();
   }
 }
 

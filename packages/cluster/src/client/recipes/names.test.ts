@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type App, SimCluster } from '../../node/cluster.fixture.ts';
 import type { KeyValue } from '../../protocol/requests.ts';
@@ -21,10 +21,10 @@ const place = (key: string, lease: number): KeyValue => ({
   lease,
 });
 
-test('a key belongs to the wait queue of at most one name', () => {
+test('a key belongs to the wait queue of at most one name', async () => {
   const name = fc.stringMatching(/^[a1]{0,2}(\/[a1-]{0,3}){0,2}$/);
   const lease = fc.constantFrom(1, 0x11, 0xa1, 0x1a);
-  fc.assert(
+  await fc.assert(
     fc.property(name, name, lease, fc.boolean(), (one, other, id, suffixed) => {
       const client = { range: () => {} } as unknown as Client;
       const key = place(`${one}/${id.toString(16)}${suffixed ? '-app-k3-7' : ''}`, id);

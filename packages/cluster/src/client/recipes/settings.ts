@@ -128,7 +128,7 @@ export class Settings<T extends object> implements AsyncDisposable {
 
   async #follow(from: number): Promise<void> {
     const { signal } = this.#closing;
-    for (let revision = from; !signal.aborted; ) {
+    for (let revision = from; !signal.aborted;) {
       try {
         for await (const batch of this.#client.watch(
           { prefix: this.#prefix },

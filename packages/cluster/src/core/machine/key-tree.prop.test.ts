@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { KeyTree } from './key-tree.ts';
 
@@ -62,8 +62,8 @@ class Model {
   }
 }
 
-test('matches a sorted list after any sequence of inserts and removals', () => {
-  fc.assert(
+test('matches a sorted list after any sequence of inserts and removals', async () => {
+  await fc.assert(
     fc.property(
       fc.array(stretch, { maxLength: 10 }),
       fc.array(fc.tuple(key, fc.option(key, { nil: undefined })), { minLength: 1, maxLength: 6 }),

@@ -85,7 +85,7 @@ export class KeyTree<T> implements OrderedMap<string, T> {
   /** Returns the first live key that is not less than `low`, in O(log n). */
   firstLive(low: string): string | undefined {
     let skipped = this.#countBefore(low);
-    for (let node = this.#root; ; ) {
+    for (let node = this.#root; ;) {
       const { counts, children } = node;
       let at = 0;
       while (at < counts.length && skipped >= counts[at]!) skipped -= counts[at++]!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { command, header } from '../../commands/arbitraries.fixture.ts';
 import { encodeBatch, encodeCommand } from '../../commands/encoding.ts';
@@ -117,7 +117,7 @@ function runTxn(bench: Bench, model: Model, request: TxnRequest): void {
 
 test('ranges and transactions match the reference model', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(action, { maxLength: 30 }), async (actions) => {
+    fc.property(fc.array(action, { maxLength: 30 }), async (actions) => {
       let bench = new Bench();
       const model = new Model();
       for (const a of actions) {
@@ -167,7 +167,7 @@ function comparable(events: readonly unknown[], excused: (revision: number) => b
 
 test('watches match the reference model from any revision, across compactions, pauses and snapshots', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(watchAction, { maxLength: 40 }), async (actions) => {
+    fc.property(fc.array(watchAction, { maxLength: 40 }), async (actions) => {
       const bench = new Bench();
       const model = new Model();
       const watches: { watcher: RecordingWatcher; request: WatchRequest; from: number }[] = [];
@@ -213,7 +213,7 @@ function isEmpty(request: WatchRequest): boolean {
 test('the same log produces the same bytes, also on a member restored from a snapshot', async () => {
   const entries = fc.array(fc.array(fc.tuple(command, header), { minLength: 1, maxLength: 4 }), { maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(entries, fc.nat(20), fc.boolean(), async (log, cut, lazy) => {
+    fc.property(entries, fc.nat(20), fc.boolean(), async (log, cut, lazy) => {
       const payloads = log.map((entry) =>
         encodeBatch(entry.map(([c, h]) => encodeCommand(c, h && { ...h, session: 1 + (h.session % 4) }))),
       );
@@ -250,13 +250,13 @@ async function joined(bench: Bench): Promise<string> {
   return (await bench.snapshot()).map((chunk) => [...chunk].join()).join();
 }
 
-test('applying any entry terminates and answers every command that can be delimited', () => {
+test('applying any entry terminates and answers every command that can be delimited', async () => {
   const mangled = fc.tuple(
     fc.array(fc.tuple(command, header), { maxLength: 4 }),
     fc.array(fc.tuple(fc.nat(2000), fc.nat(255)), { maxLength: 6 }),
   );
   const bench = new Bench();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 200 }), mangled), (input) => {
       let data: Uint8Array;
       if (input instanceof Uint8Array) data = input;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PermittedRanges } from './permitted-ranges.ts';
 
@@ -34,11 +34,11 @@ test('a permission without an end covers all keys from its start', () => {
   expect(ranges.covers(range('a', 'b'))).toBe(false);
 });
 
-test('a range is covered exactly when each of its keys is', () => {
+test('a range is covered exactly when each of its keys is', async () => {
   // Single-letter keys, and the gaps between them.
   const place = fc.integer({ min: 0, max: 9 });
   const pair = fc.tuple(place, place);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pair, { maxLength: 5 }), pair, (given, [from, to]) => {
       fc.pre(from < to);
       const ranges = allowed(...given.map(([a, b]): [string, string] => [String(a), String(b)]));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Slab, spanOf, ValueArena, type ValueOwner } from './value-arena.ts';
 
@@ -48,8 +48,8 @@ const action = fc.oneof(
   }),
 );
 
-test('values stay intact until dropped, and allocated memory stays proportional', () => {
-  fc.assert(
+test('values stay intact until dropped, and allocated memory stays proportional', async () => {
+  await fc.assert(
     fc.property(fc.array(action, { minLength: 10, maxLength: 60 }), (actions) => {
       const arena = new ValueArena();
       const live: Holder[] = [];

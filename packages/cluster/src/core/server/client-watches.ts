@@ -133,7 +133,7 @@ export class ClientWatches {
   /** Sends the backlog until the socket is congested, and yields after each part with events. */
   *#sendBacklog(): Generator<undefined, void> {
     let sent = 0;
-    for (const backlog = this.#backlog; sent < backlog.length && !this.#congested; ) {
+    for (const backlog = this.#backlog; sent < backlog.length && !this.#congested;) {
       const { id, watch, parts } = backlog[sent]!;
       const part = watch.isAbandoned ? undefined : parts.next();
       if (part === undefined || part.done === true) sent += 1;

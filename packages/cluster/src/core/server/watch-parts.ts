@@ -26,7 +26,7 @@ export function needsParts(message: WatchMessage): boolean {
 export function* partsOf(message: WatchMessage): Generator<WatchMessage, void> {
   if (message.kind !== 'events') return yield message;
   const { events } = message;
-  for (let from = 0; from < events.length; ) {
+  for (let from = 0; from < events.length;) {
     const to = partEnd(events, from);
     const last = events[to - 1]!.kv.modRevision;
     const next = events[to]?.kv.modRevision;

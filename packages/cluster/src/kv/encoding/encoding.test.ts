@@ -1,5 +1,5 @@
 import v8 from 'node:v8';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeKey, encodeKey, type KvKey } from './keys.ts';
 import { decodeValue, encodeValue } from './values.ts';
@@ -19,12 +19,12 @@ describe('keys', () => {
     expect(decodeKey(encodeKey(key))).toEqual(key);
   });
 
-  test('keep the order of numbers and of bigints', () => {
+  test('keep the order of numbers and of bigints', async () => {
     const pairs = fc.oneof(
       fc.tuple(fc.double({ noNaN: true }), fc.double({ noNaN: true })),
       fc.tuple(fc.bigInt(), fc.bigInt()),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(pairs, ([a, b]) => {
         expect(decodeKey(encodeKey([a, b]))).toEqual([a, b]);
         if (a !== b) expect(hex(encodeKey([a])) < hex(encodeKey([b]))).toBe(a < b);
@@ -50,7 +50,7 @@ describe('values', () => {
     expect(fromV8(data)).toEqual(expected);
   }
 
-  test('are exchanged with V8 in both directions', () => {
+  test('are exchanged with V8 in both directions', async () => {
     const anything = fc.anything({
       withBigInt: true,
       withDate: true,
@@ -62,7 +62,7 @@ describe('values', () => {
       stringUnit: 'binary',
       maxDepth: 2,
     });
-    fc.assert(fc.property(anything, (value) => expectInteroperable([value])));
+    await fc.assert(fc.property(anything, (value) => expectInteroperable([value])));
   });
 
   test('keep shared references, cycles and less common types', () => {

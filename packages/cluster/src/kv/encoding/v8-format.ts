@@ -1,8 +1,8 @@
 /**
  * The constants of V8's serialisation format, in which Deno KV stores values.
  *
- * The format is implemented here instead of with `node:v8` for three reasons. The API also runs in browsers. Node.js 20
- * refuses version 16, which Deno writes. And Deno cannot read the typed arrays that `v8.serialize` writes.
+ * The format is implemented here instead of with `node:v8` for two reasons. The API also runs in browsers. And Deno
+ * cannot read the typed arrays that `v8.serialize` writes.
  */
 
 export const VERSION_TAG = 0xff;

@@ -19,10 +19,7 @@ export class Reservations {
   }
 
   reserve(spans: readonly Span[]): Reservation {
-    let resolve: () => void;
-    const released = new Promise<void>((done) => {
-      resolve = done;
-    });
+    const { promise: released, resolve } = Promise.withResolvers<void>();
     const release = (): void => {
       this.#active.delete(reservation);
       resolve();

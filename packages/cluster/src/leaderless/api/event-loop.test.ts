@@ -23,7 +23,7 @@ test.each([0, 1])('a loop of few slow writes yields too, with timeouts %i ms apa
     hasTurned = true;
   });
   for (let i = 0; i < 10 && !hasTurned; i++) {
-    for (const until = performance.now() + 30; performance.now() < until; );
+    for (const until = performance.now() + 30; performance.now() < until;);
     await node.store('s').set('k', i, { timeoutMs: 1000 + i * stepMs });
   }
   expect(hasTurned).toBe(true);

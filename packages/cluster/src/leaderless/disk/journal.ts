@@ -6,7 +6,6 @@ import type { Env } from '@quorate/env';
 import type { ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { LogStore } from '../../storage/index.ts';
-import { Deferred } from '../replication/deferred.ts';
 import { beginPart, type Content, type Write } from './content.ts';
 
 /** The average overhead of an entry in the log. It is more if the entry is written alone, and less in a group. */
@@ -17,7 +16,7 @@ interface PendingEntry {
   readonly index: number;
   readonly since: Instant;
   readonly writer: ByteWriter;
-  waiting: Deferred | undefined;
+  waiting: PromiseWithResolvers<void> | undefined;
 }
 
 export class Journal {
@@ -74,8 +73,8 @@ export class Journal {
     const pending = this.#pending ?? this.#inFlight.at(-1);
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (pending === undefined) return undefined;
-    pending.waiting ??= new Deferred();
-    return pending.waiting.done;
+    pending.waiting ??= Promise.withResolvers<void>();
+    return pending.waiting.promise;
   }
 
   /** Passes the current entry to the log. */

@@ -32,7 +32,7 @@ export async function writeParts(content: Content, writer: SnapshotWriter): Prom
 }
 
 export async function* partsIn(reader: SnapshotReader): AsyncGenerator<Uint8Array> {
-  for (let position = 0; position < reader.sizeBytes; ) {
+  for (let position = 0; position < reader.sizeBytes;) {
     const length = await readAll(reader, position, LENGTH_BYTES);
     const bytes = new DataView(length.buffer).getUint32(0, true);
     yield await readAll(reader, position + LENGTH_BYTES, bytes);
@@ -43,7 +43,7 @@ export async function* partsIn(reader: SnapshotReader): AsyncGenerator<Uint8Arra
 /** A single read stops at the end of a chunk. */
 async function readAll(reader: SnapshotReader, position: number, lengthBytes: number): Promise<Uint8Array> {
   const all = new Uint8Array(lengthBytes);
-  for (let filled = 0; filled < lengthBytes; ) {
+  for (let filled = 0; filled < lengthBytes;) {
     const bytes = await reader.read(position + filled, lengthBytes - filled);
     if (bytes.length === 0) throw new BytesError('the last part of a snapshot is truncated', position + filled);
     all.set(bytes, filled);

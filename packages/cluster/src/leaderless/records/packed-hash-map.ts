@@ -101,7 +101,7 @@ export class PackedHashMap {
     const starts = Uint32Array.from(this.#slotsBetween(from, to).map((slot) => this.#table[slot + 1]! - 1)).sort();
     const records = new Uint8Array(starts.reduce((sum, start) => sum + this.#lengthAt(start), 0));
     // Records that were loaded in bulk are adjacent, and are copied in one piece.
-    for (let next = 0, at = 0; next < starts.length; ) {
+    for (let next = 0, at = 0; next < starts.length;) {
       const start = starts[next]!;
       let end = start;
       for (; next < starts.length && starts[next] === end; next++) end += this.#lengthAt(end);

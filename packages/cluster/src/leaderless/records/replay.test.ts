@@ -39,7 +39,7 @@ test.each([1n, 2n, 3n, 4n])('a snapshot taken during writes, plus the log, resto
   const restored = new Replica('a', OPTIONS);
   for (const file of [snapshot, log]) {
     const updates = [];
-    for (const reader = new ByteReader(file.take()); reader.remaining > 0; ) updates.push(...readUpdates(reader));
+    for (const reader = new ByteReader(file.take()); reader.remaining > 0;) updates.push(...readUpdates(reader));
     expect(updates.some(isBlock)).toBe(true);
     for (const update of updates) restored.records.restore(update);
   }

@@ -50,7 +50,7 @@ export async function bootstrap(env: Env, { members, replicator, disk, seeds }: 
 async function repair(env: Env, replicator: Replicator): Promise<void> {
   const caughtUp = replicator.catchUp();
   const { counts, heard, reachable } = replicator;
-  for (let received = -1; received < counts.changesReceived; ) {
+  for (let received = -1; received < counts.changesReceived;) {
     received = counts.changesReceived;
     await waitAtMost(env, SYNC_MS, caughtUp);
     if (heard.size === reachable.size) return;

@@ -84,7 +84,7 @@ class Pass {
     const { buckets } = this.#records;
     const first = await this.#round({ from: 0, to: buckets });
     for (const { from, to } of remainingRanges(first, buckets, this.#peer.name ?? ''))
-      for (let at = from; at < to; ) at = await this.#round({ from: at, to });
+      for (let at = from; at < to;) at = await this.#round({ from: at, to });
     return this.#foundNew;
   }
 

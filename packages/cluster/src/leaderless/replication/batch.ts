@@ -1,7 +1,6 @@
 import { CoreError } from '../../protocol/errors.ts';
 import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 import type { Change } from '../records/records.ts';
-import { Deferred } from './deferred.ts';
 
 /** What a write waits for before it resolves. */
 export interface WriteConcern {
@@ -15,7 +14,7 @@ interface Waiter {
   /** The number of peers that must acknowledge the batch. */
   readonly acks: number;
   readonly waitForPeers: boolean;
-  readonly outcome: Deferred;
+  readonly outcome: PromiseWithResolvers<void>;
 }
 
 /** Changes that are replicated in one message, and the writes that wait for its acknowledgements. */
@@ -48,10 +47,10 @@ export class Batch {
     if (acks === 0 && !waitForPeers) return undefined;
     let waiter = this.#waiters.find((each) => each.acks === acks && each.waitForPeers === waitForPeers);
     if (waiter === undefined) {
-      waiter = { acks, waitForPeers, outcome: new Deferred() };
+      waiter = { acks, waitForPeers, outcome: Promise.withResolvers<void>() };
       this.#waiters.push(waiter);
     }
-    return waiter.outcome.done;
+    return waiter.outcome.promise;
   }
 
   /** Records that the batch was sent. `responsive` is as for {@link settle}. */

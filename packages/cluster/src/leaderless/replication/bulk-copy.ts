@@ -61,7 +61,7 @@ export async function copyInBulk(
 ): Promise<BulkOutcome | undefined> {
   const [sent, received]: [number[], number[]] = [[], []];
   let toPush: readonly number[] | undefined;
-  for (let rest = buckets; rest.length > 0; ) {
+  for (let rest = buckets; rest.length > 0;) {
     const sizes = sizesOf(records, rest);
     const response = readBulkResponse(await send(bulkRequest({ sizes, updates: [] })));
     if (response === undefined) return undefined;
@@ -69,7 +69,7 @@ export async function copyInBulk(
     if (response.updates.length > 0) received.push(merge(response.updates));
     rest = rest.slice(Math.max(1, response.covered));
   }
-  for (let rest = toPush ?? []; rest.length > 0; ) {
+  for (let rest = toPush ?? []; rest.length > 0;) {
     const { updates, covered } = exportMessage(records, rest);
     // Ask for the counts again, because other replicas may be sending the same buckets.
     const sizes = sizesOf(records, rest.slice(covered));

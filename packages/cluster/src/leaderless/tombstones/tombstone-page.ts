@@ -21,7 +21,7 @@ export const marksType: Crdt<Marks> = {
   equals: (a, b) => a.length === b.length && a.every((mark, at) => mark === b[at]),
   write: (marks, writer) => {
     writer.uint(marks.length);
-    for (let at = 0; at < marks.length; ) {
+    for (let at = 0; at < marks.length;) {
       const first = at;
       while (marks[at] === marks[first]) at += 1;
       writer.uint(marks[first]!);
@@ -30,7 +30,7 @@ export const marksType: Crdt<Marks> = {
   },
   read: (reader) => {
     const marks: number[] = [];
-    for (const length = reader.uint(MARKS_PER_PAGE); marks.length < length; ) {
+    for (const length = reader.uint(MARKS_PER_PAGE); marks.length < length;) {
       const mark = reader.uint();
       for (let more = reader.uint(length - marks.length - 1); more >= 0; more--) marks.push(mark);
     }

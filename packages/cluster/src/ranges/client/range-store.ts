@@ -140,7 +140,7 @@ export class RangeStore implements KvStore {
 
   async #count(moment: Moment, asked: KvSpan, options: KvCallOptions | undefined): Promise<number> {
     let total = 0;
-    for (let span = spanOf(asked); span !== undefined; ) {
+    for (let span = spanOf(asked); span !== undefined;) {
       const scan = { start: span.start, end: span.end, limit: 1, reverse: false, returns: 'count' } as const;
       const [page] = await this.#pages(moment, [scan], this.#caller.deadline(options?.signal));
       total += page!.count;

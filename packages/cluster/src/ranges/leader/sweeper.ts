@@ -88,7 +88,7 @@ export class Sweeper {
     const halfBytes = versions.usage.sizeBytes / 2;
     let [passedBytes, medianKey]: [number, string | undefined] = [0, undefined];
     let isComplete = true;
-    for (let start = span.start; start < span.end; ) {
+    for (let start = span.start; start < span.end;) {
       const keys: string[] = [];
       start = versions.page({ start, end: span.end }, (key, chain) => {
         if (garbageIn(chain, horizon) > 0) keys.push(key);

@@ -169,7 +169,7 @@ function hasKeysIn({ state }: SurvivingRange, span: Span): boolean {
 }
 
 function* pagesOf({ state }: SurvivingRange, { start, end }: Span): Generator<readonly KeyVersion[], void> {
-  for (let next = start; next < end; ) {
+  for (let next = start; next < end;) {
     const page: KeyVersion[] = [];
     next = state.versions.page({ start: next, end }, (key, chain) => {
       const version = visibleAt(chain, Number.POSITIVE_INFINITY);

@@ -77,8 +77,7 @@ export type RangeRequest =
 
 /** A request to the leader of the directory. */
 export type DirectoryRequest =
-  | Extract<ClientRequest, { kind: 'pin' | 'administer' }>
-  | { readonly kind: 'timestamps'; readonly count: number };
+  Extract<ClientRequest, { kind: 'pin' | 'administer' }> | { readonly kind: 'timestamps'; readonly count: number };
 
 /** The initial configuration of the directory's group. */
 export interface Founding {
@@ -105,10 +104,7 @@ export interface Leader {
 }
 
 export type PeerRequest =
-  | RangeRequest
-  | DirectoryRequest
-  | Sync
-  | { readonly kind: 'found'; readonly founding: Founding };
+  RangeRequest | DirectoryRequest | Sync | { readonly kind: 'found'; readonly founding: Founding };
 
 /** A leader's view of its group. */
 export interface GroupReport {
@@ -132,12 +128,7 @@ export interface GroupReport {
 }
 
 export type FailureCode =
-  | 'invalid-argument'
-  | 'too-large'
-  | 'type-mismatch'
-  | 'snapshot-expired'
-  | 'no-space'
-  | 'unsupported';
+  'invalid-argument' | 'too-large' | 'type-mismatch' | 'snapshot-expired' | 'no-space' | 'unsupported';
 
 /** Every reply except `committed` and `unknown` to a `commit` means that it was not applied, and never will be. */
 export type Reply =

@@ -19,7 +19,7 @@ export async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerat
   /** The size of the frame being collected, or undefined while its length is. */
   let frameBytes: number | undefined;
   for await (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const wanted = frameBytes ?? LENGTH_BYTES;
       const part = chunk.subarray(at, at + wanted - pending.length);
       pending.raw(part);

@@ -19,10 +19,7 @@ export class Rounds<T> {
 
   join(): Promise<T> {
     if (this.#next === undefined) {
-      let resolve!: (result: T) => void;
-      const result = new Promise<T>((settle) => {
-        resolve = settle;
-      });
+      const { promise: result, resolve } = Promise.withResolvers<T>();
       this.#next = { result, resolve };
       if (!this.#isBusy) this.#startSoon();
     }

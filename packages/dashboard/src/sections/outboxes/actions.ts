@@ -20,7 +20,7 @@ async function deadLettersByKey(shared: Shared, outbox: string): Promise<ByKey> 
   const { env, backend } = attach(shared, 'dashboard');
   const store = withTimeouts(env, backend.outboxes as OutboxStore<never>);
   const byKey = new Map<string, number[]>();
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const letters = await store.parked(outbox, SCAN_LETTERS, BATCH_MAX_BYTES, after);
     if (letters.length === 0) return byKey;
     for (const { key, position } of letters) {

@@ -33,7 +33,7 @@ export async function scan(
 ): Promise<string | undefined> {
   const deadline = performance.now() + msMax;
   let [read, characters] = [0, 0];
-  for (let limit = Math.min(FIRST_REQUEST_JOBS, jobsMax); ; ) {
+  for (let limit = Math.min(FIRST_REQUEST_JOBS, jobsMax); ;) {
     const { jobs, next } = await queue.list(state, { limit, cursor, valueMaxBytes });
     const batch = jobs.map((job) => ({ ...job, json: toJsonText(job.data) ?? '' }));
     read += batch.length;

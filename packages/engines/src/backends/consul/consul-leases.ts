@@ -106,7 +106,7 @@ export class ConsulLeases implements LeaseStore {
     if (attempt !== undefined) this.#waiting.add(attempt);
     const waits = (): boolean => !signal.aborted && (attempt === undefined || this.#waiting.has(attempt));
     try {
-      for (let index = '0', absences = 0; waits(); ) {
+      for (let index = '0', absences = 0; waits();) {
         const now = await this.#change(name, index, signal);
         if (!now.isThere) yield;
         else if (now.index === index) await sleepUnlessAborted(this.#env, UNCHANGED_MS, signal);

@@ -114,7 +114,7 @@ export class KeyspaceRecords implements RecordStore {
     const within = this.#prefix + prefix;
     const limit = Math.min(PAGE, page?.limit ?? PAGE);
     const records: { key: string; revision: bigint }[] = [];
-    for (let from = this.#prefix + (page?.from ?? prefix); ; ) {
+    for (let from = this.#prefix + (page?.from ?? prefix); ;) {
       const range = { kind: 'range', from, within, keysOnly: true, limit } as const;
       const found = (await this.#parts.keyspace.txn([], [range])).found[0]!;
       for (const { key, modRevision } of found) records.push({ key: this.#nameOf(key), revision: modRevision });

@@ -69,7 +69,7 @@ export class MemoryJobTable implements JobTable {
 
   dropRecords(id: string, list: JobList, before: number): void {
     const records = this.#rows.get(id)![list];
-    for (let position = before - 1; records?.delete(position) === true; ) position--;
+    for (let position = before - 1; records?.delete(position) === true;) position--;
   }
 
   record(id: string, list: JobList, position: number): string {

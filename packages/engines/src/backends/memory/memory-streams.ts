@@ -35,7 +35,7 @@ interface Log {
 /** Returns the number of `sorted` values that are less than `value`. */
 function countBelow(sorted: readonly number[], value: number): number {
   let low = 0;
-  for (let high = sorted.length; low < high; ) {
+  for (let high = sorted.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (sorted[middle]! < value) low = middle + 1;
     else high = middle;

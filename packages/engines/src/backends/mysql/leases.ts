@@ -70,7 +70,7 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${extended('s
     // The join matters, because a failover can lose the first of the two inserts.
     const inspect = `select l.token, l.until - ${NOW} as time_left from ${lease} l join ${fence} f on f.name = l.name where l.name = ?`;
     const values = [key, owner, owner, owner, owner, microseconds(ttlMs)];
-    for (let hasCreated = false, races = 0; ; ) {
+    for (let hasCreated = false, races = 0; ;) {
       const { count, id } = await this.#query(acquire, values);
       if (count > 0) return { kind: 'taken', token: returnedId(id, `${lease} and ${fence}`) };
       const [row] = (await this.#query(inspect, [key])).rows;

@@ -62,7 +62,7 @@ export class QueueReader {
   get waitingMs(): number {
     let since = this.now;
     for (const stage of WAITING_STAGES)
-      for (let [job] = this.table.scan(inStage(stage), 1); job !== undefined; ) {
+      for (let [job] = this.table.scan(inStage(stage), 1); job !== undefined;) {
         since = Math.min(since, job.due);
         if (stage === 'delayed' || stage === 'blocked') break;
         [job] = this.table.scan(inStage(stage, beyondRank(stageOrder(job))), 1);

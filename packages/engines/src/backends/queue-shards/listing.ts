@@ -84,7 +84,7 @@ export async function merge<T>(shards: ShardSet, options: Merge<T>): Promise<Sou
   const taken = sources.map(() => 0);
   const items: T[] = [];
   let size = 0;
-  for (let lastOf = 0; ; ) {
+  for (let lastOf = 0; ;) {
     let best: number | undefined;
     for (const [shard, source] of sources.entries()) {
       const head = source.items[taken[shard]!];

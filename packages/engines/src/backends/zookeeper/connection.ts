@@ -105,7 +105,7 @@ export class Connection {
     });
     this.#socket.on('close', () => fail('the connection was closed', undefined, 'connection-closed'));
     this.#fail = fail;
-    this.#socket.on('data', (chunk) => {
+    this.#socket.on('data', (chunk: Buffer) => {
       try {
         this.#hear(chunk);
       } catch (error) {

@@ -187,7 +187,7 @@ export class ZooKeeperLogs implements LogStore {
     const path = this.#pathOf(log);
     const { sessions, ofLarge, largeBytes } = this.#parts;
     return sessions.on(SESSION_MS, async (session) => {
-      for (let isGone = false; !isGone; ) {
+      for (let isGone = false; !isGone;) {
         await session.sync();
         const entries = await session.children(path);
         const paths = entries === undefined ? [] : [...entries.map((entry) => `${path}/${entry}`), path];

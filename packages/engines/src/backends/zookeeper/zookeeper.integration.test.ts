@@ -37,7 +37,7 @@ async function serve(
       greeting.writeInt32BE(16, 20);
       socket.write(greeting);
       let rest = Buffer.alloc(0);
-      socket.on('data', (chunk) => {
+      socket.on('data', (chunk: Buffer) => {
         rest = Buffer.concat([rest, chunk]);
         while (rest.length >= 4 && rest.length >= 4 + rest.readInt32BE(0)) {
           const request = rest.subarray(0, 4 + rest.readInt32BE(0));

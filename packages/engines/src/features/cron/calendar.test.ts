@@ -4,7 +4,7 @@ import { calendarOf, type ScheduleOptions } from './calendar.ts';
 async function times(options: ScheduleOptions, from: string, count: number): Promise<string[]> {
   const calendar = await calendarOf(options);
   const found: string[] = [];
-  for (let at = Date.parse(from); found.length < count; ) {
+  for (let at = Date.parse(from); found.length < count;) {
     at = calendar.next(at)!;
     expect([calendar.last(at), calendar.last(at + 999)]).toEqual([at, at]);
     found.push(new Date(at).toISOString().slice(0, 16));

@@ -146,7 +146,7 @@ export class Ids implements AsyncDisposable {
    */
   async ready(options: AcquireOptions = {}): Promise<void> {
     checkKnown('ids.ready', options, READY);
-    for (let before = this.#problem; this.#hasEnded || !this.#hasNumber; ) {
+    for (let before = this.#problem; this.#hasEnded || !this.#hasNumber;) {
       if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
       for (const signal of [options.signal, this.#shutdown.closing]) signal?.throwIfAborted();
       const problem = this.#problem;

@@ -67,10 +67,7 @@ describe('a lock', () => {
       expect(await later).toBe('later');
     }));
 
-  let release: () => void = () => {};
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
 
   test('times out after waitMaxMs, with an error that says which process holds it', () =>
     simulated(async (shared, env) => {

@@ -71,7 +71,7 @@ async function follow<Tx>(
 ): Promise<void> {
   const { env } = context;
   const { ttlMs } = asked;
-  for (let seenAt = env.clock.monotonic(); ; ) {
+  for (let seenAt = env.clock.monotonic(); ;) {
     await sleepUnlessAborted(env, Math.min(CHECK_MS, ttlMs / 3), left);
     if (left.aborted) return;
     const sentAt = env.clock.monotonic();

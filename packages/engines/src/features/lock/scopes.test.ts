@@ -14,10 +14,7 @@ test('work that schedules its own next round does not keep earlier rounds in sco
   await using shared = memory();
   const context = new Context(shared.backend, processEnv());
   const [outer, rounds] = [await shared.lock('outer').acquire(), [] as LockHandle<unknown>[]];
-  let tell: (isKept: boolean[]) => void;
-  const kept = new Promise<boolean[]>((resolve) => {
-    tell = resolve;
-  });
+  const { promise: kept, resolve: tell } = Promise.withResolvers<boolean[]>();
   const round = async (): Promise<void> =>
     runAndRelease(context, await shared.lock('poll').acquire(), (held) => {
       if (rounds.push(held) < 3) void round();

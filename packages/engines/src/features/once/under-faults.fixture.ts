@@ -21,7 +21,7 @@ export async function onceInTrouble(seed: bigint): Promise<number> {
     seed,
     troubleMs: FAULTS_MS,
     async main(shared, env, name, nowMs) {
-      for (let key = 0; key < KEYS; ) {
+      for (let key = 0; key < KEYS;) {
         await sleep(env, Math.max(50, key * 1000 - nowMs()));
         const work = async (): Promise<number> => {
           const attempt = ++runs[key]!;

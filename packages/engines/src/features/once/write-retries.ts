@@ -22,10 +22,7 @@ export const isWorthRetrying = (error: unknown, sizeBytes = 0): boolean =>
 /** Returns a function that attempts `write` with a timeout. An attempt that succeeds after its timeout still counts. */
 export function attemptsAt<Tx, T>(context: Context<Tx>, name: string, write: () => Promise<T>): Attempt<T> {
   let state: 'new' | 'attempted' | 'written' = 'new';
-  let succeed: (result: T) => void;
-  const success = new Promise<T>((resolve) => {
-    succeed = resolve;
-  });
+  const { promise: success, resolve: succeed } = Promise.withResolvers<T>();
   const send = async (): Promise<T> => {
     succeed(await write());
     state = 'written';

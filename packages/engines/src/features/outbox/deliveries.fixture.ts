@@ -33,7 +33,7 @@ async function delivered(seed: bigint): Promise<Map<string, number[]>> {
       const options = { ttlMs: TTL_MS, runMaxMs: 500, attemptsMax: 1000, retryDelayMs: () => 100 };
       const relaying = outbox.relay(deliver, options);
       const key = KEYS['abc'.indexOf(name)]!;
-      for (let next = sent.get(key) ?? 0; next < MESSAGES; ) {
+      for (let next = sent.get(key) ?? 0; next < MESSAGES;) {
         await sleep(env, random.below(1000));
         try {
           await outbox.send(undefined, { key, body: next });

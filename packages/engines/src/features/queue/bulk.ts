@@ -50,7 +50,7 @@ export class BulkChange {
   /** Deletes the ids that have outlived their jobs. */
   async #forgetIds(): Promise<void> {
     const { name, store } = this.#target;
-    for (let count = PAGE_MAX; count === PAGE_MAX; )
+    for (let count = PAGE_MAX; count === PAGE_MAX;)
       count = await this.#request(() => store.purge(name, 'expired', PAGE_MAX));
   }
 
@@ -104,7 +104,7 @@ export class BulkChange {
     } while (cursor !== undefined);
     this.#total = found.size;
     let cancelled = 0;
-    for (const left = [...found]; left.length > 0; ) {
+    for (const left = [...found]; left.length > 0;) {
       const page = left.splice(0, PAGE_MAX);
       const ids = (await readKeyed(target, { key, states }, page, 0)).map(({ id }) => id);
       if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids));

@@ -78,7 +78,7 @@ export class JobHistory {
   #serialise(): string {
     const half = <T>(entries: readonly T[] | undefined): readonly T[] | undefined =>
       entries !== undefined && entries.length > 1 ? entries.slice(entries.length >> 1) : undefined;
-    for (let options = this.#options; ; ) {
+    for (let options = this.#options; ;) {
       const { log, errors } = options;
       try {
         const text = JSON.stringify(this.#values.pack(options, HISTORY_FIELDS));

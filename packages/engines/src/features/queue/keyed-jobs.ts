@@ -52,7 +52,7 @@ export async function listKeyed(
   const { key, state } = filter;
   const { valueMaxBytes } = page;
   const limit = (valueMaxBytes ?? Infinity) > 65_536 ? Math.min(page.limit, LARGE_JOBS_MAX) : page.limit;
-  for (let { cursor } = page; ; ) {
+  for (let { cursor } = page; ;) {
     const { ids, next } = await keyedPage(target, key, limit, cursor);
     const jobs = await readKeyed(target, { key, states: [state] }, ids, valueMaxBytes);
     if (jobs.length > 0 || next === undefined) return { jobs, next };

@@ -12,8 +12,7 @@ export interface QueueSchemaIssue {
 
 /** What a {@link QueueSchema} returns: the validated value, or the issues. */
 export type QueueSchemaResult<Out> =
-  | { readonly value: Out; readonly issues?: undefined }
-  | { readonly issues: readonly QueueSchemaIssue[] };
+  { readonly value: Out; readonly issues?: undefined } | { readonly issues: readonly QueueSchemaIssue[] };
 
 /** A Standard Schema, version 1, that accepts `In` and returns `Out`. */
 export interface QueueSchema<In = unknown, Out = In> {

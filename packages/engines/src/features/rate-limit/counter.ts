@@ -97,7 +97,7 @@ export class Counter {
     const [state, { env }] = [this.#state, this.#state];
     const canPoll = this.policy.store.left !== undefined;
     // Leave time for a pause and a poll that times out, so that an outage cannot delay the waiter.
-    for (let dueInMs = 0; canPoll && until - env.clock.monotonic() > 2 * DENIAL_TTL_MS; ) {
+    for (let dueInMs = 0; canPoll && until - env.clock.monotonic() > 2 * DENIAL_TTL_MS;) {
       const roundMs = ++state.pollers * POLL_SPACING_MS;
       dueInMs = (dueInMs > 0 ? Math.min(dueInMs, roundMs) : roundMs) - DENIAL_TTL_MS;
       await sleepUnlessAborted(env, DENIAL_TTL_MS, stop);

@@ -89,7 +89,7 @@ export class Waiters {
 
   /** The current waiter may be deleted during the iteration. */
   *[Symbol.iterator](): Generator<Waiter> {
-    for (let index = 0; index < this.#lanes.length; ) {
+    for (let index = 0; index < this.#lanes.length;) {
       const lane = this.#lanes[index]!;
       yield* lane.waiters;
       if (this.#lanes[index] === lane) index += 1;

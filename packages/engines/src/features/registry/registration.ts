@@ -277,7 +277,7 @@ export class Registration<V> implements AsyncDisposable {
     // instance can get the id until then, so heartbeats continue for as long as the backend accepts them.
     const ends = (): AbortSignal[] =>
       isLost(term.signal.reason) ? [this.#ending.signal, shutdown.closing] : [term.signal];
-    for (let count = 0, written: string | undefined; !ends().some(({ aborted }) => aborted); ) {
+    for (let count = 0, written: string | undefined; !ends().some(({ aborted }) => aborted);) {
       try {
         // Some backends accept fenced writes after an expiry, until there is a new holder. Acquire the lease again in
         // that case, and leave the records in place.

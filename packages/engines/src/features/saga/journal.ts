@@ -175,7 +175,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
    */
   async delete(key: string): Promise<void> {
     const { records } = this.#context.backend;
-    for (let revision = 0n; ; ) {
+    for (let revision = 0n; ;) {
       const result = await this.#request(`removing ${key}`, () => records.put(key, undefined, revision, this.#lease));
       if (result.stored || result.revision === 0n) return;
       revision = result.revision;

@@ -221,7 +221,7 @@ export class ScheduleStore<Tx> {
 export async function scheduleOwners({ env, backend }: Context<unknown>, timeoutMs: number): Promise<string[]> {
   const records = withTimeouts(env, backend.records, timeoutMs);
   const queues = new Set<string>();
-  for (let from = RECORD_PREFIX; ; ) {
+  for (let from = RECORD_PREFIX; ;) {
     // Pages grow with the number of queues, so that one queue with many schedules costs little.
     const limit = Math.min(KEYS_PER_PAGE, 1 + 8 * queues.size);
     const keys = (await records.list(RECORD_PREFIX, { from, limit }))

@@ -185,7 +185,7 @@ class Simulation {
   async #drive(env: Env): Promise<void> {
     const client = this.#define(this.#connect(env), env).orders;
     const insist = async (call: () => Promise<unknown>): Promise<void> => {
-      for (let isDone = false; !isDone; )
+      for (let isDone = false; !isDone;)
         isDone = await call().then(
           () => true,
           ({ reason }) => reason === 'run-finished',

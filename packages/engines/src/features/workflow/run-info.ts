@@ -34,14 +34,7 @@ import type { Snapshot } from './storage/snapshot.ts';
  * - `terminated`: it was stopped without compensation.
  */
 export type WorkflowRunState =
-  | 'queued'
-  | 'running'
-  | 'waiting'
-  | 'stuck'
-  | 'completed'
-  | 'failed'
-  | 'cancelled'
-  | 'terminated';
+  'queued' | 'running' | 'waiting' | 'stuck' | 'completed' | 'failed' | 'cancelled' | 'terminated';
 
 export const JOB_STATES: Readonly<Record<WorkflowRunState, QueueJobState>> = {
   queued: 'waiting',

@@ -1,6 +1,6 @@
 import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { InMemorySpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { memory } from '../../backends/memory/index.ts';
 import { everything } from '../../runtime/tracing/everything.fixture.ts';
@@ -11,7 +11,7 @@ afterAll(() => context.disable());
 
 test("each operation is a span, and is the parent of the application's spans within it", async () => {
   const exporter = new InMemorySpanExporter();
-  const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
+  const provider = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] });
   const tracer = provider.getTracer('test');
   const around = new Map<string, string | undefined>();
   const tracing = traceOperations({ tracer });
@@ -58,7 +58,7 @@ function propagateSpans(): void {
 
 test('a workflow has one trace across its waits and its children', async () => {
   propagateSpans();
-  const tracer = new BasicTracerProvider().getTracer('test');
+  const tracer = new TracerProvider().getTracer('test');
   using _ = traceOperations({ tracer });
   await using shared = memory();
   const traceId = (): string | undefined => trace.getActiveSpan()?.spanContext().traceId;
@@ -78,7 +78,7 @@ test('a workflow has one trace across its waits and its children', async () => {
 test('a queued job continues the trace that added it, and not that of its worker', async () => {
   propagateSpans();
   const exporter = new InMemorySpanExporter();
-  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }).getTracer('test');
   await using shared = memory();
   const queue = shared.queue('emails');
   const untraced = await queue.add(0);
@@ -110,7 +110,7 @@ test('refuses a value that is not a tracer', () => {
 
 test('an error with a throwing getter fails only its span', async () => {
   const exporter = new InMemorySpanExporter();
-  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }).getTracer('test');
   using _ = traceOperations({ tracer });
   const error = Object.defineProperty(new Error('away'), 'code', { get: () => JSON.parse('') });
   await using shared = memory();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { bucketOf } from '../snapshot/bucket-of.ts';
 import { fileOf, MemorySource } from './bolt.fixture.ts';
@@ -11,9 +11,9 @@ const content = fc
   .chain((keys) =>
     fc.record({
       keys: fc.constant(keys.map((key) => Buffer.from(key)).sort(Buffer.compare)),
-      sizes: fc.infiniteStream(
-        fc.oneof({ weight: 20, arbitrary: fc.nat(300) }, { weight: 1, arbitrary: fc.nat(20_000) }),
-      ),
+      sizes: fc.iterator(fc.oneof({ weight: 20, arbitrary: fc.nat(300) }, { weight: 1, arbitrary: fc.nat(20_000) }), {
+        minLength: Infinity,
+      }),
     }),
   )
   .map(({ keys, sizes }) => keys.map((key, i) => [key, Buffer.alloc(sizes.next().value as number, i)] as const));
@@ -26,8 +26,8 @@ const many = (count: number, keyBytes: number) =>
   });
 
 describe('a bbolt file', () => {
-  test('returns every written item in key order', () => {
-    fc.assert(
+  test('returns every written item in key order', async () => {
+    await fc.assert(
       fc.property(content, content, (a, b) => {
         const reader = new BoltFileReader(new MemorySource(fileOf([bucketOf('b', b), bucketOf('a', a)])));
         expect(reader.names).toEqual(['a', 'b']);

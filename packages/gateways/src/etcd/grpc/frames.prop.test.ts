@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { MessageAssembler } from './frames.ts';
 
@@ -8,9 +8,9 @@ const framed = (message: Uint8Array): Buffer => {
   return Buffer.concat([prefix, message]);
 };
 
-test('reassembles messages for any chunk boundaries', () => {
+test('reassembles messages for any chunk boundaries', async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 30 }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 0, max: 12 }), { maxLength: 60 }), (sent, sizes) => {
       const bytes = Buffer.concat(sent.map(framed));
       const assembler = new MessageAssembler(100);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encodeMessage } from './status.ts';
 import { parseTimeout } from './timeout.ts';
@@ -8,9 +8,9 @@ describe('grpc-message', () => {
     expect(encodeMessage('etcdserver: key is not provided')).toBe('etcdserver: key is not provided');
     expect(encodeMessage('100% é\n')).toBe('100%25 %C3%A9%0A');
   });
-  test('round-trips any text', () => {
+  test('round-trips any text', async () => {
     const text = fc.string({ unit: 'grapheme', maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (message) => {
         const encoded = encodeMessage(message);
         expect(encoded).toMatch(/^[ -~]*$/);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { Http2Connection } from './connection.ts';
 import type { HeaderList } from './header-list.ts';
@@ -73,7 +73,7 @@ describe('a server', () => {
     expect([ack!.flags, ack!.payload.length]).toEqual([Flag.ack, 0]);
   });
 
-  test('receives a request for any chunk boundaries', () => {
+  test('receives a request for any chunk boundaries', async () => {
     const encoded = new RawPeer().encoder.encode({ fields: REQUEST });
     const bytes = Buffer.concat([
       PREFACE,
@@ -82,7 +82,7 @@ describe('a server', () => {
       frameBytes(FrameType.data, 0, 1, Buffer.from('hello ')),
       frameBytes(FrameType.data, Flag.endStream, 1, Buffer.from('world')),
     ]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { maxLength: 60 }), (sizes) => {
         const { connection, received } = serve();
         let at = 0;
@@ -443,7 +443,7 @@ describe('a protocol violation closes the connection with a reason', () => {
     expect(peer.goaway).toEqual({ code: ErrorCode.flowControl, text: expect.stringMatching(/more data on stream 1/) });
   });
 
-  test('arbitrary bytes after the preface leave the connection open or close it cleanly', () => {
+  test('arbitrary bytes after the preface leave the connection open or close it cleanly', async () => {
     const frame = fc
       .tuple(
         fc.integer({ min: 0, max: 10 }),
@@ -452,7 +452,7 @@ describe('a protocol violation closes the connection with a reason', () => {
         fc.uint8Array({ maxLength: 20 }),
       )
       .map(([type, flags, id, payload]) => frameBytes(type, flags, id, payload));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.oneof(frame, fc.uint8Array({ maxLength: 30 })), { maxLength: 20 }), (pieces) => {
         const { connection, ends } = serve();
         connection.receive(Buffer.concat([PREFACE, frameBytes(FrameType.settings, 0, 0), ...pieces]));

@@ -1,6 +1,6 @@
 import http2 from 'node:http2';
 import { Duplex } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FrameReader } from './frame-reader.ts';
 import type { HeaderList } from './header-list.ts';
@@ -124,7 +124,7 @@ describe('the encoder', () => {
     expect(encoder.encode(OK).length).toBeGreaterThan(15);
   });
 
-  test('produces output that the decoder always reads back', () => {
+  test('produces output that the decoder always reads back', async () => {
     const name = fc.constantFrom(':status', 'content-type', 'x', 'y-long-name', 'grpc-status');
     const value = fc.oneof(
       fc.constantFrom('200', 'application/grpc', '', '0'),
@@ -136,7 +136,7 @@ describe('the encoder', () => {
       fc.record({ set: fc.nat(), more: list }),
       fc.record({ limit: fc.constantFrom(0, 64, 200, 4096, 65536) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(sets, fc.array(step, { maxLength: 40 }), (lists, steps) => {
         const encoder = new HpackEncoder();
         const decoder = new HpackDecoder();
@@ -181,8 +181,8 @@ describe('rejects a malformed block with a reason', () => {
     expect([decoder.decode(hex('be')), decoder.tooLarge]).toEqual([['y', 'z'], false]);
   });
 
-  test('decoding arbitrary bytes returns headers or throws ConnectionError', () => {
-    fc.assert(
+  test('decoding arbitrary bytes returns headers or throws ConnectionError', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 4 }), (blocks) => {
         const decoder = new HpackDecoder();
         try {

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
 import { encode, type Field, type MessageType } from '../protobuf/message.ts';
@@ -123,8 +123,8 @@ function scalarOf(kind: Field['type']['kind']): fc.Arbitrary<unknown> {
 
 describe('against protobufjs', () => {
   for (const [name, type] of CATALOGUE) {
-    test(`${name} round-trips in both directions`, () => {
-      fc.assert(
+    test(`${name} round-trips in both directions`, async () => {
+      await fc.assert(
         fc.property(arbitrary(type, 3), (message) => {
           const ours = encode(type, message);
           const reference = declared.get(name)!;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CATALOGUE } from '../messages/catalogue.fixture.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../messages/kv.ts';
@@ -117,13 +117,13 @@ describe('rejects a malformed message with a reason', () => {
   });
 });
 
-test('decoding arbitrary bytes returns a message or throws ProtobufError', () => {
+test('decoding arbitrary bytes returns a message or throws ProtobufError', async () => {
   const types = [...CATALOGUE.values()];
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 12 }),
     fc.constantFrom(hex('0a020a00'), hex('12ffffffff0f'), hex('1a80')),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 6 }), fc.nat(types.length - 1), (pieces, which) => {
       try {
         types[which]!.decode(Buffer.concat(pieces));

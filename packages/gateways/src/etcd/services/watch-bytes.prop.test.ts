@@ -1,5 +1,5 @@
 import type { Core, WatchEvent, WatchMessage } from '@quorate/cluster/core';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { frame } from '../grpc/call.ts';
 import type { ServerStream, StreamListener, StreamMethod } from '../grpc/method.ts';
@@ -105,7 +105,7 @@ const told = fc.record({
 
 test('shared responses have the same bytes as responses encoded for each watcher', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(watcher, { maxLength: 8 }), fc.array(told, { maxLength: 4 }), async (watchers, all) => {
+    fc.property(fc.array(watcher, { maxLength: 8 }), fc.array(told, { maxLength: 4 }), async (watchers, all) => {
       const world = new World(3);
       // Assigned ids start at 0, which protobuf omits from the encoding.
       for (let stream = 0; stream < 3; stream++) world.watch(stream, 0, stream === 1);

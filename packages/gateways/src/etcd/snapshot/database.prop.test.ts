@@ -1,7 +1,7 @@
 import type { KeyValue } from '@quorate/cluster/core';
 import { CoreError, leaseIdOf } from '@quorate/cluster/core';
 import { plainResponse } from '@quorate/cluster/core/machine';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fileOf, MemorySource } from '../bolt/bolt.fixture.ts';
 import { BoltError } from '../bolt/errors.ts';
@@ -46,7 +46,7 @@ function run(steps: readonly Step[]): Machine {
 describe('a round trip through etcd’s database file', () => {
   test('preserves the keys at every revision, the leases and the hash, and reproduces the same file', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 60 }), async (steps) => {
         const before = run(steps);
         const file = before.file();
         const after = await Machine.from(file);
@@ -131,7 +131,7 @@ describe('an etcd database', () => {
   });
 
   test(`with arbitrary corruption yields a state or a corruption error, in bounded time (SEED=${SEED})`, async () => {
-    const steps = fc.sample(step, { seed: SEED, numRuns: 400 });
+    const steps = await fc.sample(step, { seed: SEED, numRuns: 400 });
     const whole = run(steps).file();
     const damage = fc.record({
       places: fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 6 }),
@@ -143,7 +143,7 @@ describe('an etcd database', () => {
       ),
     });
     const refused = new Set<string>();
-    for (const { places, heads, length } of fc.sample(damage, { seed: SEED, numRuns: RUNS })) {
+    for (const { places, heads, length } of await fc.sample(damage, { seed: SEED, numRuns: RUNS })) {
       const bytes = Buffer.from(whole);
       for (const [at, value] of places) bytes[at] = value;
       for (const [page, at, value] of heads) bytes[page * 4096 + at] = value;

@@ -59,7 +59,7 @@ export class BlockedClients implements Disposable {
     timeoutMs: number,
     timeoutReply: Reply,
   ): { readonly reply: Promise<Reply>; end(reply?: Reply | ErrorReply): void } {
-    const { promise, resolve } = withResolvers();
+    const { promise, resolve } = Promise.withResolvers<Reply>();
     let timer: Disposable | undefined;
     const client: BlockedClient = {
       keys,
@@ -132,12 +132,4 @@ function tryServe({ attempt }: BlockedClient, key: string): Reply | Promise<Repl
     if (error instanceof ErrorReply) return undefined;
     throw error;
   }
-}
-
-function withResolvers(): { promise: Promise<Reply>; resolve: (reply: Reply | Promise<Reply>) => void } {
-  let resolve: (reply: Reply | Promise<Reply>) => void = () => {};
-  const promise = new Promise<Reply>((done) => {
-    resolve = done;
-  });
-  return { promise, resolve };
 }

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { positionAt, positionBetween } from './list-positions.ts';
 
-test('there is always a position between two neighbours', () => {
-  fc.assert(
+test('there is always a position between two neighbours', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(), fc.constantFrom('a', 'ab', '1', '0', 'z')), { maxLength: 60 }), (puts) => {
       const places = [positionAt(0, 'a'), positionAt(0, 'ab'), positionAt(1, '1')];
       for (const [where, actor] of puts) {

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SortedList } from './sorted-list.ts';
 
-test('a sorted list matches a sorted array after any changes', () => {
+test('a sorted list matches a sorted array after any changes', async () => {
   const compare = (a: number, b: number): number => a - b;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.nat(5000), { maxLength: 1500 }), fc.array(fc.nat(5000)), (first, changes) => {
       const model = first.sort(compare);
       const list = new SortedList([...model], compare);

@@ -41,7 +41,7 @@ async function concurrently(key: string, ...changes: readonly Change[]): Promise
 /** Like `concurrently`, but the second change has the later timestamp. */
 async function firstThenLater(key: string, one: Change, later: Change): Promise<void> {
   const first = keyspaces[0]!.edit(key, one);
-  for (const until = Date.now() + 5; Date.now() < until; );
+  for (const until = Date.now() + 5; Date.now() < until;);
   await Promise.all([first, keyspaces[1]!.edit(key, later)]);
 }
 

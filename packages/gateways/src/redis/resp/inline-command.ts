@@ -9,7 +9,7 @@ export function splitInlineCommand(line: Uint8Array): Uint8Array[] | undefined {
   const words: Uint8Array[] = [];
   const word = /(?:[^\s"']|"(?:\\.|[^"\\])*"(?=\s|$)|'(?:\\'|[^'])*'(?=\s|$))+/gy;
   const space = /\s*/gy;
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     space.lastIndex = at;
     at += space.exec(text)![0].length;
     if (at === text.length) break;

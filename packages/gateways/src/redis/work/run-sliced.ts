@@ -33,7 +33,7 @@ export async function runRemaining<T>(
   pending: Promise<unknown> | undefined,
   onWriteError?: (error: unknown) => never,
 ): Promise<Awaited<T>> {
-  for (let write = pending; ; ) {
+  for (let write = pending; ;) {
     await write?.catch(onWriteError);
     await nextTurn(gateway.env);
     const step = gateway.keyspace.atOneTime(() => steps.next());

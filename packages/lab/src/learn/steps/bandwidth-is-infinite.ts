@@ -19,7 +19,7 @@ function compare(differ: number): { readonly bytes: number; readonly found: numb
     if (i >= differ) there.add(entry);
   }
   let bytes = 0;
-  for (let state = 'more'; state === 'more'; ) {
+  for (let state = 'more'; state === 'more';) {
     const sent = here.produce(SYMBOLS);
     bytes += sent.length;
     state = there.receive(sent);

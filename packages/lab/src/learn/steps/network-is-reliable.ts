@@ -12,7 +12,7 @@ function pay(lost: number): { readonly booked: number; readonly bookedOnce: numb
   let [booked, bookedOnce, twice] = [0, 0, 0];
   for (let customer = 0; customer < CUSTOMERS; customer++) {
     let arrived = 0;
-    for (let hasAnswer = false; !hasAnswer; ) {
+    for (let hasAnswer = false; !hasAnswer;) {
       if (random.chance(lost)) continue;
       arrived += 1;
       const verdict = keys.receive(`payment-${customer}`, '5.00', Instant.of(customer));

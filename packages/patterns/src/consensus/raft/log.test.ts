@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { configurationOf } from './cluster.fixture.ts';
 import { ENTRY_OVERHEAD_BYTES, entrySizeBytes, RaftLog } from './log.ts';
@@ -91,7 +91,7 @@ describe('a log', () => {
   });
 });
 
-test('a log and a plain list of terms agree after any sequence of operations', () => {
+test('a log and a plain list of terms agree after any sequence of operations', async () => {
   const operation = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), rise: fc.integer({ min: 0, max: 1 }) }),
     fc.record({ kind: fc.constant('truncate' as const), keep: fc.integer({ min: 0, max: 9 }) }),
@@ -128,5 +128,5 @@ test('a log and a plain list of terms agree after any sequence of operations', (
       else expect(log.lastIndexAtMost(from, atMost)).toBeLessThan(Math.max(base, 1));
     },
   );
-  fc.assert(property, { numRuns: 2000, seed: 7 });
+  await fc.assert(property, { numRuns: 2000, seed: 7 });
 });

@@ -152,11 +152,7 @@ export type RaftInput =
   | { readonly kind: 'campaign' };
 
 export type RefusalReason =
-  | 'not-leader'
-  | 'uncommitted-log-full'
-  | 'transferring'
-  | 'configuration-in-progress'
-  | 'invalid-configuration';
+  'not-leader' | 'uncommitted-log-full' | 'transferring' | 'configuration-in-progress' | 'invalid-configuration';
 
 export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LARGE_VALUE_BYTES_MIN, largeValueName, nameOf, valueOf } from './large-values.ts';
 import { markedValue, markOf } from './marks.ts';
@@ -8,8 +8,8 @@ const content = (mark: number, sizeBytes: number): Uint8Array =>
 const mark = fc.integer({ min: 1, max: 5000 });
 const sizeBytes = fc.integer({ min: LARGE_VALUE_BYTES_MIN, max: 3000 });
 
-test('a large value maps back to its name and has the size in its name', () => {
-  fc.assert(
+test('a large value maps back to its name and has the size in its name', async () => {
+  await fc.assert(
     fc.property(mark, sizeBytes, (of, size) => {
       expect(content(of, size)).toHaveLength(size);
       expect(nameOf(content(of, size))).toBe(`v${of}*${size}`);
@@ -49,8 +49,8 @@ describe('a large value is detected as corrupted', () => {
     ['when overwritten with zeros', (value) => value.fill(0)],
   ];
 
-  test.each(changes)('%s', (_, change) => {
-    fc.assert(
+  test.each(changes)('%s', async (_, change) => {
+    await fc.assert(
       fc.property(mark, sizeBytes, fc.nat(5000), (of, size, place) => {
         fc.pre(size > LARGE_VALUE_BYTES_MIN);
         const name = nameOf(change(content(of, size), place));

@@ -25,10 +25,7 @@ export function memoryCellStore(): MemoryCellStore {
   const slots: Slot[] = [];
   return {
     async transaction(work) {
-      let end = (): void => {};
-      const ended = new Promise<void>((resolve) => {
-        end = resolve;
-      });
+      const { promise: ended, resolve: end } = Promise.withResolvers<void>();
       try {
         return await work({ ended });
       } finally {

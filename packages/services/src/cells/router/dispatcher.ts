@@ -67,7 +67,7 @@ export class Dispatcher {
     let heldSince: number | undefined;
     let heldMs = 0;
     try {
-      for (let waits = 0; ; ) {
+      for (let waits = 0; ;) {
         const attempt = await send(target);
         if (attempt.kind !== 'refused') {
           outcome = attempt.kind;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkHistory } from '../check-history.ts';
 import { readHistory } from '../formats/read-history.ts';
@@ -102,8 +102,8 @@ test('for a long part, the operations around the error are drawn', () => {
   expect(html).toMatch(/Not drawn: \d{3,} operations before and \d{3,} after these/);
 });
 
-test('the line runs from left to right, and through each operation between its call and its return', () => {
-  fc.assert(
+test('the line runs from left to right, and through each operation between its call and its return', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 1e6 }), fc.integer({ min: 1, max: 6 }), (seed, clients) => {
       const history = kvHistory({ seed, clients, operations: 40, keys: 1, unansweredOneIn: 8 });
       const [part] = checkHistory(history, kvModel, { stepsMax: 20_000 }).parts;

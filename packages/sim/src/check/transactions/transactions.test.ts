@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readBankHistory, readListAppendHistory } from '../formats/transaction-histories.ts';
 import { checkBank } from './bank.ts';
@@ -83,7 +83,7 @@ describe('the list-append checker', () => {
     expect(checkListAppend(history).counts).toEqual({ 'G-single': 1 });
   });
 
-  test('agrees with a search through all serial orders', () => {
+  test('agrees with a search through all serial orders', async () => {
     const step = fc.record({
       key: fc.constantFrom('x', 'y'),
       isRead: fc.boolean(),
@@ -106,7 +106,7 @@ describe('the list-append checker', () => {
       });
       expect(checkListAppend(history).valid).toBe(hasSerialOrder(history, {}));
     });
-    fc.assert(property, { numRuns: 600 });
+    await fc.assert(property, { numRuns: 600 });
   });
 });
 

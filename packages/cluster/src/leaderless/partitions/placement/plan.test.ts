@@ -8,7 +8,7 @@ const stable = (names: string): Owners => ({ owners: [...names], next: [...names
 
 /** Plans and completes moves until nothing changes. Returns the number of moves. */
 function settle(members: string, gone: string, current: (Owners | undefined)[]): number {
-  for (let steps = 0; ; ) {
+  for (let steps = 0; ;) {
     const changes = planStep({
       replicas: 3,
       members: nodes(members),

@@ -39,7 +39,7 @@ export class Listing {
   /** Rejects with `unavailable` if too few owners of a partition respond. */
   async keys(replicas: number, namespace: string, kind: KindName, settings: ReadSettings): Promise<string[]> {
     const keys: string[] = [];
-    for (let first = 0, width = FIRST_AT_ONCE; first < PARTITIONS; ) {
+    for (let first = 0, width = FIRST_AT_ONCE; first < PARTITIONS;) {
       const places = Array.from({ length: Math.min(width, PARTITIONS - first) }, (_, at) => ({
         replicas,
         partition: first + at,

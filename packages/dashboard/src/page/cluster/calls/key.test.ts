@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   bytesOf,
@@ -17,12 +17,12 @@ const key: fc.Arbitrary<Key> = fc
   .array(fc.constantFrom(0, 0x20, 0x2f, 0x41, 0x5c, 0x78, 0xa0, 0xc2, 0xc3, 0xa4, 0xfe, 0xff), { maxLength: 6 })
   .map((bytes) => String.fromCharCode(...bytes));
 
-test('keys round-trip through base64url', () => {
-  fc.assert(fc.property(key, (one) => fromBase64(toBase64Url(one)) === one));
+test('keys round-trip through base64url', async () => {
+  await fc.assert(fc.property(key, (one) => fromBase64(toBase64Url(one)) === one));
 });
 
-test('different keys are displayed differently', () => {
-  fc.assert(
+test('different keys are displayed differently', async () => {
+  await fc.assert(
     fc.property(key, key, (one, other) => (one === other) === (readable(one) === readable(other))),
     {
       numRuns: 5000,
@@ -30,8 +30,8 @@ test('different keys are displayed differently', () => {
   );
 });
 
-test('prefixEnd bounds exactly the keys with the prefix', () => {
-  fc.assert(
+test('prefixEnd bounds exactly the keys with the prefix', async () => {
+  await fc.assert(
     fc.property(key, key, (prefix, other) => {
       const end = prefixEnd(prefix);
       const isWithin = other >= prefix && (end === '\0' || other < end);
@@ -61,7 +61,7 @@ test('leading, trailing and unusual whitespace is escaped', () => {
   expect(readable('a\u00a0b')).toBe('a\\xa0b');
 });
 
-test('a key can be typed as it is shown', () => {
-  fc.assert(fc.property(key, (one) => parseTypedKey(readable(one)) === one));
+test('a key can be typed as it is shown', async () => {
+  await fc.assert(fc.property(key, (one) => parseTypedKey(readable(one)) === one));
   expect(parseTypedKey('C:\\temp\\ä\\u{110000}')).toBe(bytesOf('C:\\temp\\ä\\u{110000}'));
 });

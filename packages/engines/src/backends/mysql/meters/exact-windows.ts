@@ -64,7 +64,7 @@ export class ExactWindows {
     const inspect = `select (select count(*) from ${table} where name = ? and place < ?) as slots, max(free_at) - ${NOW} as wait,
   (select max(free_at) from ${table} where name = ?) - ${NOW} as longest
 from (select free_at from ${table} where name = ? and place < ? order by free_at limit ?) f`;
-    for (let inserted: Rows | undefined, races = 0; ; ) {
+    for (let inserted: Rows | undefined, races = 0; ;) {
       again?.();
       const { count } = await this.#query(withoutSafeUpdates(take(isLarge && races > 0)), [
         key,

@@ -37,7 +37,7 @@ export class TokenBuckets {
     const report = (result: ConsumeResult, debt: number): ConsumeResult =>
       withUsage ? { ...result, ...tokenBucketUsage(limit, debt / 1000) } : result;
     const charge = `update ${table} set tat = ${NOW} + last_insert_id(${DEBT} + ?) where name = ? and ${DEBT} + ? <= ?`;
-    for (let isCapped = false, races = 0; ; ) {
+    for (let isCapped = false, races = 0; ;) {
       const { count, id } = await this.#query(charge, [Math.ceil(cost), key, ahead ? 0 : Math.floor(cost), debtMax]);
       if (count > 0) {
         const newDebt = Number(cost > 0 ? returnedId(id, table) : id);

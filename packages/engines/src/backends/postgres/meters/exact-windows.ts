@@ -113,7 +113,7 @@ export class ExactWindows {
       outcome = await attempt();
     }
     const isNew = outcome.slots === 0;
-    for (let inserted: Rows | undefined; outcome.waitMs > 0; ) {
+    for (let inserted: Rows | undefined; outcome.waitMs > 0;) {
       inserted = moreRows(outcome.slots, inserted, amount, max);
       if (inserted === undefined) break;
       await this.#query(this.#sql.insert, [name, ...inserted]);

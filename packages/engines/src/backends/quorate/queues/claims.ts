@@ -66,7 +66,7 @@ export async function claimJobs(table: JobTable, claim: QueueClaimRequest): Prom
 async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Claim[]> {
   const prefix = stagePrefix('running');
   const ids: string[] = [];
-  for (let from: string | undefined = ''; from !== undefined; ) {
+  for (let from: string | undefined = ''; from !== undefined;) {
     const { entries } = await table.scan('running', { limit: RUNNING_PAGE, from });
     for (const { key, value } of entries) if (value === claimId) ids.push(idIn(key));
     from = entries.length === RUNNING_PAGE ? `${entries.at(-1)!.key.slice(prefix.length)}\0` : undefined;

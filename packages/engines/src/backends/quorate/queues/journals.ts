@@ -129,7 +129,7 @@ export async function load({ directory }: JobTable, reads: readonly JournalRead[
     const found = records[index]!;
     const prefix = prefixOf(id, list);
     let next = from < 0 ? '' : positionKey(from);
-    for (let limit = FIRST_SCAN; !isFull(); ) {
+    for (let limit = FIRST_SCAN; !isFull();) {
       const options = from < 0 ? { limit: 1, isReversed: true } : { limit, from: next };
       const page = await directory.scan(prefix, options).catch((error: unknown) => {
         if (limit > FIRST_SCAN && error instanceof EngineError && error.reason === 'too-large') return undefined;

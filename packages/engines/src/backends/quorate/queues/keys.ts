@@ -14,7 +14,7 @@ async function indexIdleJobs(table: JobTable): Promise<void> {
   const { directory } = table;
   if ((await directory.get(IDLE_INDEXED)) !== undefined) return;
   const prefix = stagePrefix('delayed');
-  for (let from: string | undefined = ''; from !== undefined; ) {
+  for (let from: string | undefined = ''; from !== undefined;) {
     const { entries, count } = await directory.scan(prefix, { limit: PAGE, from });
     const idle = (await table.load(entries.map(({ key }) => idIn(key)))).filter(({ job }) => isIdle(job));
     const changes = idle.map(({ job, revision }) =>

@@ -217,7 +217,7 @@ export class QuorateQueues implements QueueStore {
   async names(): Promise<readonly string[]> {
     const root = new Directory(this.#client, this.#root);
     const names: string[] = [];
-    for (let from = ''; ; ) {
+    for (let from = ''; ;) {
       const [first] = (await root.scan('', { limit: 1, from })).entries;
       if (first === undefined) return names;
       const name = first.key.slice(0, first.key.indexOf('/'));

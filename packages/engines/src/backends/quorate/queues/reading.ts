@@ -42,7 +42,7 @@ async function withValues(
 export async function waitingMs(table: JobTable): Promise<number> {
   const dueTimes = WAITING_STAGES.map(async (stage) => {
     let since = Number.POSITIVE_INFINITY;
-    for (let from = ''; ; ) {
+    for (let from = ''; ;) {
       const { entries } = await table.scan(stage, { limit: 1, from });
       const [first] = await table.loadIndexed(entries);
       if (first?.job.stage === stage) since = Math.min(since, first.job.due);

@@ -27,7 +27,7 @@ export class StreamNames {
 
   async list(): Promise<string[]> {
     const names = new Set(await this.complete());
-    for (let from: string | undefined = ''; from !== undefined; ) {
+    for (let from: string | undefined = ''; from !== undefined;) {
       const { entries }: Page = await this.#root.scan(NAMES, { limit: STREAM_PAGE_MAX, from });
       const page = entries.map(({ key }) => key.slice(NAMES.length));
       for (const name of page) names.add(name);
@@ -44,7 +44,7 @@ export class StreamNames {
     const unlisted: string[] = [];
     const orElse = (error: unknown): unknown => isOutage(error) && Promise.reject(error);
     // Each step jumps to the next name.
-    for (let from = ''; ; ) {
+    for (let from = ''; ;) {
       const [first] = (await root.scan(`${FORMAT}/`, { limit: 1, from })).entries;
       if (first === undefined) break;
       const encoded = first.key.split('/')[1]!;

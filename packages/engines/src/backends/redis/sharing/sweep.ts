@@ -56,7 +56,7 @@ export class Sweep implements Disposable {
   }
 
   async #empty(index: string): Promise<void> {
-    for (let ended = SWEEP_MAX; ended === SWEEP_MAX && this.#timer !== undefined; )
+    for (let ended = SWEEP_MAX; ended === SWEEP_MAX && this.#timer !== undefined;)
       ended = Number(await this.#run(SWEEP, [index], [this.#storeKeys.channel]));
   }
 }

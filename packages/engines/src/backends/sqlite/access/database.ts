@@ -75,7 +75,7 @@ export class Database implements WriteTarget {
     const { env, busyTimeoutMs } = this.options;
     // A caller that polls in a loop must not starve the event loop, and with it the writes that it is waiting for.
     await nextTurn(processEnv());
-    for (const startedAt = env.clock.monotonic(); ; ) {
+    for (const startedAt = env.clock.monotonic(); ;) {
       try {
         options?.signal?.throwIfAborted();
         return this.#session.read(work);

@@ -28,7 +28,7 @@ test('an affected version is refused, unless the check is skipped', () => {
 test('a safe driver is preferred to an affected one, and without any the error names the package', () => {
   const [affected, safe] = [driverWith('3.50.4'), driverWith('3.53.1')];
   expect(findDriver([affected, safe])).toBe(safe);
-  expect(() => findDriver([])).toThrow('npm install better-sqlite3@12');
+  expect(() => findDriver([])).toThrow('pass a connection of better-sqlite3');
 });
 
 test('network filesystems are refused, and local ones are not', () => {

@@ -9,7 +9,7 @@ import { Connection, type SqliteDatabase } from './connection.ts';
 export type Driver = new (path: string) => SqliteDatabase;
 
 const VERSION = 'select sqlite_version() as version';
-const UPGRADE = 'use Node.js 22.22.3, 24.15 or later, or run npm install better-sqlite3@12 (12.8 or later)';
+const ADVICE = 'pass a connection of better-sqlite3 12.8 or later to sqlite()';
 
 /** Whether a version has the fix for the WAL-reset bug, which loses commits when several connections write. */
 export function hasWalResetFix(version: string): boolean {
@@ -35,7 +35,7 @@ function versionOf(driver: Driver): string {
 export function checkVersion(source: Driver | SqliteDatabase): void {
   const version = typeof source === 'function' ? versionOf(source) : versionOn(source);
   if (hasWalResetFix(version)) return;
-  const message = `SQLite ${version} can lose commits when several connections write to one file (fixed in 3.51.3, 3.50.7 and 3.44.6): ${UPGRADE}. If your build has the fix, set skipChecks: ['version']`;
+  const message = `SQLite ${version} can lose commits when several connections write to one file (fixed in 3.51.3, 3.50.7 and 3.44.6): ${ADVICE}. If your build has the fix, set skipChecks: ['version']`;
   throw new EngineError('unsupported', message);
 }
 
@@ -45,9 +45,8 @@ function* installedDrivers(): Generator<Driver> {
   const better = findInstalled(['better-sqlite3']);
   // The application may open the same file with it, and two builds of SQLite cannot see each other's locks.
   if (better?.isLoaded === true) yield better.load() as Driver;
-  const builtIn = process.getBuiltinModule?.('node:sqlite') as { DatabaseSync: Driver } | undefined;
+  const builtIn = process.getBuiltinModule('node:sqlite') as { DatabaseSync: Driver } | undefined;
   if (builtIn !== undefined) yield builtIn.DatabaseSync;
-  if (better !== undefined) yield better.load() as Driver;
 }
 
 /** Returns the first driver with a safe version, or else the first one. */
@@ -58,10 +57,7 @@ export function findDriver(drivers: Iterable<Driver> = installedDrivers()): Driv
     first ??= driver;
   }
   if (first !== undefined) return first;
-  throw new EngineError(
-    'unsupported',
-    `Node.js ${process.versions.node} has no SQLite driver: ${UPGRADE}. If the application is bundled, import the driver yourself, and pass a connection to sqlite()`,
-  );
+  throw new EngineError('unsupported', `this runtime has no built-in SQLite: ${ADVICE}`);
 }
 
 /** Returns the class of a connection. A subclass may take other arguments, so this is the driver's own class. */
@@ -75,6 +71,6 @@ export function driverOf(db: SqliteDatabase, what: string): Driver {
     if (Object.hasOwn(each, 'prepare') && Object.hasOwn(each, 'constructor')) driver = each.constructor as Driver;
   if (driver !== undefined) return driver;
   throw invalid(
-    `${what} must be a connection of node:sqlite (Node.js 22.16 or later), better-sqlite3 or bun:sqlite, not ${shown(db)}: with an ORM, pass the connection that it uses`,
+    `${what} must be a connection of node:sqlite, better-sqlite3 or bun:sqlite, not ${shown(db)}: with an ORM, pass the connection that it uses`,
   );
 }

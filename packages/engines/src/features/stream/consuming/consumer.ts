@@ -211,7 +211,7 @@ export class Consumer<Tx> implements StreamConsumer {
     const delayMs = backoff(env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } });
     // No handler may run before `consume()` has returned.
     await undefined;
-    for (let failures = 0; !shutdown.closed.aborted && (this.#isWorking || this.#batches.size > 0); ) {
+    for (let failures = 0; !shutdown.closed.aborted && (this.#isWorking || this.#batches.size > 0);) {
       const roundAt = this.#room > 0 || this.#batches.size > this.#running ? this.#roundAt : Infinity;
       const upkeepAt = this.#isWorking && this.#group !== undefined ? upkeep.dueAt : Infinity;
       if (this.#now >= upkeepAt) this.#keepUp();

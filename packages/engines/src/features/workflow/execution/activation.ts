@@ -269,7 +269,7 @@ export class Activation implements StepRun, ParentRun {
   async #loop(): Promise<QueueOutcome> {
     const { kernel } = this.#host;
     // One read between two decisions is enough. More would let a stream of signals hold up the run.
-    for (let hasRefreshed = false; ; ) {
+    for (let hasRefreshed = false; ;) {
       if (this.#failure !== undefined) throw this.#failure.error;
       if (this.#writes > 0) await this.#pause.until(Infinity);
       else if (this.journal.isStale && !hasRefreshed) {

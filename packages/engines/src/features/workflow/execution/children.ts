@@ -89,7 +89,7 @@ export class Children {
     await journal.announce(wanted.map(({ call, workflow }) => ({ workflow, id: this.#idOf(call) })));
     const proof = await journal.proof();
     for (const [workflow, group] of groupByWorkflow(wanted)) {
-      for (let next = 0; next < group.length; ) {
+      for (let next = 0; next < group.length;) {
         const first = next;
         const jobs: NewQueueJob[] = [];
         for (let length = 0; next < group.length && jobs.length < JOBS_MAX && length < LENGTH_MAX; next++) {
@@ -251,7 +251,7 @@ export class Children {
     const { definition, id, data, orderedKey } = this.#run;
     const holders = new Map<string, string>();
     if (orderedKey !== undefined) holders.set(`${definition.name}/${orderedKey}`, id);
-    for (let { parent } = data; parent !== undefined; ) {
+    for (let { parent } = data; parent !== undefined;) {
       const [job] = (await this.#jobs(parent.workflow, [jobIdOf(parent.workflow, parent.id)])).values();
       if (job === undefined || job.state === 'completed' || job.state === 'cancelled') break;
       const ancestor = JSON.parse(job.data) as RunData;

@@ -300,10 +300,7 @@ export class Journal {
   /** Waits for the earlier writes, and then lets a transaction write one entry. */
   async reserve(): Promise<Reservation> {
     const earlier = this.#tail;
-    let end!: () => void;
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     this.#open = undefined;
     this.#tail = earlier.then(() => ended);
     this.#tail.catch(() => {});

@@ -70,7 +70,7 @@ export class WaitLines {
    */
   async #watch(line: WaitLine, semaphore: Semaphore<unknown>): Promise<void> {
     const { env, shutdown } = this.#context;
-    for (let foundAt = env.clock.monotonic(); ; ) {
+    for (let foundAt = env.clock.monotonic(); ;) {
       const pauseMs = PROBE_FRACTION * (env.clock.monotonic() - foundAt);
       await sleepUnlessAborted(env, Math.min(PROBE_MAX_MS, Math.max(PROBE_MIN_MS, pauseMs)), shutdown.draining);
       if (shutdown.draining.aborted || this.find(semaphore.name) !== line) return;

@@ -204,7 +204,7 @@ export class RunStore {
 
   /** Yields the records of a list. It holds one page at a time. */
   async *records(id: string, list: JournalRead['list'], first: number = 0): AsyncGenerator<string> {
-    for (let from = first; ; ) {
+    for (let from = first; ;) {
       const { records, isComplete } = await this.read({ id, list, from });
       yield* records;
       if (isComplete) return;

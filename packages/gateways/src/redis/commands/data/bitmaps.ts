@@ -115,7 +115,7 @@ function* bitcount([key, from, to, unit, ...extra]: readonly Uint8Array[], { key
 
 function countBits(text: Uint8Array, first: number, end: number): number {
   let sum = 0;
-  for (let at = first; at < end; ) {
+  for (let at = first; at < end;) {
     const isWholeByte = (at & 7) === 0 && at + 8 <= end;
     sum += isWholeByte ? POPCOUNT[text[at >>> 3]!]! : bitAt(text, at);
     at += isWholeByte ? 8 : 1;
@@ -126,7 +126,7 @@ function countBits(text: Uint8Array, first: number, end: number): number {
 /** Returns -1 if no bit in the range equals `target`. */
 function findBit(text: Uint8Array, target: number, first: number, end: number): number {
   const skippedByte = target === 1 ? 0 : 0xff;
-  for (let at = first; at < end; ) {
+  for (let at = first; at < end;) {
     if ((at & 7) === 0 && text[at >>> 3] === skippedByte) at += 8;
     else if (bitAt(text, at) === target) return at;
     else at += 1;

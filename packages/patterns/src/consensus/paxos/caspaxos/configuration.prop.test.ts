@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { checkIntersection } from '../../../quorum/index.ts';
 import { NodeId } from '../ballot.ts';
@@ -18,8 +18,8 @@ const phase: fc.Arbitrary<PhaseMembers> = fc
     fc.record({ acceptors: fc.constant(acceptors), quorum: fc.integer({ min: 1, max: acceptors.length }) }),
   );
 
-test('phasesMeet agrees with an exhaustive check that all quorums intersect', () => {
-  fc.assert(
+test('phasesMeet agrees with an exhaustive check that all quorums intersect', async () => {
+  await fc.assert(
     fc.property(phase, phase, (prepare, accept) => {
       const members = [...new Set([...prepare.acceptors, ...accept.acceptors])];
       const system = {

@@ -24,8 +24,7 @@ import type { PhaseMembers, RegisterConfiguration } from './configuration.ts';
 import type { ConfigureRequest, ConfigureResponse } from './messages.ts';
 
 export type MembershipStep =
-  | { readonly kind: 'configure'; readonly configuration: RegisterConfiguration }
-  | { readonly kind: 'rescan' };
+  { readonly kind: 'configure'; readonly configuration: RegisterConfiguration } | { readonly kind: 'rescan' };
 
 /**
  * Returns the steps that add an acceptor to `current`, which must be a majority configuration.

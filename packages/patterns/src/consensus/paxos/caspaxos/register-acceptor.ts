@@ -35,8 +35,7 @@ export interface RegisterAcceptorRestart<Value> {
 }
 
 export type RegisterAcceptorMessage<Value> =
-  | RegisterRequest<Value>
-  | Exclude<CollectorRequest, { readonly kind: 'outdate' }>;
+  RegisterRequest<Value> | Exclude<CollectorRequest, { readonly kind: 'outdate' }>;
 
 export interface RegisterAcceptorInput<Value> {
   readonly kind: 'message';

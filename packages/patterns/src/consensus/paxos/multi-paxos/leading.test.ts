@@ -294,7 +294,7 @@ describe('a leader', () => {
     solo.promise(2, b(1), 3);
     solo.promise(3, b(1));
     const ask = (times: number): void => {
-      for (let asked = 0; asked < times; ) if (solo.due().some((line) => line.includes('learn'))) asked += 1;
+      for (let asked = 0; asked < times;) if (solo.due().some((line) => line.includes('learn'))) asked += 1;
     };
     ask(5);
     solo.hear(3, { kind: 'learned', from: 1, entries: [{ kind: 'no-op' }], chosen: 1 });

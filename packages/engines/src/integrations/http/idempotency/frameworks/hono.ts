@@ -8,7 +8,6 @@ import type { IdempotencyOptions } from '../options.ts';
 import { announcesBody, withoutBoundary } from '../request-body/uploads.ts';
 import { observeReads } from '../response/disconnect.ts';
 import type { HttpResponse } from '../response/http-response.ts';
-import { lastingClone } from '../response/lasting-clone.ts';
 import { type Client, WebRecorder } from '../response/web-recorder.ts';
 
 export interface HonoContext {
@@ -116,7 +115,7 @@ async function bodyOf({ req, env }: HonoContext): Promise<Uint8Array | string> {
     checkComplete(env, undefined);
     return fingerprintOfForm(await req.formData());
   }
-  const bytes = new Uint8Array(await (req.raw.bodyUsed ? cachedBody(req) : lastingClone(req.raw).arrayBuffer()));
+  const bytes = new Uint8Array(await (req.raw.bodyUsed ? cachedBody(req) : req.raw.clone().arrayBuffer()));
   checkComplete(env, bytes.length);
   return withoutBoundary(bytes, req.header('content-type'));
 }

@@ -1,7 +1,6 @@
 import { INTERRUPTED } from '../problems.ts';
 import { withTrueEncoding } from './codings.ts';
 import { BODYLESS_STATUSES, contentLength, type HttpResponse, invitesRetry, isTruncated } from './http-response.ts';
-import { lastingClone } from './lasting-clone.ts';
 
 export interface Client {
   /** Aborts when the client disconnects. */
@@ -61,7 +60,7 @@ export class WebRecorder {
     const head = { status: response.status, headers: [...response.headers] };
     // Hono's server lets these statuses have a body, and throws when it is accessed.
     if (BODYLESS_STATUSES.includes(head.status)) return { ...head, body: new Uint8Array(0) };
-    const copy = lastingClone(response);
+    const copy = response.clone();
     this.isConsumed = copy === response;
     const reader = copy.body?.getReader();
     if (reader === undefined) return { ...head, body: new Uint8Array(0) };
