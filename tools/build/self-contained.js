@@ -8,7 +8,7 @@ import { rolldown } from 'rolldown';
  * @param {OutputOptions} output
  */
 export async function chunksOf(input, output) {
-  const build = await rolldown({ ...input, checks: { pluginTimings: false } });
+  const build = await rolldown({ ...input, checks: { pluginTimings: false, ineffectiveChunkOptimization: false } });
   const files = (await build.generate(output)).output;
   await build.close();
   return files.filter((file) => file.type === 'chunk');

@@ -57,13 +57,20 @@ describe('unary calls', () => {
   });
 
   test('all complete when ten thousand are concurrent', async () => {
+    const full = Promise.withResolvers<void>();
     fake.onWrite = async (request) => {
       const { key } = request as { key: Uint8Array };
+      await full.promise;
       return { kind: 'put', revision: Number(Buffer.from(key).toString()) };
     };
-    const answers = await Promise.all(
-      Array.from({ length: 12_000 }, (_, i) => grpc.unary(client.PUT, put(`${i + 2}`))),
-    );
+    const calls = [];
+    // Node's client closes a session that has more than 5,000 unsent frames. The last 2,000 calls wait for a stream.
+    while (calls.length < 12_000) {
+      for (let i = 0; i < 1000; i++) calls.push(grpc.unary(client.PUT, put(`${calls.length + 2}`)));
+      await expect.poll(() => fake.writes.length, { timeout: 30_000 }).toBe(Math.min(calls.length, 10_000));
+    }
+    full.resolve();
+    const answers = await Promise.all(calls);
     expect(answers.every((answer, i) => answer.header!.revision === i + 2)).toBe(true);
   });
 
