@@ -4,8 +4,8 @@ import type { Transactions } from '../../../ports/transactions.ts';
 import { type Admission, admit } from '../../support/stream-log.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin, ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
-import { isDuplicateKey, isLocked, isOutOfRange } from '../errors.ts';
-import { ALL, BY_KEY, bytes, either, INSERT, NOW, withoutSafeUpdates } from '../expressions.ts';
+import { isDuplicateKey } from '../errors.ts';
+import { ALL, BY_KEY, bytes, INSERT, NOW, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
 
@@ -35,45 +35,28 @@ export class MysqlAppends {
 
   async append(stream: string, append: StreamAppend, tx?: MysqlClient): Promise<StreamRefusal | undefined> {
     try {
-      const isPlain = tx === undefined && append.isVersioned === false && !hasIds(append);
-      return isPlain && (await this.#tryPlain(stream, append)) ? undefined : await this.#append(stream, append, tx);
+      return await this.#append(stream, append, tx);
     } catch (error) {
       if (tx === undefined && isDuplicateKey(error)) return undefined;
       throw error;
     }
   }
 
-  /**
-   * Appends with one statement, which overflows if the stream has become versioned. A transaction cannot use it, because
-   * its subquery locks a gap among the marks. It also locks the next mark, which may be another stream's, so it does
-   * not wait.
-   */
-  async #tryPlain(stream: string, append: StreamAppend): Promise<boolean> {
-    const lock = `${either('lock in share mode', 'for share')} nowait`;
-    const marks = `select 1 from ${this.#tables.streamMark} ${BY_KEY} where stream = ? and kind = 'key' ${lock}`;
-    const [statement, ...others] = this.#insertions(stream, append, append, [
-      `(~0 + exists (${marks})) = 0`,
-      bytes(stream),
-    ]);
-    if (others.length > 0) return false;
-    return this.#query(...statement!).then(
-      () => true,
-      (error: unknown) => (isOutOfRange(error) || isLocked(error) ? false : Promise.reject(error)),
-    );
-  }
-
   async #append(stream: string, append: StreamAppend, tx?: MysqlClient): Promise<StreamRefusal | undefined> {
+    // As a subquery of the insert, this would lock marks and wait for the transactions of other streams.
     const isVersioned = await this.#isVersioned(stream, tx);
     if (append.isVersioned && isVersioned === false) return { kind: 'unversioned' };
     const hasVersions = isVersioned ?? append.isVersioned === true;
     const hasMarks = hasVersions || hasIds(append);
     const write = async (within: MysqlClient): Promise<StreamRefusal | undefined> => {
       const admission = hasMarks ? await this.#mark(queryWithin(within), stream, append, hasVersions) : append;
-      for (const statement of this.#insertions(stream, append, admission, tx && [ZERO_IF_WITHIN]))
+      for (const statement of this.#insertions(stream, append, admission, tx !== undefined))
         await (tx === undefined ? queryWithin(within)(...statement) : writeWithin(tx, ...statement));
       return 'refusal' in admission ? admission.refusal : undefined;
     };
     if (tx !== undefined) return write(tx);
+    const statements = hasMarks ? [] : this.#insertions(stream, append, append, false);
+    if (statements.length === 1) return void (await this.#query(...statements[0]!));
     const refusal = await this.#transactions.run(write);
     // A repetition finds the version that its first copy has left.
     const stored = `select 1 from ${this.#tables.streamEvent} where append_id = ? limit 1`;
@@ -131,13 +114,7 @@ export class MysqlAppends {
     return admission;
   }
 
-  /** @param guard An expression that is 0 or fails the statement, and its parameters. */
-  #insertions(
-    stream: string,
-    append: StreamAppend,
-    admission: Admission,
-    [guard, ...parameters]: readonly [string, ...unknown[]] = ['0'],
-  ): [string, unknown[]][] {
+  #insertions(stream: string, append: StreamAppend, admission: Admission, isWithin: boolean): [string, unknown[]][] {
     const columns = 'stream, append_id, id, is_unique, event_key, hash, version, partitions, headers, body, time_ms';
     const sizeOf = ({ id, key, headers, body }: NewStreamEvent): number =>
       ROW_BYTES + bytesIn([stream, id, key, headers, body]);
@@ -160,11 +137,8 @@ export class MysqlAppends {
           bytes(body),
         ];
       });
-      const list = rows.map((_, at) => `(?, ${NOW_MS}${at === 0 ? ` + (${guard})` : ''})`);
-      return [
-        `${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${list}`,
-        [rows[0], ...parameters, ...rows.slice(1)],
-      ];
+      const list = rows.map((_, at) => `(?, ${NOW_MS}${isWithin && at === 0 ? ` + (${ZERO_IF_WITHIN})` : ''})`);
+      return [`${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${list}`, rows];
     });
   }
 }
