@@ -130,8 +130,9 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       };
       await Promise.all(['sagas x', 'locks', 'cron', 'outbox'].map(timesOut));
       await Promise.all(['queues', 'queues x', 'streams list', 'actors list x'].map(timesOut));
-      const waiting = () => pool.query('select from pg_locks where not granted');
-      await expect.poll(waiting, { timeout: 10_000 }).toMatchObject({ rowCount: 0 });
+      const waiting = async () =>
+        (await pool.query("select query from pg_stat_activity where wait_event_type = 'Lock'")).rows;
+      await expect.poll(waiting, { timeout: 10_000 }).toEqual([]);
     } finally {
       client.release(true);
     }

@@ -17,9 +17,19 @@ const CONNECTIONS = 2;
 const LIFETIME_SECONDS = 60;
 /** The SQLSTATEs of a missing table and a missing schema. */
 const NOT_FOUND = ['42P01', '3F000'];
-/** Matches the tables that the listing commands read. */
-const LISTED_TABLES =
-  /\bquorate_(?:lease|record|log|outbox|queue(?:_job)?|stream(?:_event|_record)?|actor(?:_shard)?)\b/g;
+/** Matches the tables and functions that the listing commands read. */
+const LISTED =
+  /\bquorate_(?:lease|record|log|outbox|queue(?:_job|_batch|_list)?|stream(?:_[a-z]+)?|actor(?:_shard)?)\b/g;
+const STREAM_FUNCTION = /^quorate_stream_(?:append|unnumbered|number|load|swap|exchange|read)$/;
+const STREAM_TABLES = ['', '_event', '_record', '_pending', '_place', '_version'].map((end) => `quorate_stream${end}`);
+
+/** Returns the tables that a statement reads, directly or through a function. */
+const tablesOf = (text: string, schema: string): string[] =>
+  [...new Set(text.match(LISTED))]
+    // The name may belong to a table in another schema.
+    .filter((name) => text.includes(schema + name))
+    .flatMap((name) => (STREAM_FUNCTION.test(name) ? STREAM_TABLES : name))
+    .map((name) => schema + name);
 
 /**
  * Wraps a query function so that it first waits for each table's lock with a server-side timeout. A session that is
@@ -34,10 +44,7 @@ function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
   const limit = `select set_config('lock_timeout', '${limitMs}', true) where current_setting('lock_timeout') = '0'`;
   const waits = new Map<string, PromiseLike<unknown>>();
   return async (text, params) => {
-    for (const name of new Set(text.match(LISTED_TABLES))) {
-      const table = schema + name;
-      // The name may belong to a table in another schema.
-      if (!text.includes(table)) continue;
+    for (const table of tablesOf(text, schema)) {
       if (!waits.has(table)) waits.set(table, ask(`${limit}; select 1 from ${table} limit 0`));
       try {
         await waits.get(table);
