@@ -38,6 +38,7 @@ interface IndexRecord {
 const isVisible = (key: string): boolean => !key.startsWith(INDEX_PREFIX);
 
 export class SweptRecords implements RecordStore {
+  readonly getEach?: NonNullable<RecordStore['getEach']>;
   readonly #records: RecordStore;
   readonly #env: EngineEnv;
   /** The keys that the current pass has yet to check. */
@@ -50,6 +51,7 @@ export class SweptRecords implements RecordStore {
   constructor(records: RecordStore, env: EngineEnv) {
     this.#records = records;
     this.#env = env;
+    if (records.getEach !== undefined) this.getEach = records.getEach.bind(records);
   }
 
   get(key: string, after?: Fence): Promise<StoredRecord | undefined> {
