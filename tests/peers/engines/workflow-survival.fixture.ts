@@ -85,5 +85,5 @@ export async function runWithFaults({ shared, start, book }: SurvivalOptions): P
     cursor = page.next;
   } while (cursor !== undefined);
   const results = runs.toSorted((a, b) => a.input - b.input).map(({ result }) => result);
-  expect(results).toEqual(numbers.map((n) => [versionOf(n), 2 * n, n + 0.5, 0 - n]));
+  expect(results).toEqual(numbers.map((n) => [versionOf(n), 2 * n, n + 0.5, -n]));
 }
