@@ -30,11 +30,14 @@ export async function runAttempt<Tx>(
   const crashWatch = new CrashWatch(context.env);
   if (run.interruptions !== undefined) crashWatch.includeRejections();
   let uncaughtError: string | undefined;
+  // Unlike the signal of the lock, the handler's does not abort when the lock is released after the attempt.
+  const attempt = new AbortController();
   const onStopped = { handleEvent: () => held.interrupt(stopped.reason) };
   const onAborted = {
     handleEvent(): void {
       uncaughtError = crashWatch.recentError;
       reporter.aborted(signal.reason);
+      attempt.abort(signal.reason);
     },
   };
   const wasAskedToStop = (): boolean => signal.aborted && fieldOf(signal.reason, 'code') !== 'timed-out';
@@ -51,7 +54,7 @@ export async function runAttempt<Tx>(
   try {
     await reporter.trace(
       run,
-      () => withRunTimeout(job, held, () => invoke(() => callHandler(job, run, held))),
+      () => withRunTimeout(job, held, () => invoke(() => callHandler(job, run, held, attempt.signal))),
       isInterrupted,
     );
     return { kind: 'done' };
@@ -74,8 +77,13 @@ export async function runAttempt<Tx>(
   }
 }
 
-function callHandler<Tx>({ context, handler }: JobDefinition<Tx>, run: StoredRun, held: LockHandle<Tx>): Promise<void> {
-  const argument = { scheduledAt: new Date(run.scheduledAt), attempt: run.attempts, signal: held.signal, held };
+function callHandler<Tx>(
+  { context, handler }: JobDefinition<Tx>,
+  run: StoredRun,
+  held: LockHandle<Tx>,
+  signal: AbortSignal,
+): Promise<void> {
+  const argument = { scheduledAt: new Date(run.scheduledAt), attempt: run.attempts, signal, held };
   return runWithin(context, held, async () => {
     await awaitOutcome(context.env, 'the handler', await handler(argument));
   });

@@ -219,6 +219,18 @@ describe('a job', () => {
       expect(warnings).toEqual(Array(3).fill('job x failed: Error: no chat'));
     }));
 
+  test('does not abort the signal of a handler that has returned', () =>
+    simulated(async (shared, env) => {
+      const aborted: (() => boolean[])[] = [];
+      const job = await shared.cron('x', { cron: '0 3 1 1 *' }, ({ signal, held }) => {
+        aborted.push(() => [signal.aborted, held.signal.aborted]);
+      });
+      await job.runNow();
+      await sleep(env, MINUTE_MS);
+      await job.stop();
+      expect(aborted.map((read) => read())).toEqual([[false, true]]);
+    }));
+
   test('can be stopped by its own handler, which then finishes', () =>
     simulated(async (shared, env) => {
       const seen: string[] = [];
