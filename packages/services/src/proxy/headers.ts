@@ -63,7 +63,7 @@ export function formatHead(startLine: string, headers: readonly string[]): Buffe
   return Buffer.from(`${head}\r\n`, 'latin1');
 }
 
-export function withoutHeaders(headers: readonly string[], isDropped: (name: string) => boolean): string[] {
+function withoutHeaders(headers: readonly string[], isDropped: (name: string) => boolean): string[] {
   return headers.filter((_, at) => !isDropped(headers[at - (at % 2)]!.toLowerCase()));
 }
 

@@ -4,7 +4,7 @@ import { EngineError } from '@quorate/engines';
 import { isHeaderOverflow } from '../balancer/outcome.ts';
 import { BUFFER_BYTES } from '../client/dialer.ts';
 import { Exchange, type Forwarding, hasBody } from './exchange.ts';
-import { formatHead, hasUnknownCoding, isLooping, withoutHeaders } from './headers.ts';
+import { formatHead, hasUnknownCoding, isLooping } from './headers.ts';
 import { closeLingering, errorHeaders } from './reply.ts';
 
 /** Ends the exchange. If it rejects with an `EngineError`, the client gets a matching status. */
@@ -27,7 +27,8 @@ export function forwardingServer(forwarding: Forwarding, handle: ExchangeHandler
   // Each exchange limits the pauses of an upload. Its total duration has no limit.
   const timeouts = { keepAliveTimeout: KEEP_ALIVE_MS, headersTimeout: HEADERS_TIMEOUT_MS, requestTimeout: 0 };
   const options = { ...timeouts, highWaterMark: BUFFER_BYTES, maxHeaderSize: forwarding.headersMaxBytes };
-  const server = createServer(options, (request, response) =>
+  // Another offer, such as `Upgrade: h2c`, is served as an ordinary request.
+  const server = createServer({ ...options, shouldUpgradeCallback: isWebSocket }, (request, response) =>
     serve(new Exchange(forwarding, request, response, false)),
   );
   // Node.js would drop further headers silently.
@@ -41,8 +42,7 @@ export function forwardingServer(forwarding: Forwarding, handle: ExchangeHandler
     // An upgrade that is pipelined behind an unfinished response cannot take over the connection.
     if ((socket as { _httpMessage?: unknown })._httpMessage) return void socket.destroy();
     if (head.length > 0) socket.unshift(head);
-    if (isWebSocket(request)) serve(new Exchange(forwarding, request, responseOn(socket, request), true));
-    else declineUpgrade(server, request, socket);
+    serve(new Exchange(forwarding, request, responseOn(socket, request), true));
   });
 }
 
@@ -57,14 +57,6 @@ function responseOn(socket: Socket, request: IncomingMessage): ServerResponse {
   response.assignSocket(socket);
   socket.on('drain', () => response.emit('drain'));
   return response.on('finish', () => socket.destroySoon());
-}
-
-/** Serves an offer such as `Upgrade: h2c` as an ordinary request, by parsing it again without the offer. */
-function declineUpgrade(server: Server, request: IncomingMessage, socket: Socket): void {
-  const { method, url, httpVersion, rawHeaders } = request;
-  const headers = withoutHeaders(rawHeaders, (name) => name === 'upgrade');
-  socket.unshift(formatHead(`${method} ${url} HTTP/${httpVersion}`, headers));
-  server.emit('connection', socket);
 }
 
 /** Answers a request that could not be parsed. */
