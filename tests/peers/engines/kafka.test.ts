@@ -66,22 +66,17 @@ describe.skipIf(path === undefined)('Kafka', () => {
       await producer.close();
     },
   );
-
-  test.skipIf(library === undefined)(
-    'with @platformatic/kafka: a producer that cannot serialise strings is reported',
-    async () => {
-      cluster = await KafkaCluster.start(path!, TOPIC, library);
-      const options = {
-        clientId: 'outbox',
-        bootstrapBrokers: [cluster.bootstrapAddress],
-        retries: 0,
-        autocreateTopics: true,
-      };
-      const producer = new Producer(options);
-      const deliver = kafkaTarget(producer as unknown as KafkaProducer, { topic: TOPIC });
-      const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
-      await expect(deliver(delivery)).rejects.toThrow('with { serializers: stringSerializers }');
-      await producer.close();
-    },
-  );
 });
+
+test.each([undefined, { key: stringSerializers.key }])(
+  'a producer of @platformatic/kafka with the serializers %j is refused',
+  async (serializers) => {
+    const producer = new Producer({
+      clientId: 'outbox',
+      bootstrapBrokers: ['127.0.0.1:1'],
+      ...(serializers && { serializers }),
+    });
+    expect(() => kafkaTarget(producer as never, { topic: TOPIC })).toThrow('{ serializers: stringSerializers }');
+    await producer.close();
+  },
+);

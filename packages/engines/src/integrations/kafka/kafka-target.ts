@@ -79,6 +79,8 @@ export function kafkaTarget<M = unknown>(
     throw invalid(
       'an idempotent KafkaJS producer loses messages when a response is lost: create the producer without that option',
     );
+  if (lacksSerializers(producer))
+    throw invalid('create the Producer of @platformatic/kafka with { serializers: stringSerializers }');
   return async ({ id, key, body, position }) => {
     const message = { key, value: toJsonText(body), headers: { id, position: String(position) } };
     try {
@@ -92,6 +94,16 @@ export function kafkaTarget<M = unknown>(
       throw classified(topic, error);
     }
   };
+}
+
+/** Without a serializer, `@platformatic/kafka` writes other bytes in place of a string, and reports success. */
+function lacksSerializers(producer: object): boolean {
+  const key = Object.getOwnPropertySymbols(producer).find(
+    ({ description }) => description === 'plt.kafka.base.options',
+  );
+  if (key === undefined) return false;
+  const { serializers, registry } = Reflect.get(producer, key);
+  return registry === undefined && ['key', 'value', 'headerKey', 'headerValue'].some((part) => !serializers?.[part]);
 }
 
 /** The NestJS client also has a `send`, but it returns an Observable and sends nothing until that is subscribed to. */
@@ -118,11 +130,8 @@ function classified(topic: string, error: unknown): EngineError {
     return new EngineError('refused', `topic ${topic} can never accept this message: ${messageOf(poison)}`, {
       cause: error,
     });
-  const advice = causes.some(({ code }) => code === 'ERR_INVALID_ARG_TYPE')
-    ? '; create the Producer of @platformatic/kafka with { serializers: stringSerializers }'
-    : '';
   const reasons = [...new Set(causes.map(messageOf))].join(', ');
-  return new EngineError('unavailable', `delivery to topic ${topic} failed: ${reasons}${advice}`, {
+  return new EngineError('unavailable', `delivery to topic ${topic} failed: ${reasons}`, {
     cause: error,
   });
 }
