@@ -60,10 +60,10 @@ describe('the installation', () => {
 
 describe('on Node.js', () => {
   /** Prints the names and types of each entry point's exports. */
-  const listExports = (load: string): string => `
+  const listExports = (load: string, names: readonly string[] = ENTRY_POINTS): string => `
     (async () => {
       const all = {};
-      for (const name of ${JSON.stringify(ENTRY_POINTS)})
+      for (const name of ${JSON.stringify(names)})
         all[name] = Object.entries(await ${load}(name)).map(([key, value]) => key + ': ' + typeof value).sort();
       console.log(JSON.stringify(all));
     })();`;
@@ -75,7 +75,12 @@ describe('on Node.js', () => {
     const expected = JSON.parse(await checkout.node('exports.mjs', listExports('import')));
     expect(expected['quorate/patterns/sketches']).toContain('BloomFilter: function');
     expect(JSON.parse(await project.node('exports.mjs', listExports('import')))).toEqual(expected);
-    expect(JSON.parse(await project.node('exports.cjs', listExports('require'), COMMONJS))).toEqual(expected);
+    // NestJS is an ES module, so the CommonJS copy of its integration is loaded by its path, without the flag.
+    const { 'quorate/nestjs': nestjs, ...others } = expected;
+    const required = await project.node('exports.cjs', listExports('require', Object.keys(others)), COMMONJS);
+    expect(JSON.parse(required)).toEqual(others);
+    const path = './node_modules/quorate/dist/subpaths/nestjs.cjs';
+    expect(JSON.parse(await project.node('nestjs.cjs', listExports('require', [path])))).toEqual({ [path]: nestjs });
   });
 
   test('import and require return the same objects', async () => {

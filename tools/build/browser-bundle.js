@@ -20,6 +20,8 @@ export async function bundle(code, { minify = false, from = join(ROOT, 'tests') 
     input: entry,
     cwd: from,
     platform: 'browser',
+    // The repository's configuration would lead to the sources.
+    tsconfig: false,
     onLog: (_level, log) => warnings.push(stripVTControlCharacters(log.message)),
     plugins: [
       {

@@ -427,7 +427,10 @@ describe('Hono', () => {
     // Registered twice: for all routes, and again for one of them.
     app.use(idempotency(shared, { sender: () => '' }));
     app.use('/', idempotency(shared, { sender: () => '', required: true }));
-    app.onError((error, context) => context.text(error.message, 500));
+    app.onError((error, context) => {
+      if (error instanceof RangeError) throw error;
+      return context.text(error.message, 500);
+    });
     app.post('/', handler);
     return app;
   };
@@ -454,7 +457,7 @@ describe('Hono', () => {
       () => new Response(new ReadableStream({ start: (stream) => stream.error(new Error('no paper')) })),
     ],
     ['is missing', (() => {}) as never],
-    ['is replaced by a thrown value that is not an Error', () => Promise.reject('no paper')],
+    ['is replaced by an error that the error handler throws again', () => Promise.reject(new RangeError('no paper'))],
   ])('does not execute a request again whose response %s', async (_what, handler) => {
     let count = 0;
     const app = served((context, next) => {

@@ -42,7 +42,7 @@ test.each([consul, etcd])('close() of $name leaves none of its own connections o
   await Promise.allSettled(['a', 'b', 'c'].map((key) => shared.backend.records.list(key)));
   expect(await connections()).toBe(3);
   await shared.close();
-  await expect.poll(connections, { timeout: 10_000 }).toBe(0);
+  await expect.poll(() => connections(), { timeout: 10_000 }).toBe(0);
   server.close();
 });
 

@@ -222,7 +222,7 @@ describe('a job', () => {
   test('does not abort the signal of a handler that has returned', () =>
     simulated(async (shared, env) => {
       const aborted: (() => boolean[])[] = [];
-      const job = await shared.cron('x', { cron: '0 3 1 1 *' }, ({ signal, held }) => {
+      const job = await shared.cron('x', { everyMs: 365 * 1440 * MINUTE_MS }, ({ signal, held }) => {
         aborted.push(() => [signal.aborted, held.signal.aborted]);
       });
       await job.runNow();
