@@ -136,6 +136,14 @@ export class QueuedPromise<T> implements PromiseLike<T> {
     });
   }
 
+  static withResolvers<V>(): Omit<PromiseWithResolvers<V>, 'promise'> & { promise: QueuedPromise<V> } {
+    let resolvers!: Omit<PromiseWithResolvers<V>, 'promise'>;
+    const promise = new QueuedPromise<V>((resolve, reject) => {
+      resolvers = { resolve, reject };
+    });
+    return { promise, ...resolvers };
+  }
+
   #resolve(value: unknown): void {
     if (value === this) {
       this.#settle('rejected', new TypeError('a promise cannot be resolved with itself'));
