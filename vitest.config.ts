@@ -63,6 +63,8 @@ export default defineConfig(({ mode }) => {
       // Simulations allocate many short-lived objects, so a larger young generation saves collections.
       execArgv: ['--min-semi-space-size=32', '--max-semi-space-size=64'],
       maxWorkers,
+      // Otherwise the start of a test clears the mocks of the tests that run concurrently with it.
+      clearMocks: false,
       sequence: { sequencer: SlowFirst },
       reporters: ['default', './tools/test/totals-reporter.ts'],
       projects: [

@@ -32,6 +32,7 @@ async function startInstance(engine: string, lines: string[]) {
 /** Places orders on two instances, kills one, and expects the other to complete them all and to stop cleanly. */
 export async function expectOrdersToSurviveACrash(engine: string): Promise<void> {
   const lines: string[] = [];
+  const distinct = (text: string): string[] => [...new Set(lines.filter((line) => line.includes(text)))].sort();
   const [first, second] = await Promise.all([startInstance(engine, lines), startInstance(engine, lines)]);
   const orders = await Promise.all(
     ['ann', 'bob', 'cy', 'di'].map(async (customer) => {
@@ -57,14 +58,14 @@ export async function expectOrdersToSurviveACrash(engine: string): Promise<void>
     expect(await second.get('/cart', customer)).toEqual({ items: [] });
     // A provider may be called twice, but only with the same key.
     await expect
-      .poll(() => [...new Set(lines.filter((line) => line.includes(id)))].sort(), WAIT)
+      .poll(() => distinct(id), WAIT)
       .toEqual([
         `e-mail to ${customer}: Order ${id}: placed (${id}-placed)`,
         `e-mail to ${customer}: Order ${id}: shipped (${id}-shipped)`,
-        expect.stringMatching(/^reserve lamp, desk /),
-        expect.stringMatching(/^ship to /),
       ]);
+    expect(distinct(`ship to ${customer} `)).toHaveLength(1);
   }
+  expect(distinct('reserve lamp, desk ')).toHaveLength(orders.length);
   await expect.poll(() => second.get('/sales', 'owner'), WAIT).toEqual({ orders: 4, cents: 56_000 });
 
   second.child.kill('SIGTERM');

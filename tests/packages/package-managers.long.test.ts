@@ -90,7 +90,9 @@ test('the workspace packages can be packed and installed separately', async () =
   const folders = readdirSync(join(REPOSITORY, 'packages')).map((name) => join(REPOSITORY, 'packages', name));
   const files = (await app.run('npm', ['pack', '--silent', ...folders])).split('\n');
   // npm prefetches the names that the tarballs depend on. Without retries it does not wait minutes for the closed port.
-  await app.npmInstall('--fetch-retries=0', ...files.map((name) => app.path(name)));
+  // The published package has these libraries inside its chunks, so no workspace package depends on them.
+  const inlined = ['@bufbuild/protobuf', '@exodus/bytes', 'devalue'];
+  await app.npmInstall('--fetch-retries=0', ...inlined, ...files.map((name) => app.path(name)));
   await app.expectReadmeExample();
   const simulation = ['--no-install', 'quorate', 'sim', 'core', '--seeds', '2', '--seconds', '1', '--jobs', '2'];
   expect(await app.run('npx', simulation)).toMatch(/\b0 violations/);

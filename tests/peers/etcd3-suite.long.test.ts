@@ -1,6 +1,6 @@
 /** Runs the published test suite of the npm package etcd3, unchanged, against Quorate nodes instead of etcd. */
 import { execFile } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,6 +20,12 @@ const SUITE_OPTIONS = { timeout: 20 * MINUTE_MS, retry: 2 };
 const NOT_FOR_TESTS =
   'typedoc typedoc-plugin-no-inherit eslint eslint-plugin-header @typescript-eslint/eslint-plugin @typescript-eslint/parser nyc prettier concurrently ts-node';
 
+/** grpc-js passes an IP address as the server name of TLS, which Node.js refuses. The certificate also has this name. */
+const WITHOUT_IP_SERVER_NAME = `
+  const http2 = require('node:http2');
+  const { connect } = http2;
+  http2.connect = (authority, options) => connect(authority, { ...options, servername: 'localhost' });`;
+
 interface Report {
   readonly stats: { readonly passes: number; readonly pending: number };
   readonly failures: readonly { readonly fullTitle: string; readonly err: { readonly message?: string } }[];
@@ -31,6 +37,9 @@ describe.skipIf(!isInstalled)('the tests of the npm package etcd3', () => {
   beforeAll(async () => {
     suite = mkdtempSync(join(tmpdir(), 'quorate-etcd3-'));
     await run('tar', ['-xf', archive, '-C', suite]);
+    // The suite's own version of Mocha does not start on Node.js 26.
+    await run('npm', ['pkg', 'set', 'devDependencies.mocha=latest'], { cwd: suite });
+    writeFileSync(join(suite, 'server-name.cjs'), WITHOUT_IP_SERVER_NAME);
     await run('npm', ['uninstall', '--ignore-scripts', '--no-audit', '--no-fund', ...NOT_FOR_TESTS.split(' ')], {
       cwd: suite,
       env: { ...process.env, NODE_EXTRA_CA_CERTS: process.env['AUTHORITIES_FOR_NPM'] },
@@ -72,7 +81,7 @@ async function certificates(suite: string): Promise<{ ca: string; cert: string; 
 }
 
 async function mocha(suite: string, report: string, address: string): Promise<Report> {
-  const options = ['--reporter', 'json', '--reporter-option', `output=${report}`];
+  const options = ['--require', './server-name.cjs', '--reporter', 'json', '--reporter-option', `output=${report}`];
   // Some of the tests sleep for 100 ms and assume that other work has finished by then.
   options.push('--retries', '3', '--timeout', String(MINUTE_MS / 2));
   const env = { ...process.env, ETCD_VERSION: '3.4.23', ETCD_ADDR: address };

@@ -99,7 +99,6 @@ export const kvMutants: readonly KvMutant[] = [
     find: 'boundMs: machine.boundMs',
     replace: 'boundMs: 0',
     run: aimed(['kill', 'clock'], {}, 6),
-    from: 60,
   },
   {
     name: 'a deposed oracle issues timestamps',

@@ -13,6 +13,7 @@ const { DEFAULT_LINK, formatLink, readLink } = await built('lab/dist/link/lab-li
 const { DEFAULT_LINK: DEFAULT_DATA_LINK, formatDataLink, readDataLink } = await built('lab/dist/data/link.js');
 const { formatRoute, parseRoute } = await built('dashboard/dist/page/cluster/route.js');
 const sections = await built('dashboard/dist/page/views/route.js');
+const { parametersIn, readBody } = await built('dashboard/dist/http/body.js');
 const { parseTypedKey } = await built('dashboard/dist/page/cluster/calls/key.js');
 const discovery = await built('patterns/dist/discovery/index.js');
 const actorFrames = await built('actors/dist/calls/frames.js');
@@ -130,6 +131,11 @@ export const TEXTS = {
     samples: [sections.formatRoute({ section: 'queues', params: { queue: 'a&b', state: 'dead' } })],
     decode: (input) => sections.parseRoute(input.toString()),
     encode: sections.formatRoute,
+  },
+  'bodies of dashboard actions': {
+    errors: ['HttpError'],
+    samples: [JSON.stringify({ queue: 'mail', id: 'a' })],
+    decode: async (input) => parametersIn(await readBody([input])),
   },
   'typed keys': {
     errors: [],

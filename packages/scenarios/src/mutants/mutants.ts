@@ -16,7 +16,7 @@ export const mutants: readonly Mutant[] = [
     find: 'this.vote = restart.state.vote;',
     replace: 'this.vote = undefined;',
     plan: plans.voterForgets,
-    seed: '1',
+    seed: '12',
     checks: ['election-safety', 'log-matching', 'leader-completeness', 'no-crash', 'state-machine-safety'],
   },
   {
@@ -55,7 +55,7 @@ export const mutants: readonly Mutant[] = [
     name: 'lost-session',
     story: 'Snapshots omit the session table, so a node that installs one cannot deduplicate retries.',
     file: 'cluster/dist/core/machine/snapshot-writer.js',
-    find: 'yield* section(block, Section.sessions, frozen.sessions, hasOwners ? writeOwned : writeSession);',
+    find: 'yield* section(block, Section.sessions, frozen.sessions, writeSession);',
     replace: '',
     plan: plans.lostAnswers,
     seed: '2',
@@ -214,7 +214,7 @@ export const mutants: readonly Mutant[] = [
                 if (error === undefined && permitted)
                     return this.#found(id, Reply.of(this.#backend.readNow(request)));`,
     plan: plans.rightsComeAndGo,
-    seed: '2',
+    seed: '30',
     checks: ['permissions'],
   },
   {
