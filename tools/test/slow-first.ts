@@ -3,6 +3,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** Path prefixes of the slowest test files, slowest first. */
 const SLOW = [
+  'packages/engines/src/features/workflow/generated',
   'tests/packages/install',
   'tests/peers/engines',
   'tests/chaos',
