@@ -99,6 +99,16 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     },
   );
 
+  test.each(['repeatable\\ read', 'serializable'])(
+    'concurrent calls of prepare create the tables (%s)',
+    async (level) => {
+      const { schema, open } = await createSchema();
+      const pool = connect(schema, 'postgres', `-c default_transaction_isolation=${level}`);
+      await Promise.all([1, 2, 3, 4].map(() => open(pool).prepare()));
+      expect(await open().queue('q').add(1, { id: 'a' })).toBe('a');
+    },
+  );
+
   test('the functions of queues use the tables beside them after their schema has been renamed', async () => {
     const { schema, owner, open } = await createSchema();
     await open().prepare();

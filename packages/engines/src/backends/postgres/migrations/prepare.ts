@@ -6,7 +6,7 @@ import { warnOfLostWrites } from '../../sql/durability-warning.ts';
 import { creatingSteps } from '../../sql/migrations.ts';
 import { checkNotNewer } from '../../support/newer-format.ts';
 import type { Query } from '../client.ts';
-import { KEYS_ADVICE } from '../errors.ts';
+import { isChangedObject, KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
 import { migrationScript, schemaOf } from './script.ts';
@@ -133,9 +133,10 @@ async function migrate(query: Query, schema: string | undefined): Promise<void> 
   const [found] = await query(schemaOf('$1::text'), [tablesIn(schema).lease]);
   const script = migrationScript((found?.['nspname'] as string | undefined) ?? schema, true);
   await query(script).catch((error: unknown) => {
-    // Above `read committed`, a run that has waited for another conflicts with it. Nothing is left for the next to
-    // change.
-    if (!(error instanceof EngineError && error.reason === 'serialization-failure')) throw error;
+    // Above `read committed`, a run that has waited for another reads the catalog as it was before. Nothing is left
+    // for the next to change.
+    const isConflict = error instanceof EngineError && error.reason === 'serialization-failure';
+    if (!isConflict && !isChangedObject(error)) throw error;
     return query(script);
   });
 }
