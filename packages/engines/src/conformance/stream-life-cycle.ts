@@ -114,6 +114,8 @@ export const streamLifeCycleCases: readonly EngineCase[] = [
     await stream.pause('g');
     await stream.append(entries('a1'));
     const caughtUp = stream.consume('g', ({ body }) => seen.push(body), QUICK).stopWhenCaughtUp();
+    // If a check fails first, closing the client rejects it.
+    caughtUp.catch(() => {});
     await sleep(subject.env, 150);
     expectEqual([seen, (await stream.groups())[0]?.paused], [[], true], 'the paused group');
     await stream.resume('g');

@@ -8,6 +8,8 @@ export type Json = string | number | boolean | null | readonly Json[] | { readon
  * `JSON.stringify` overflows the stack at a depth of about 2,200, and earlier when it is called from deep in the stack.
  */
 const DEPTH_MAX = 1500;
+/** On Node.js 26, `JSON.stringify` can end the process for a longer string. */
+const STRING_LENGTH_MAX = 100_000_000;
 
 /**
  * Returns a deeply frozen copy of a value, which is safe to share. Throws if the value would not survive a JSON round
@@ -18,6 +20,8 @@ export function frozenJson(value: unknown, where: string): Json {
 }
 
 function copied(value: unknown, where: string, depth: number): Json {
+  if (typeof value === 'string' && value.length > STRING_LENGTH_MAX)
+    throw new RangeError(`${where} is a string of more than ${STRING_LENGTH_MAX} characters: split it`);
   if (value === null || typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
     return value as Json;
   if (depth === DEPTH_MAX)

@@ -9,7 +9,7 @@ test('an oversized write or message is rejected, and later ones arrive', async (
   const heard: unknown[] = [];
   await apps.within('b', async (node) => node.listen('news', (message) => heard.push(message)));
   await apps.within('a', async (node) => {
-    const huge = 'x'.repeat(256 * MIB + 1);
+    const huge = Array(4).fill('x'.repeat(64 * MIB));
     const refusal = (what: string) => ({
       code: 'request-too-large',
       outcome: 'not-applied',
@@ -23,6 +23,7 @@ test('an oversized write or message is rejected, and later ones arrive', async (
     await expect(node.store('some', { replicas: 1 }).set('k', huge)).rejects.toMatchObject(
       refusal('a write to store "some"'),
     );
+    await expect(node.store('all').set('k', 'x'.repeat(256 * MIB))).rejects.toThrow('characters: split it');
     expect(await node.store('all').get('k', { session })).toBeUndefined();
     await node.channel('news').publish('next');
   });
