@@ -32,7 +32,6 @@ const UNIQUE_VIOLATION = '23505';
 const LOCK_NOT_AVAILABLE = '55P03';
 const UNTRANSLATABLE_CHARACTER = '22P05';
 const UNDEFINED_COLUMN = '42703';
-const CHANGED_OBJECT: readonly unknown[] = ['42701', '42704', '42710', '42P07'];
 
 // These predicates accept the driver's error or its translation.
 export const isServerError = (error: unknown): boolean => sqlStateOf(error) !== undefined;
@@ -41,8 +40,6 @@ export const isInFailedTransaction = (error: unknown): boolean => codeOf(error) 
 export const isUnusableStatement = (error: unknown): boolean =>
   [UNKNOWN_PREPARED_STATEMENT, DUPLICATE_PREPARED_STATEMENT].includes(codeOf(error) as string) ||
   (codeOf(error) === '0A000' && Object(driverErrorOf(error)).routine === 'RevalidateCachedQuery');
-/** Whether DDL has found a column, trigger or other object to exist already, or no longer. */
-export const isChangedObject = (error: unknown): boolean => CHANGED_OBJECT.includes(codeOf(error));
 export const isLockTimeout = (error: unknown): boolean => codeOf(error) === LOCK_NOT_AVAILABLE;
 export const isUntranslatable = (error: unknown): boolean => codeOf(error) === UNTRANSLATABLE_CHARACTER;
 /** postgres.js refuses a transaction on a connection that it has not set aside. */

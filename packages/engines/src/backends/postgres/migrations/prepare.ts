@@ -6,7 +6,7 @@ import { warnOfLostWrites } from '../../sql/durability-warning.ts';
 import { creatingSteps } from '../../sql/migrations.ts';
 import { checkNotNewer } from '../../support/newer-format.ts';
 import type { Query } from '../client.ts';
-import { isChangedObject, KEYS_ADVICE } from '../errors.ts';
+import { KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
 import { migrationScript, schemaOf } from './script.ts';
@@ -57,9 +57,13 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
   const latest = migrationsFor(tablesIn(options.schema)).length;
   let state = await inspect(query, options);
   if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && version === latest))) {
-    await migrate(query, options.schema).catch((error: unknown) => {
+    await migrate(query, options.schema).catch(async (error: unknown) => {
       // The catalog does not show every ban on DDL. An event trigger is one example.
-      if (!(state.isUsable && error instanceof EngineError && error.code === 'refused')) throw error;
+      if (state.isUsable && error instanceof EngineError && error.code === 'refused') return;
+      // Above `read committed`, a run that has waited for another reads an outdated catalog, and can fail in many ways.
+      const isDone =
+        (await inspect(query, options)).isComplete && (await checkedVersion(query, options.schema)) === latest;
+      if (!isDone) throw error;
     });
     state = await inspect(query, options);
   }
@@ -133,10 +137,9 @@ async function migrate(query: Query, schema: string | undefined): Promise<void> 
   const [found] = await query(schemaOf('$1::text'), [tablesIn(schema).lease]);
   const script = migrationScript((found?.['nspname'] as string | undefined) ?? schema, true);
   await query(script).catch((error: unknown) => {
-    // Above `read committed`, a run that has waited for another reads the catalog as it was before. Nothing is left
-    // for the next to change.
-    const isConflict = error instanceof EngineError && error.reason === 'serialization-failure';
-    if (!isConflict && !isChangedObject(error)) throw error;
+    // Above `read committed`, a run that has waited for another conflicts with it. Nothing is left for the next to
+    // change.
+    if (!(error instanceof EngineError && error.reason === 'serialization-failure')) throw error;
     return query(script);
   });
 }
