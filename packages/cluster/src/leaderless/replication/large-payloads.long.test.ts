@@ -9,7 +9,7 @@ test('an oversized write or message is rejected, and later ones arrive', async (
   const heard: unknown[] = [];
   await apps.within('b', async (node) => node.listen('news', (message) => heard.push(message)));
   await apps.within('a', async (node) => {
-    const huge = Array(4).fill('x'.repeat(64 * MIB));
+    const huge = Array(4).fill('x'.repeat(64 * MIB + 1));
     const refusal = (what: string) => ({
       code: 'request-too-large',
       outcome: 'not-applied',
