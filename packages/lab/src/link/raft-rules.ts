@@ -6,7 +6,7 @@
  * such switches.
  */
 export const RULES: Readonly<Record<RuleName, { readonly seed: number; readonly seconds: number }>> = {
-  'vote-twice': { seed: 1, seconds: 40 },
+  'vote-twice': { seed: 12, seconds: 40 },
   'acknowledge-before-sync': { seed: 1000, seconds: 10 },
   'commit-old-term': { seed: 2, seconds: 5 },
   'new-disk-votes': { seed: 1, seconds: 12 },
