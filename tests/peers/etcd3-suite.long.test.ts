@@ -20,7 +20,7 @@ const SUITE_OPTIONS = { timeout: 20 * MINUTE_MS, retry: 2 };
 const NOT_FOR_TESTS =
   'typedoc typedoc-plugin-no-inherit eslint eslint-plugin-header @typescript-eslint/eslint-plugin @typescript-eslint/parser nyc prettier concurrently ts-node';
 
-/** grpc-js passes an IP address as the server name of TLS, which Node.js refuses. The certificate also has this name. */
+/** grpc-js passes an IP address as the server name of TLS, which Node.js refuses. */
 const WITHOUT_IP_SERVER_NAME = `
   const http2 = require('node:http2');
   const { connect } = http2;
