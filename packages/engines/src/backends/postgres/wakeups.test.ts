@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
+import { ReleaseSubscription } from '../support/release-subscription.ts';
 import { tablesIn } from './schema.ts';
 import { type WakeupOptions, Wakeups } from './wakeups.ts';
 
@@ -41,3 +42,29 @@ test('a steady flow of transactions neither starves nor floods the notifications
   expect(during.length).toBeGreaterThan(10);
   expect(during.length).toBeLessThanOrEqual(30);
 });
+
+test('a listener on the own channel is woken directly, and is left out of the notification', () =>
+  simulated(async (_shared, env) => {
+    const skipped: Record<string, unknown> = {};
+    const query = async (statement: string, [topic, , channel]: string[]): Promise<[]> => {
+      if (statement.startsWith('select pg_notify')) skipped[topic!] = channel;
+      return [];
+    };
+    const own = { subscription: new ReleaseSubscription(async () => {}), channel: 'own' };
+    const connection = { hold() {}, drop() {} };
+    const options = { env, query, tables: tablesIn(undefined), connection, listener: () => own };
+    const wakeups = new Wakeups(options as unknown as WakeupOptions);
+    const stop = new AbortController();
+    let woken = 0;
+    const listening = (async () => {
+      for await (const _ of wakeups.listen('local', stop.signal)) woken++;
+    })();
+    await sleep(env, 10);
+    woken = 0;
+    wakeups.notify('local');
+    wakeups.notify('remote');
+    await sleep(env, 10);
+    stop.abort();
+    await listening;
+    expect({ woken, skipped }).toEqual({ woken: 1, skipped: { local: 'own', remote: '' } });
+  }));

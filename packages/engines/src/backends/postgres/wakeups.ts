@@ -3,7 +3,8 @@
  * process already listens for locks. The topic of a queue is its name.
  *
  * A transaction that notifies holds a server-wide lock while it commits. So notifications are separate statements,
- * are throttled, and are not sent at all to a topic without listeners.
+ * are throttled, and are not sent at all to a topic without listeners. Listeners on the sender's own channel are woken
+ * directly, which saves them a round trip.
  */
 import { Batcher, nextMicrotask, repeat } from '@quorate/env/async';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
@@ -57,7 +58,8 @@ export class Wakeups {
   readonly #registrations: Batcher<string, undefined>;
   /** The topics whose latest registration has succeeded. */
   readonly #registered = new Set<string>();
-  #subscription: Listener['subscription'] | undefined;
+  /** Set once a stream has tried to listen. */
+  #listener: Listener | undefined;
   readonly #proof: ChannelProof;
 
   constructor(options: WakeupOptions) {
@@ -72,7 +74,7 @@ export class Wakeups {
 
   /** Whether the notifications of a topic are known to arrive. */
   reaches(topic: string): boolean {
-    return this.#registered.has(topic) && this.#proof.holdsFor(this.#subscription);
+    return this.#registered.has(topic) && this.#proof.holdsFor(this.#listener?.subscription);
   }
 
   notify(topic: string): void {
@@ -101,15 +103,17 @@ export class Wakeups {
     if (isSending) return;
     const { signal } = this.#connected;
     const statement = `select pg_notify(channel, $2)::text as sent, ${tables.asyncCommit} as durable
-from ${tables.queueListener} where queue = $1 and until > now()`;
+from ${tables.queueListener} where queue = $1 and until > now() and channel <> $3`;
     for (let delayMs = delays.shift(); delayMs !== undefined; delayMs = pending.delays.shift()) {
       const isSkipped = delayMs > 0 && !(await this.#delay(id, delayMs, signal));
       if (signal.aborted) break;
       if (isSkipped) continue;
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_PER_CALL_MS * pending.calls);
       pending.calls = 0;
+      const own = this.#listener;
+      const woken = own?.subscription.deliver(payloadOf(topic)) === true ? own.channel : '';
       // Workers find the jobs by polling if this fails.
-      await this.#query(statement, [topic, payloadOf(topic)]).catch(() => {});
+      await this.#query(statement, [topic, payloadOf(topic), woken]).catch(() => {});
       await sleepUnlessAborted(env, pauseMs, signal);
     }
     this.#pending.delete(id);
@@ -182,7 +186,7 @@ from ${tables.queueListener} where queue = $1 and until > now()`;
     const renew = (): void => {
       connection.hold(id, 3 * REGISTER_MS);
       // Workers poll while their registration has lapsed.
-      if (this.#subscription?.isLive === true)
+      if (this.#listener?.subscription.isLive === true)
         this.#register([...this.#streams].map(({ topic }) => topic)).catch(() => {});
     };
     await repeat(env, REGISTER_MS, renew, signal);
@@ -191,7 +195,7 @@ from ${tables.queueListener} where queue = $1 and until > now()`;
   async *#listenOnce(topic: string, signal: AbortSignal): AsyncGenerator<void, void> {
     const listener = this.#options.listener();
     if (listener === undefined) return;
-    this.#subscription = listener.subscription;
+    this.#listener = listener;
     await listener.subscription.start();
     if (signal.aborted) return;
     await this.#registrations.add(topic);

@@ -96,6 +96,11 @@ export class ReleaseSubscription {
     yield* this.#notifier.listen(attempt, signal);
   }
 
+  /** Delivers a message within this process, without the server. Returns whether it had a listener. */
+  deliver(attempt: string): boolean {
+    return this.#notifier.notify(attempt);
+  }
+
   async #begin(): Promise<void> {
     let isOver = false;
     const ended = (): void => {

@@ -75,7 +75,7 @@ export interface PostgresQueueOptions {
 /** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
-const KEYED_QUEUES_MAX = 1000;
+const REMEMBERED_QUEUES_MAX = 1000;
 
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
@@ -107,7 +107,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #workerBatchQuery: BatchQuery;
   readonly #renewalQuery: Query;
   /** The queues from which this process has claimed a job with a key. The others get a simpler statement. */
-  readonly #keyed = new LruMap<true>(KEYED_QUEUES_MAX);
+  readonly #keyed = new LruMap<true>(REMEMBERED_QUEUES_MAX);
+  /** Whether a queue's last claim found too few jobs for a batch. Its next claim then gets a simpler statement. */
+  readonly #isNearlyEmpty = new LruMap<boolean>(REMEMBERED_QUEUES_MAX);
   readonly #batcher: AddBatcher;
   readonly #wakeups: Wakeups;
   /** False once the default isolation level is known to be `read committed`. */
@@ -239,7 +241,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       restarts: settlements.some((each) => each.kind === 'release' && each.restart !== undefined),
       hasClaim: claim !== undefined,
       readsLists: claim?.keyQueue !== undefined,
-      mayBatch: claim !== undefined && !passesSlots && mayBatch(claim, floors),
+      mayBatch: claim !== undefined && !passesSlots && !this.#isNearlyEmpty.get(queue) && mayBatch(claim, floors),
       runningMax: claim?.runningMax,
       versions: [0, ...(claim?.versions ?? [])],
       passesSlots,
@@ -258,6 +260,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const [picked, claimed] = [fieldsIn(row['ids']), claimedIn(rows)];
     this.#floors.exchanged(queue, claimed.length);
     if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
+    if (claim !== undefined) this.#isNearlyEmpty.set(queue, claimed.length < Math.min(claim.limit, BATCH_MIN));
     const lists = listsIn(listIn<ListsRow>(row['lists']));
     const dueInMs = isNull(row['due']) ? undefined : Math.max(0, Number(row['due']));
     return {
