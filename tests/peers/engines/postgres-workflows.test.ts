@@ -3,6 +3,7 @@ import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+import { HOUR_MS, idOf } from './queue-store.fixture.ts';
 
 const programs = postgresPrograms();
 
@@ -107,5 +108,76 @@ describe.skipIf(programs === undefined)('wf.transaction() on PostgreSQL', () => 
     await ledger.start('1');
     await expect(ledger.result('1')).rejects.toMatchObject({ reason: 'run-failed' });
     expect(await rows()).toEqual([-3, -2, -1, 1, 2, 3]);
+  });
+});
+
+describe.skipIf(programs === undefined)('the requests of runs on PostgreSQL', () => {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!);
+  });
+  afterAll(() => server?.stop());
+
+  /** @param before Gets the text and the parameters of each statement. It may delay or fail the statement. */
+  async function open(before: (text: string, values: readonly unknown[]) => unknown = () => {}) {
+    const pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+    const query = async (request: string | pg.QueryConfig, values?: unknown[]) => {
+      const { text, values: own } = typeof request === 'string' ? { text: request, values } : request;
+      await before(text, own ?? values ?? []);
+      return pool.query(request, values);
+    };
+    const shared = postgres({ query } as unknown as pg.Client, { onWarning() {} });
+    onTestFinished(() => shared.close().then(() => pool.end()));
+    await shared.prepare();
+    return { shared, pool };
+  }
+
+  test('a parent gets the results of children that take several requests to add', async () => {
+    const { shared } = await open();
+    const numbers = [...Array(450).keys()];
+    const ran: number[] = [];
+    const child = shared.workflow('child', (wf, n: number) => wf.step('run', () => ran.push(n) && n));
+    const parent = shared.workflow('parent', (wf) => Promise.all(numbers.map((n) => wf.child(`${n}`, child, n))));
+    child.work({ concurrentMax: 100 });
+    parent.work();
+    await parent.start('1');
+    expect({ result: await parent.result('1'), steps: ran.length }).toEqual({ result: numbers, steps: 450 });
+  });
+
+  test('if completions fail while their claim is in flight, the repeated request returns its jobs', async () => {
+    let fails = true;
+    const { shared } = await open(async (text, values) => {
+      if (fails && text.includes('update') && String(values[1]).includes('"complete"')) throw new Error('refused');
+      if (values[2] === idOf(2)) await sleep(50);
+    });
+    const store = shared.backend.queues!;
+    await shared.queue<number>('repeated').addMany(Array.from({ length: 80 }, (_, data) => ({ data })));
+    const request = { isRepeat: false, limit: 40, ttlMs: HOUR_MS, acceptsSuspect: true, versions: [1] };
+    const { jobs } = await store.exchange('repeated', [], { ...request, claimId: idOf(1) });
+    const settlements = jobs.map(({ id }) => ({ id, claimId: idOf(1), kind: 'complete', result: '1' }) as const);
+    const next = { ...request, claimId: idOf(2) };
+    await expect(store.exchange('repeated', settlements, next)).rejects.toThrow();
+    expect(await store.counts('repeated', 100)).toMatchObject({ running: 80, completed: 0 });
+    fails = false;
+    const repeated = await store.exchange('repeated', settlements, { ...next, isRepeat: true });
+    expect({ claimed: repeated.jobs.length, rejected: repeated.rejected }).toEqual({ claimed: 40, rejected: [] });
+  });
+
+  test('the callers of result() are notified when a run finishes, and not when it waits', async () => {
+    const topic = '\u0001ended workflow/patient';
+    let notifications = 0;
+    const { shared, pool } = await open((text, values) => {
+      if (text.includes('pg_notify') && values.includes(topic)) notifications++;
+    });
+    await pool.query(`insert into quorate_queue_listener values ($1, 'caller', now() + interval '1 hour')`, [topic]);
+    let notificationsBefore: number | undefined;
+    const patient = shared.workflow('patient', async (wf) => {
+      await wf.sleep('pause', 300);
+      notificationsBefore = notifications;
+    });
+    patient.work();
+    await patient.start('1');
+    await expect.poll(() => notificationsBefore !== undefined && notifications > 0, { timeout: 40_000 }).toBe(true);
+    expect(notificationsBefore).toBe(0);
   });
 });

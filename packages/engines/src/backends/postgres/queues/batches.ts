@@ -105,7 +105,13 @@ export interface GivenClaims {
   claimOf(id: string): string;
 }
 
-export const CLAIM_OBJECTS: GivenClaims = { json: GIVEN, claimOf: (id) => `(${GIVEN} -> ${id} ->> 'claimId')` };
+/** For an object that has a `QueueClaim` for each id. */
+export const claimObjects = (json: string): GivenClaims => ({
+  json,
+  claimOf: (id) => `(${json} -> ${id} ->> 'claimId')`,
+});
+
+const CLAIM_OBJECTS = claimObjects(GIVEN);
 
 /** It only narrows the search, so it may also match by accident. */
 const IS_GIVEN = 'queue = $1 and strpos($2::text, claim) > 0';

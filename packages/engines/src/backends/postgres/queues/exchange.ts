@@ -1,5 +1,10 @@
 /** The statements that make and end claims, in the conventions of `statements.ts`. See decisions 43 and 62. */
-import { PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import {
+  PRIORITY_MAX,
+  type QueueClaimRequest,
+  type QueueSettlement,
+  SUSPECT_CRASHES,
+} from '../../../ports/queue-store.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { rankOf } from '../../support/queue-stages.ts';
 import type { Tables } from '../schema.ts';
@@ -9,7 +14,7 @@ import {
   batchedJobs,
   batchInsertion,
   batchRemoval,
-  CLAIM_OBJECTS,
+  claimObjects,
   claimWritten,
   firstExpiry,
   type GivenClaims,
@@ -74,8 +79,18 @@ export interface ExchangeShape {
   readonly floors: Floors | undefined;
 }
 
-/** For `completions` and `deletions`. The parameter is large, so it is parsed once. */
-const CLAIM_IDS: GivenClaims = { json: '(table given)', claimOf: (id) => `((table given) ->> ${id})` };
+/** Whether a claim must see these settlements, because they may return jobs, make room, or remove batches. */
+export const dependsOn = (
+  { versions, runningMax }: QueueClaimRequest,
+  settlements: readonly QueueSettlement[],
+): boolean => versions === undefined || runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete');
+
+/** The settlements. The parameter is large, so it is parsed once, by `PARSING`. */
+const PARSED = '(table given)';
+const PARSING = `given as materialized ${GIVEN}`;
+/** For `completions` and `deletions`. */
+const CLAIM_IDS: GivenClaims = { json: PARSED, claimOf: (id) => `(${PARSED} ->> ${id})` };
+const MIXED_CLAIMS: GivenClaims = claimObjects(PARSED);
 
 const joined = (column: string, source: string): string =>
   `(select string_agg(${column}, '${SEPARATOR}') from ${source})`;
@@ -97,7 +112,7 @@ function ranksOf(version: number, first: number, last: number): string {
   return first === last ? `= ${rank(first)}` : `between ${rank(first)} and ${rank(last)}`;
 }
 
-const restartField = (name: string): string => `(${GIVEN} -> job.id -> 'restart' ->> '${name}')`;
+const restartField = (name: string): string => `(${PARSED} -> job.id -> 'restart' ->> '${name}')`;
 
 /** The columns that a restart changes. A settlement without one leaves them as they are. */
 const RESTARTED = Object.entries({
@@ -168,11 +183,13 @@ export class ExchangeStatements {
       // Jobs with lists are never in a batch.
       hasSettlements &&
         !shape.checksLists &&
-        batchRemoval(this.#tables, settling === 'mixed' ? CLAIM_OBJECTS : CLAIM_IDS),
+        batchRemoval(this.#tables, settling === 'mixed' ? MIXED_CLAIMS : CLAIM_IDS),
     ];
     const jobs = shape.mayBatch ? '(select id, fields, large from claimed union all table batched) each' : 'claimed';
+    const isAwaited = `exists (select from settled where state < 'running')
+    and exists (select from ${queueListener} where queue = '${ENDINGS}' || $1)`;
     const summary = `select ${joined('id', 'settled')} as settled,
-  ${hasSettlements ? `exists (select from ${queueListener} where queue = '${ENDINGS}' || $1) as awaited,` : ''}
+  ${hasSettlements ? `${isAwaited} as awaited,` : ''}
   ${hasClaim ? `${joined('fields', jobs)} as jobs, (select string_agg(id, '${SEPARATOR}' order by n) from picked) as ids,` : ''}
   ${shape.readsLists ? `${claimedLists(this.#tables, '$7::text')} as lists,` : ''}
   ${isDrained(shape)} as drained,
@@ -194,39 +211,39 @@ export class ExchangeStatements {
     if (settling === 'mixed') return this.#settleMixed();
     const job = this.#tables.queueJob;
     const completed = `state = 'completed', due_at = ${NOW}, attempt = ${ATTEMPT}, ${claimWritten(this.#tables, CLAIM_IDS.claimOf('id'))}`;
-    return `given as materialized ${GIVEN}, settled as (
+    return `${PARSING}, settled as (
   ${settling === 'deletions' ? `delete from ${job}` : `update ${job} set ${completed}`} where ${heldJobs(this.#tables, CLAIM_IDS)}
   returning id, key, key_limit, 'completed'::text collate "C" as state, due_at, false as keeps_slot, priority
 )`;
   }
 
   #follows(): string {
-    const length = (list: string): string => `(${GIVEN} -> job.id -> 'follows' ->> '${list}')::int`;
+    const length = (list: string): string => `(${PARSED} -> job.id -> 'follows' ->> '${list}')::int`;
     return `and ${hasRecords(this.#tables, `coalesce(${length('journal')}, 0)`)} and (inbox > ${length('inbox')}) is not true`;
   }
 
   #dropRecords(): string {
     return `dropped as (
-  delete from ${this.#tables.queueList} where id = any (array(select id from settled where ${GIVEN} -> id -> 'restart' is not null))
-    and list in ('journal', 'inbox') and position < (${GIVEN} -> id -> 'restart' ->> list)::int
+  delete from ${this.#tables.queueList} where id = any (array(select id from settled where ${PARSED} -> id -> 'restart' is not null))
+    and list in ('journal', 'inbox') and position < (${PARSED} -> id -> 'restart' ->> list)::int
 )`;
   }
 
   #settleMixed(condition: string = '', restarts: boolean = false): string {
-    return `settled as (
-  update ${this.#tables.queueJob} job set ${restarts ? RESTARTED : ''} ${claimWritten(this.#tables, CLAIM_OBJECTS.claimOf('id'))},
+    return `${PARSING}, settled as (
+  update ${this.#tables.queueJob} job set ${restarts ? RESTARTED : ''} ${claimWritten(this.#tables, MIXED_CLAIMS.claimOf('id'))},
     (state, due_at, attempt, result, error, progress, options, version, keeps_slot, ending) = (
     select next.state,
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
       ${ATTEMPT} - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
       coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options),
       coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_limit = 1, given.ending
-    from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, keeps boolean, version bigint,
+    from jsonb_to_record(${PARSED} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, keeps boolean, version bigint,
         result text, error text, progress text, options text, ending text),
       lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
-  where ${heldJobs(this.#tables)} ${condition} ${CHANGED}
+  where ${heldJobs(this.#tables, MIXED_CLAIMS)} ${condition} ${CHANGED}
 )`;
   }
 

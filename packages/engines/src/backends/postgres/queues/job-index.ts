@@ -13,14 +13,16 @@ const hex = (value: string, digits: number): string => `lpad(to_hex(${value}), $
 export const INDEX_POSITION: string = `${hex(`${ADDED_US} / 1000`, 14)} || ${hex(`${ADDED_US} % 1000`, 3)} || ${hex('seq', 14)} || id`;
 
 /**
- * Inserts the terms of the jobs in `source`, which has their `id`, `seq`, `added_at` and `terms`.
+ * Inserts the terms of the jobs in `source`, which has their `id`, `seq`, `added_at` and `terms`. The offset makes
+ * the server compute the position once for each job, instead of once for each term.
  *
  * @param prefix An expression for the result of `termPrefixOf`.
  */
 export const termInsertion = ({ queueList }: Tables, prefix: string, source: string): string =>
   `insert into ${queueList} (id, list, position, record)
-  select id, 'term', n, ${prefix} || term || '/' || ${INDEX_POSITION}
-  from ${source}, unnest(string_to_array(terms, ' ')) with ordinality as listed (term, n)`;
+  select id, 'term', n, ${prefix} || term || '/' || place
+  from (select id, terms, ${INDEX_POSITION} as place from ${source} offset 0) placed,
+    unnest(string_to_array(terms, ' ')) with ordinality as listed (term, n)`;
 
 function beyond(operator: '<' | '>', position: string | undefined): string {
   if (position === undefined) return '';

@@ -243,7 +243,7 @@ select id, 'locked', false from ${queueJob} where ${ids} and id not in (select i
   select * from rows from (json_to_recordset($1::text::json) as (id text, list text, "from" int, "limit" int, "keyQueue" text))
     with ordinality as given (id, list, first, most, key_queue, n)
 ) select n::text, record from (
-  (select n, position, case when sum(octet_length(record)) over (order by n, position) - octet_length(record) < ${PAGE_MAX_BYTES} then record end as record
+  (select n, position, case when sum(octet_length(record)) over (order by n, position rows unbounded preceding) - octet_length(record) < ${PAGE_MAX_BYTES} then record end as record
   from wanted, lateral (
     select position, record from ${queueList} where id = wanted.id and list = wanted.list
       and position >= case when first < 0 then (${this.#lastPosition('wanted.id', 'wanted.list')}) else first end

@@ -52,7 +52,7 @@ import { BATCH_MIN } from './batches.ts';
 import { claimedIn, fieldsIn, summaryIn } from './claimed-jobs.ts';
 import { type ListsRow, listsIn } from './claimed-lists.ts';
 import { mergedByQueue } from './counting.ts';
-import { ENDINGS, ExchangeStatements } from './exchange.ts';
+import { dependsOn, ENDINGS, ExchangeStatements } from './exchange.ts';
 import { type Floors, ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
 import { PostgresJobIndex } from './job-index.ts';
@@ -211,8 +211,13 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     }
     if (claim !== undefined && settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true) {
       // The claim needs a recent snapshot. It would otherwise lock the jobs that others have claimed meanwhile.
-      const { rejected, hasKeptNone } = await this.#exchange(queue, settlements, undefined);
-      return { ...(await this.#exchange(queue, [], claim)), rejected, hasKeptNone };
+      const settling = this.#exchange(queue, settlements, undefined);
+      if (dependsOn(claim, settlements)) await settling;
+      const claiming = this.#exchange(queue, [], claim);
+      // If one fails, the repeated request must find what the other has done.
+      await Promise.allSettled([settling, claiming]);
+      const { rejected, hasKeptNone } = await settling;
+      return { ...(await claiming), rejected, hasKeptNone };
     }
     const response = await this.#exchange(queue, settlements, claim);
     // This worker will not take the jobs that it has returned or unblocked.
