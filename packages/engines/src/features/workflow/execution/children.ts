@@ -45,8 +45,8 @@ export interface ParentRun extends ClaimedRun {
 /** A child would wait for a key that is not released before the child has ended. */
 export class KeyDeadlock extends Error {}
 
-/** The limits of the children that one request starts. */
-const JOBS_MAX = 1000;
+/** The limits of the children that one request starts. Workers begin with them while the next are being added. */
+const JOBS_MAX = 200;
 const LENGTH_MAX = 2 ** 21;
 /** Bounds the inputs and results that a check holds in memory. */
 const CHECKED_AT_ONCE = 100;

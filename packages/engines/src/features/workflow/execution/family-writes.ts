@@ -69,6 +69,10 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
   for (let left = jobs; left.length > 0; left = left.filter((job) => !added.has(job))) {
     const starts = await journal.persist(() => store.start(left));
     await journal.checkpoint();
+    if (starts.every(({ isAdded }) => isAdded) && (await isRequestStored(run, store, left))) {
+      for (const job of left) added.set(job, { isRunning: true });
+      break;
+    }
     let deleted: Promise<Set<string>> | undefined;
     const checks = new Map<string, Promise<boolean>>([[proof.digest, Promise.resolve(true)]]);
     const confirm = async (job: NewQueueJob, stored: StoredQueueJob | undefined): Promise<boolean> => {
@@ -99,6 +103,12 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
     }
   }
   return jobs.map((job) => added.get(job)!);
+}
+
+/** A failover keeps all the jobs that one request has added, or none. So the first stands for the others. */
+async function isRequestStored({ journal }: Run, store: RunStore, [first]: readonly NewQueueJob[]): Promise<boolean> {
+  const found = await journal.persist(() => store.jobs([first!.id]));
+  return found.get(first!.id)?.data === first!.data;
 }
 
 /** A lost history of its parent has started or continued this run. */

@@ -15,8 +15,8 @@ const REJECTIONS_MAX = 100;
 
 /** A microtask checks its stack whenever it has made this many promises. */
 const PROMISES_PER_CHECK = 32;
-/** As arguments, these take 128 KiB of the stack. */
-const STACK_RESERVE: readonly undefined[] = /* @__PURE__ */ Array.from({ length: 16_384 });
+/** As arguments, these take 128 KiB of the stack. V8 pushes integers three times as fast as `undefined`. */
+const STACK_RESERVE: readonly number[] = /* @__PURE__ */ Array.from(/* @__PURE__ */ new Uint8Array(16_384));
 
 export interface PromiseJob {
   readonly promise: Promise<unknown>;

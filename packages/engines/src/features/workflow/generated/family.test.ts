@@ -48,6 +48,25 @@ test.each([
   expect(failovers).toBeGreaterThan(25);
 });
 
+test('a parent adds its children again if a failover has lost the request that added them', async () => {
+  const members = [1, 3, 5].map((n) => {
+    const body = [step(`step${n + 1}`, 10)];
+    return { kind: 'child', name: `child${n}`, cleanup: false, compensates: false, body } as const;
+  });
+  const program: Program = { body: [{ kind: 'Promise.all', members }], restarts: [], isRedriven: false, inputs: [] };
+  const deployment = new Deployment(program, 1);
+  deployment.startWorker({ latencyMaxMs: 1, concurrentMax: 10 });
+  const added: number[] = [];
+  deployment.writeListeners.push(({ method, parameters, worker }) => {
+    if (method !== 'add' || worker === undefined) return;
+    added.push((parameters[1] as unknown[]).length);
+    if (added.length === 1) deployment.rollBackTo(deployment.store.writes - 1);
+  });
+  const [life] = await observe(deployment, program);
+  const states = judge(program, life!, WAYS.failover).map(({ state }) => state);
+  expect({ added, states }).toEqual({ added: [3, 3], states: Array(4).fill('completed') });
+});
+
 const failing = { ...step('step2', 10), ending: 'fails' } as const;
 const REDRIVEN: Program = {
   body: [{ kind: 'child', name: 'child1', cleanup: false, compensates: false, body: [failing] }],

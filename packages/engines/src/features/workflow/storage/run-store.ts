@@ -84,6 +84,8 @@ export interface RelayedSignal {
 /** What has become of a run that was to be started. */
 export interface Start {
   readonly isNew: boolean;
+  /** Set if the last request has added it, and no earlier attempt. */
+  readonly isAdded?: true;
   /** Set if it exists with another input. */
   readonly mismatch?: EngineError;
 }
@@ -155,7 +157,7 @@ export class RunStore {
       tx === undefined ? this.send(() => this.#payloads.add(id), true) : this.port.payloadWithin!(tx, this.queue, id);
     return Promise.all(
       jobs.map(async (job, index) =>
-        added[index] === undefined ? this.#startOf(job, await read(job.id)) : { isNew: true },
+        added[index] === undefined ? this.#startOf(job, await read(job.id)) : { isNew: true, isAdded: true },
       ),
     );
   }
