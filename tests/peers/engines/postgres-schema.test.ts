@@ -147,6 +147,21 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     expect((await prepare()).written).toEqual(written);
   });
 
+  test('prepare keeps the positions of events that were numbered in another order than they were inserted', async () => {
+    const { owner, open } = await createSchema();
+    await open().prepare();
+    await owner.query(`delete from quorate_migration where version = 10;
+      alter table quorate_stream_event drop version, drop is_unique,
+        add pos bigint, add part smallint, add part_pos bigint, add time_ms bigint default 0;
+      insert into quorate_stream (name, head, offsets) values ('late', 5, '{5}');
+      insert into quorate_stream_event (stream, pos, part, part_pos, hash, id, key, headers, body)
+        select 'late', pos, 0, pos, 0, pos, 'k', '', pos from unnest(array[4, 2, 3, 1, 5]) pos`);
+    const shared = open();
+    await shared.prepare();
+    const events = await Array.fromAsync(shared.stream('late').read());
+    expect(events.map(({ position, body }) => [position, body])).toEqual([1, 2, 3, 4, 5].map((n) => [n, n]));
+  });
+
   test('prepare applies a missing version, and refuses the version of a later release', async () => {
     const { owner, open, versions } = await createSchema();
     await open().prepare();

@@ -79,6 +79,18 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
     await expect.poll(() => seen, WAIT).toEqual(['early', 'second', 'first']);
   });
 
+  test('small and large bodies are read in order, in a page that ends at the size limit', async () => {
+    const bodies = [1, 5000, 1, 400_000, 1, 400_000, 1, 400_000, 1].map((size, at) => `${at}`.repeat(size));
+    const filler = Array.from({ length: 300 }, (_, at) => `${at}`);
+    const [stream, batches] = [open('sizes'), [] as string[][]];
+    await stream.append(entries(...bodies, ...filler));
+    const options = { from: 'earliest', sizeMax: 1000 } as const;
+    await stream
+      .consumeBatches('mail', (events) => batches.push(events.map(({ body }) => body)), options)
+      .stopWhenCaughtUp();
+    expect(batches).toEqual([bodies.slice(0, 7), [...bodies.slice(7), ...filler]]);
+  });
+
   test('every role may call the functions, although the default privileges revoke that', async () => {
     await pool.query('alter default privileges revoke execute on functions from public');
     onTestFinished(

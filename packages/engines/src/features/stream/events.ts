@@ -169,9 +169,15 @@ export function deadLetterOf(
   return { id, key, hash: kafkaHash(key), body, headers };
 }
 
+/**
+ * Events are copies of this object. If the objects of a plain literal happen to survive one garbage collection, as a
+ * batch can, V8 allocates all later ones in the old generation. They would keep their bodies until a full collection.
+ */
+const BLANK_EVENT = { id: '', key: '', body: null, position: 0, partition: 0, version: 0, time: null };
+
 export function eventOf(values: Values, stored: StoredStreamEvent, body: unknown): StreamEvent {
   const { id, key, position, partition, version, timeMs } = stored;
-  const event = { id, key, body, position, partition, version, time: new Date(timeMs) };
+  const event = { ...BLANK_EVENT, id, key, body, position, partition, version, time: new Date(timeMs) };
   const { failure } = headersOf(stored);
   if (failure === undefined) return event;
   const { error, errorDetails, ...others } = values.unpack(failure, FAILURE_FIELDS, 'inspect');

@@ -2,7 +2,7 @@
 import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES } from '../../../ports/stream-store.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
 import { quoteLiteral, type Tables, tablesIn } from '../schema.ts';
-import { eventsIn, NOW_MS } from './statements.ts';
+import { eventsIn, NOW_MS, runsIn } from './statements.ts';
 
 /**
  * Each statement is planned once, because planning would cost more than running it. Plans are kept while the tables
@@ -201,20 +201,35 @@ const SWAP = `  begin
   end`;
 
 /**
- * Returns null, or one text with a list for each field, which costs the server and the driver much less than a row for
- * each event. JSON text cannot contain the separators.
+ * Returns null, or one text with the runs and a list for each field of the events, which costs the server and the
+ * driver much less than a row for each event. `page.ts` parses it.
+ *
+ * A running total of the sizes would cost a fifth of the read. So `page` leaves out each body that exceeds its equal
+ * share of `size_max`, and only those need the total. The last list has them, and ends with the last event that fits.
  */
 const READ = `  begin
     return (
-      select concat_ws(chr(2), array_agg(pos), array_agg(part), array_agg(part_pos), array_agg(time_ms),
-        array_agg(coalesce(version, 0)), string_agg(id, ' '), to_json(array_agg(key)), string_agg(headers, chr(1)),
-        string_agg(case when size_max > 0 then body else '' end, chr(1)))
-      from (
-        select *, sum(octet_length(body)) over (rows unbounded preceding) as total
-        from json_to_recordset(ranges) as r (lane int, after bigint, through bigint), ${eventsIn(tablesIn(undefined))}
-      ) found
-      where total <= size_max or total = octet_length(body) or size_max = 0
-      having count(*) > 0
+      with runs as materialized (
+        select lane, run.* from json_to_recordset(ranges) as r (lane int, after bigint, through bigint), ${runsIn(tablesIn(undefined))}
+      ), wanted as materialized (
+        select string_agg(format('{%s,%s,%s,%s,%s}', lane, first, seqs, others, times), ',') as places,
+          sum(cardinality(seqs)) as count, size_max / sum(cardinality(seqs)) as share
+        from runs
+      ), page as (
+        select array_agg(seq) as seqs, array_agg(octet_length(body)) as sizes, max(octet_length(body)) as largest,
+          array_agg(part) filter (where lane = -1) as parts, string_agg(coalesce(version::text, ''), ',') as versions,
+          string_agg(id, ' ') as ids, to_json(array_agg(key)) as keys, string_agg(headers, chr(1)) as headers,
+          string_agg(case when octet_length(body) <= (select share from wanted) then body else '' end, chr(1)) as bodies
+        from runs run, ${eventsIn(tablesIn(undefined))}
+        having count(*) > 0
+      )
+      select concat_ws(chr(2), places, case when cardinality(seqs) < count then seqs else '{}' end, coalesce(parts, '{}'),
+        versions, ids, keys, headers, bodies, case when largest > share and size_max > 0 then (
+          select string_agg(case when size > share then (select body from quorate_stream_event where seq = sized.seq) else '' end, chr(1))
+          from (select *, sum(size) over (rows unbounded preceding) as total from unnest(seqs, sizes) as found (seq, size)) sized
+          where total <= size_max or total = size
+        ) end)
+      from wanted, page
     );
   end`;
 

@@ -10,19 +10,23 @@ export const unsequenced = ({ streamPending }: Tables, name: string, columns: st
   `select ${columns} from ${streamPending} where stream = ${name} order by seq limit ${limit}`;
 
 /**
- * The events of the range `r`, which has a `lane`, and goes from `after` through `through`. Each step is a lateral
- * subquery that is not flattened, so that the plan and its cost do not depend on statistics.
+ * The parts of the `place` rows that are in the range `r`, which has a `lane`, and goes from `after` through `through`.
+ * `first` is the number of the first event of each. The subquery is not flattened, so that the plan and its cost do not
+ * depend on statistics.
  */
-export const eventsIn = ({ stream, streamPlace, streamEvent }: Tables): string => `lateral (
-  select seqs[n] as seq, times[n] as time_ms,
-    case lane when -1 then last - size + n else others[n] end as pos, case lane when -1 then others[n] else last - size + n end as part_pos
+export const runsIn = ({ streamPlace }: Tables): string => `lateral (
+  select base + low as first, seqs[low:high] as seqs, others[low:high] as others, times[low:high] as times
   from (
-    select *, cardinality(seqs) as size from ${streamPlace}
-    where stream = $1 and lane = r.lane and last > r.after and last < r.through + ${RUN_MAX} order by last
-  ) run, generate_series(greatest(1, r.after + 1 - last + size)::int, least(size, r.through - last + size)::int) n limit ${STREAM_PAGE_MAX}
-) p, lateral (
-  select id, key, hash, version, is_unique, headers, body, hash % (select cardinality(offsets) from ${stream} where name = $1) as part
-  from ${streamEvent} where seq = p.seq limit 1
+    select *, greatest(1, r.after + 1 - base)::int as low, (least(last, r.through) - base)::int as high
+    from ${streamPlace}, lateral (select last - cardinality(seqs) as base) b
+    where stream = $1 and lane = r.lane and last > r.after and last < r.through + ${RUN_MAX} and base < r.through and r.after < r.through order by last
+  ) whole
+) run`;
+
+/** The events of `run` that still exist, in its order. One index scan for all costs much less than one for each. */
+export const eventsIn = ({ stream, streamEvent }: Tables): string => `lateral (
+  select seq, id, key, hash, version, is_unique, headers, body, hash % (select cardinality(offsets) from ${stream} where name = $1) as part
+  from ${streamEvent} where seq = any (run.seqs) order by seq offset 0
 ) e`;
 
 /**
@@ -91,8 +95,9 @@ returning case when current_setting(${timeout})::interval not between '1ms' and 
     const deleteFound = (table: string, found: string, source: string = 'old'): string =>
       `delete from ${table} where ctid = any (array(select t.ctid from ${source}, lateral (select ctid from ${table} t where t.stream = $1 and ${found} offset 0) t))`;
     this.trim = `with old as materialized (
-  select seq, pos, part, part_pos, id, key, hash, version, is_unique
-  from (select -1 as lane, $2::bigint - ${STREAM_PAGE_MAX} as after, $2::bigint as through where ${isGuarded}) r, ${eventsIn(tables)}
+  select seq, first + n - 1 as pos, part, others[n] as part_pos, id, key, hash, version, is_unique
+  from (select -1 as lane, $2::bigint - ${STREAM_PAGE_MAX} as after, $2::bigint as through where ${isGuarded}) r,
+    ${runsIn(tables)}, ${eventsIn(tables)}, array_position(seqs, seq) n
 ), lanes as (
   select -1 as lane, min(pos) as low, max(pos) as high from old union all select part, min(part_pos), max(part_pos) from old group by part
 ), places as (${deleteFound(streamPlace, 't.lane = lanes.lane and last between low and high', 'lanes')}),

@@ -20,7 +20,8 @@ import { isNull } from '../driver/rows.ts';
 import { isConcurrentUpdate } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
-import { arrayOf, numbering, numbersIn, type Unnumbered } from './numbering.ts';
+import { arrayOf, numbering, type Unnumbered } from './numbering.ts';
+import { eventsOf, SEPARATOR } from './page.ts';
 import { StreamStatements } from './statements.ts';
 
 /** A queue with this name shares the topic, which only causes needless wake-ups. */
@@ -39,9 +40,6 @@ export interface PostgresStreamOptions {
 /** An append is usually the last statement of its transaction, so the commit follows closely. */
 const AFTER_TRANSACTION_MS: readonly number[] = [1, 0, 30, 200];
 
-/** JSON text cannot contain it. */
-const SEPARATOR = '\u0001';
-
 /** The texts have no NUL, so they can be escaped together. */
 const textArrayOf = (texts: readonly string[]): string =>
   `{"${texts.join('\0').replace(/["\\]/g, '\\$&').replaceAll('\0', '","')}"}`;
@@ -55,32 +53,6 @@ const jsonOf = (writes: StreamExchange['writes']): string =>
       return { at, set, slot, expected, version, value, ranges: thenRead && inLanes([thenRead]) };
     }),
   );
-
-/** Parses the result of `quorate_stream_read`. */
-function eventsOf(found: unknown): StoredStreamEvent[] {
-  if (isNull(found)) return [];
-  const lists = (found as string).split('\u0002');
-  const positions = numbersIn(lists[0]!);
-  const partitions = numbersIn(lists[1]!);
-  const offsets = numbersIn(lists[2]!);
-  const times = numbersIn(lists[3]!);
-  const versions = numbersIn(lists[4]!);
-  const ids = lists[5]!.split(' ');
-  const keys: string[] = JSON.parse(lists[6]!);
-  const headers = lists[7]!.split(SEPARATOR);
-  const bodies = lists[8]!.split(SEPARATOR);
-  return ids.map((id, at) => ({
-    id,
-    key: keys[at]!,
-    body: bodies[at]!,
-    headers: headers[at]!,
-    position: positions[at]!,
-    partition: partitions[at]!,
-    offset: offsets[at]!,
-    version: versions[at]!,
-    timeMs: times[at]!,
-  }));
-}
 
 export class PostgresStreams implements StreamStore<PostgresClient> {
   readonly #options: PostgresStreamOptions;

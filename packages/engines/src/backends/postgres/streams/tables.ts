@@ -7,6 +7,7 @@
  *
  * A `place` row lists up to {@link RUN_MAX} consecutive events of a lane, and ends at the number `last`. Lane -1 is the
  * whole stream, and its `others` are offsets. Any other lane is a partition, and its `others` are positions.
+ * Invariant: the `seqs` of a row ascend, so an index scan returns its events in their order.
  *
  * A `key` row lists as many consecutive `positions` of one hash, and ends at `pos`. With only that one, it has no list.
  */
@@ -98,8 +99,12 @@ export function streamPlaceSchema(tables: Tables): MigrationStep[] {
       ['version bigint', 'is_unique boolean'],
       `insert into ${tables.streamPlace} (stream, lane, last, seqs, others, times)
       select stream, lane, max(number), array_agg(seq order by number), array_agg(other order by number), array_agg(time_ms order by number)
-      from ${streamEvent}, lateral (values (-1, pos, part_pos), (part, part_pos, pos)) lanes (lane, number, other)
-      where pos is not null group by stream, lane, number / ${RUN_MAX};
+      from (
+        select *, count(*) filter (where is_late) over (partition by stream, lane order by number) as late_count from (
+          select stream, lane, number, other, seq, time_ms, seq < lag(seq) over (partition by stream, lane order by number) as is_late
+          from ${streamEvent}, lateral (values (-1, pos, part_pos), (part, part_pos, pos)) lanes (lane, number, other) where pos is not null
+        ) numbered
+      ) counted group by stream, lane, late_count, number / ${RUN_MAX};
     insert into ${streamKey} (hash, stream, pos) select hash, stream, pos from ${streamEvent} where pos is not null;
     insert into ${streamPending} select stream, seq, time_ms, 16, array[seq], array[hash] from ${streamEvent} where pos is null;
     insert into ${streamReminder} select 0, name from ${stream};

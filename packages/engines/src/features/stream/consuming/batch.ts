@@ -58,8 +58,6 @@ export interface Claim {
   readonly sentAt: Instant;
   readonly nowMs: number;
   readonly range: StreamRange;
-  /** The events of the range, if the store has returned them with the claim. */
-  readonly events: readonly StoredStreamEvent[] | undefined;
   /** Older events are passed over. */
   readonly notBeforeMs: number | undefined;
   readonly turn: SuspectTurn | undefined;
@@ -87,7 +85,17 @@ export class Batch<Tx> implements HandlerRun {
   #timedOut: Promise<Cursor> | undefined;
   #transaction: BatchTransaction<Tx> | undefined;
 
-  constructor(config: ConsumerConfig<Tx>, claim: Claim, draining: AbortSignal, onEnd: () => void) {
+  /**
+   * @param events Those of the claim's range, if the store has returned them with the claim. No field keeps them,
+   * because a batch lives until its outcome is stored, and the garbage collector would copy them meanwhile.
+   */
+  constructor(
+    config: ConsumerConfig<Tx>,
+    claim: Claim,
+    events: readonly StoredStreamEvent[] | undefined,
+    draining: AbortSignal,
+    onEnd: () => void,
+  ) {
     const { env } = config.log.context;
     this.cursor = claim.cursor;
     this.#config = config;
@@ -104,7 +112,10 @@ export class Batch<Tx> implements HandlerRun {
       marginMs: (ttlMs) => ttlMs / 20,
       retryDelayMs: Math.min(RETRY_MS, config.settings.ttlMs / 10),
     });
-    void this.#run().then((outcome) => this.#end(outcome));
+    void this.#run(events).then((outcome) => {
+      this.#call = undefined;
+      this.#end(outcome);
+    });
   }
 
   get name(): string {
@@ -176,10 +187,10 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /** Never rejects. */
-  async #run(): Promise<Cursor> {
+  async #run(given: readonly StoredStreamEvent[] | undefined): Promise<Cursor> {
     const { log, handler } = this.#config;
     const { crashes = 0 } = this.cursor.value;
-    const events = await this.#read();
+    const events = await this.#read(given);
     if (events === undefined) return this.#progress;
     if (events.length === 0)
       return this.#failures.stop(
@@ -205,11 +216,11 @@ export class Batch<Tx> implements HandlerRun {
   }
 
   /** Returns undefined after a failure, which is not the fault of an event. */
-  async #read(): Promise<readonly StoredStreamEvent[] | undefined> {
+  async #read(given: readonly StoredStreamEvent[] | undefined): Promise<readonly StoredStreamEvent[] | undefined> {
     const { log } = this.#config;
     const { range } = this.#claim;
     try {
-      return consecutive(this.#claim.events ?? (await log.read([range])), ({ offset }) => offset - range.after);
+      return consecutive(given ?? (await log.read([range])), ({ offset }) => offset - range.after);
     } catch (error) {
       this.#failures.warnOfRequest(error);
       await sleepUnlessAborted(log.context.env, RETRY_MS, this.#draining);

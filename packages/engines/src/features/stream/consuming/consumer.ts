@@ -450,8 +450,8 @@ export class Consumer<Tx> implements StreamConsumer {
     if (range === undefined || range.limit < 1) return turn?.[Symbol.dispose]();
     const events = result === true ? undefined : result;
     const { notBeforeMs } = this.#group!;
-    const claim = { cursor, sentAt, nowMs: snapshot.state.nowMs, range, events, notBeforeMs, turn };
-    this.#batches.set(cursor.slot, new Batch(this.#config, claim, this.#draining.signal, this.#startRound));
+    const claim = { cursor, sentAt, nowMs: snapshot.state.nowMs, range, notBeforeMs, turn };
+    this.#batches.set(cursor.slot, new Batch(this.#config, claim, events, this.#draining.signal, this.#startRound));
   }
 
   /** Usually another consumer was faster, and the next round finds another version. */
