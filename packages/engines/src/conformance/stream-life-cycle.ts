@@ -66,7 +66,7 @@ export const streamLifeCycleCases: readonly EngineCase[] = [
       for (const isWithin of client.transaction === undefined ? [false] : [false, true])
         await withClients(subject, 1, async ({ shared }) => {
           await old.delete();
-          for (const body of ['a plain', 'b plain']) {
+          for (const body of ['a plain', 'b plain', 'c plain', 'd plain']) {
             await old.append(entries(body));
             await old.status();
           }

@@ -1,16 +1,21 @@
 /** Appends events without a position. Only the marks of their keys and ids are locked. */
+import { LruMap } from '@quorate/patterns/resilience';
 import type { NewStreamEvent, StreamAppend, StreamRefusal } from '../../../ports/stream-store.ts';
 import type { Transactions } from '../../../ports/transactions.ts';
 import { type Admission, admit } from '../../support/stream-log.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin, ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
-import { isDuplicateKey } from '../errors.ts';
-import { ALL, BY_KEY, bytes, INSERT, NOW, withoutSafeUpdates } from '../expressions.ts';
+import { isDuplicateKey, isOutOfRange } from '../errors.ts';
+import { ALL, BY_KEY, bytes, INSERT, NOW, sharedLock, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
 
 export const NOW_MS: string = `${NOW} div 1000`;
 const ROW_BYTES = 200;
+const WITNESSES_MAX = 1000;
+
+/** An expression that is 0 or fails its statement, and its parameters. */
+type Guard = readonly [sql: string, ...values: unknown[]];
 
 /** Is 1 if the stream with the name `?` is versioned. */
 export const isVersionedSql = ({ streamMark }: Tables): string =>
@@ -26,6 +31,8 @@ export class MysqlAppends {
   readonly #tables: Tables;
   readonly #query: Query;
   readonly #transactions: Transactions<MysqlClient>;
+  /** The `seq` of a recent event of each unversioned stream. A stream cannot become versioned while that exists. */
+  readonly #witnesses = new LruMap<number>(WITNESSES_MAX);
 
   constructor(tables: Tables, query: Query, transactions: Transactions<MysqlClient>) {
     this.#tables = tables;
@@ -35,9 +42,31 @@ export class MysqlAppends {
 
   async append(stream: string, append: StreamAppend, tx?: MysqlClient): Promise<StreamRefusal | undefined> {
     try {
+      if (tx === undefined && (await this.#appendIfWitnessed(stream, append))) return undefined;
       return await this.#append(stream, append, tx);
     } catch (error) {
       if (tx === undefined && isDuplicateKey(error)) return undefined;
+      throw error;
+    }
+  }
+
+  /**
+   * Saves the request of `#isVersioned`. Returns false if it has stored nothing. A subquery of an insert locks what it
+   * reads, so this one reads a single row by its primary key, and a transaction of the application cannot use it.
+   */
+  async #appendIfWitnessed(stream: string, append: StreamAppend): Promise<boolean> {
+    const seq = this.#witnesses.get(stream);
+    if (seq === undefined || append.isVersioned !== false || hasIds(append)) return false;
+    // After a restart or a failover, another event can have the same `seq`.
+    const witness = `select 0 from ${this.#tables.streamEvent} w where seq = ? and stream = ? and version = 0`;
+    const guard: Guard = [`(~0 + ((${witness} ${sharedLock(false)}) is null)) = 0`, seq, bytes(stream)];
+    const statements = this.#insertions(stream, append, append, guard);
+    if (statements.length > 1) return false;
+    try {
+      await this.#query(...statements[0]!);
+      return true;
+    } catch (error) {
+      if (isOutOfRange(error)) return false;
       throw error;
     }
   }
@@ -50,12 +79,12 @@ export class MysqlAppends {
     const hasMarks = hasVersions || hasIds(append);
     const write = async (within: MysqlClient): Promise<StreamRefusal | undefined> => {
       const admission = hasMarks ? await this.#mark(queryWithin(within), stream, append, hasVersions) : append;
-      for (const statement of this.#insertions(stream, append, admission, tx !== undefined))
+      for (const statement of this.#insertions(stream, append, admission, tx && [ZERO_IF_WITHIN]))
         await (tx === undefined ? queryWithin(within)(...statement) : writeWithin(tx, ...statement));
       return 'refusal' in admission ? admission.refusal : undefined;
     };
     if (tx !== undefined) return write(tx);
-    const statements = hasMarks ? [] : this.#insertions(stream, append, append, false);
+    const statements = hasMarks ? [] : this.#insertions(stream, append, append);
     if (statements.length === 1) return void (await this.#query(...statements[0]!));
     const refusal = await this.#transactions.run(write);
     // A repetition finds the version that its first copy has left.
@@ -63,12 +92,16 @@ export class MysqlAppends {
     return refusal && (await this.#query(stored, [bytes(append.id)])).count === 0 ? refusal : undefined;
   }
 
-  /** Returns undefined if the stream has no events. It takes no locks. */
+  /** Returns undefined if the stream has no events. It takes no locks, and renews the stream's witness. */
   async #isVersioned(stream: string, tx: MysqlClient | undefined): Promise<boolean | undefined> {
     const sql = `select ${isVersionedSql(this.#tables)} as versioned,
-  (select 1 from ${this.#tables.streamEvent} force index (by_pos) where stream = ? limit 1) as used limit 1`;
+  (select seq from ${this.#tables.streamEvent} force index (by_pos) where stream = ? order by pos desc limit 1) as seq limit 1`;
     const { rows } = await (tx === undefined ? this.#query : queryWithin(tx))(sql, [bytes(stream), bytes(stream)]);
-    return rows[0]!['used'] === null ? undefined : rows[0]!['versioned'] !== null;
+    const { versioned, seq } = rows[0]!;
+    const isVersioned = seq === null ? undefined : versioned !== null;
+    if (isVersioned === false) this.#witnesses.set(stream, Number(seq));
+    else this.#witnesses.delete(stream);
+    return isVersioned;
   }
 
   /** Locks the marks, decides on the append, and leaves the marks as they will be once its events are inserted. */
@@ -114,7 +147,12 @@ export class MysqlAppends {
     return admission;
   }
 
-  #insertions(stream: string, append: StreamAppend, admission: Admission, isWithin: boolean): [string, unknown[]][] {
+  #insertions(
+    stream: string,
+    append: StreamAppend,
+    admission: Admission,
+    [guard, ...guardValues]: Guard = ['0'],
+  ): [string, unknown[]][] {
     const columns = 'stream, append_id, id, is_unique, event_key, hash, version, partitions, headers, body, time_ms';
     const sizeOf = ({ id, key, headers, body }: NewStreamEvent): number =>
       ROW_BYTES + bytesIn([stream, id, key, headers, body]);
@@ -137,8 +175,10 @@ export class MysqlAppends {
           bytes(body),
         ];
       });
-      const list = rows.map((_, at) => `(?, ${NOW_MS}${isWithin && at === 0 ? ` + (${ZERO_IF_WITHIN})` : ''})`);
-      return [`${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${list}`, rows];
+      // Numbering raises each time to that of the previous event, so the server computes only the first.
+      const list = `(?, ${NOW_MS} + (${guard}))${', (?, 0)'.repeat(rows.length - 1)}`;
+      const values = [rows[0], ...guardValues, ...rows.slice(1)];
+      return [`${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${list}`, values];
     });
   }
 }
