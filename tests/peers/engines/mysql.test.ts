@@ -17,6 +17,7 @@ import { testRequestsOnMysql } from './mysql-requests.fixture.ts';
 import { testSchema } from './mysql-schema.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
+import { testPlainAppends } from './mysql-streams.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
 import { variantsOfTier } from './variants.fixture.ts';
 
@@ -44,6 +45,8 @@ describe.each(variantsOfTier(programs).map((program) => [program.name, program] 
   testMysqlConformance(env, () => server);
 
   testLimitRows(() => settings(server.port));
+
+  testPlainAppends(() => server.port);
 
   test('cleanup of unused names skips a guarded transaction, which blocks no other lock', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 3 });

@@ -141,6 +141,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       transactions: this.transactions,
     });
     this.streams = new MysqlStreams({
+      env,
       tables,
       query: poolQuery,
       consumerQuery: query,

@@ -2,6 +2,7 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import type { NewStreamEvent, StreamAppend, StreamRefusal } from '../../../ports/stream-store.ts';
 import type { Transactions } from '../../../ports/transactions.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { type Admission, admit } from '../../support/stream-log.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin, ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
@@ -13,6 +14,18 @@ import { bytesIn, inStatements } from '../statement-size.ts';
 export const NOW_MS: string = `${NOW} div 1000`;
 const ROW_BYTES = 200;
 const WITNESSES_MAX = 1000;
+/** `trim` keeps an event for at least this long, so its producer knows meanwhile that the stream has not been replaced. */
+export const EVENT_LIFE_MIN_MS = 100;
+/** The other half is a margin for the difference between the clocks' rates, and for the next request. */
+const TRUST_MS = EVENT_LIFE_MIN_MS / 2;
+
+/** The evidence that a stream is unversioned. It cannot become versioned before all its events have been deleted. */
+interface Witness {
+  /** One of its events. */
+  readonly seq: number;
+  /** Until this monotonic time, an event that this process has appended is certain to exist. */
+  trustedUntil: number;
+}
 
 /** An expression that is 0 or fails its statement, and its parameters. */
 type Guard = readonly [sql: string, ...values: unknown[]];
@@ -28,13 +41,14 @@ const inOrder = (names: readonly string[]): string[][] =>
   inStatements([...new Set(names)].sort(), (name) => 700 + bytesIn([name]));
 
 export class MysqlAppends {
+  readonly #env: EngineEnv;
   readonly #tables: Tables;
   readonly #query: Query;
   readonly #transactions: Transactions<MysqlClient>;
-  /** The `seq` of a recent event of each unversioned stream. A stream cannot become versioned while that exists. */
-  readonly #witnesses = new LruMap<number>(WITNESSES_MAX);
+  readonly #witnesses = new LruMap<Witness>(WITNESSES_MAX);
 
-  constructor(tables: Tables, query: Query, transactions: Transactions<MysqlClient>) {
+  constructor(env: EngineEnv, tables: Tables, query: Query, transactions: Transactions<MysqlClient>) {
+    this.#env = env;
     this.#tables = tables;
     this.#query = query;
     this.#transactions = transactions;
@@ -50,25 +64,32 @@ export class MysqlAppends {
     }
   }
 
-  /**
-   * Saves the request of `#isVersioned`. Returns false if it has stored nothing. A subquery of an insert locks what it
-   * reads, so this one reads a single row by its primary key, and a transaction of the application cannot use it.
-   */
+  /** Saves the request of `#isVersioned`. Returns false if it has stored nothing. */
   async #appendIfWitnessed(stream: string, append: StreamAppend): Promise<boolean> {
-    const seq = this.#witnesses.get(stream);
-    if (seq === undefined || append.isVersioned !== false || hasIds(append)) return false;
-    // After a restart or a failover, another event can have the same `seq`.
-    const witness = `select 0 from ${this.#tables.streamEvent} w where seq = ? and stream = ? and version = 0`;
-    const guard: Guard = [`(~0 + ((${witness} ${sharedLock(false)}) is null)) = 0`, seq, bytes(stream)];
+    const witness = this.#witnesses.get(stream);
+    if (witness === undefined || append.isVersioned !== false || hasIds(append)) return false;
+    const startedAt = this.#env.clock.monotonic();
+    const guard = startedAt < witness.trustedUntil ? undefined : this.#existenceGuard(stream, witness);
     const statements = this.#insertions(stream, append, append, guard);
     if (statements.length > 1) return false;
     try {
       await this.#query(...statements[0]!);
+      if (guard !== undefined) witness.trustedUntil = startedAt + TRUST_MS;
       return true;
     } catch (error) {
       if (isOutOfRange(error)) return false;
       throw error;
     }
+  }
+
+  /**
+   * Overflows if the event is gone or locked. A subquery of an insert locks what it reads until the commit, so this one
+   * reads a single row by its primary key, and a transaction of the application cannot use it.
+   */
+  #existenceGuard(stream: string, { seq }: Witness): Guard {
+    // After a restart or a failover, another event can have the same `seq`.
+    const event = `select 0 from ${this.#tables.streamEvent} w where seq = ? and stream = ? and version = 0`;
+    return [`(~0 + ((${event} ${sharedLock(false)}) is null)) = 0`, seq, bytes(stream)];
   }
 
   async #append(stream: string, append: StreamAppend, tx?: MysqlClient): Promise<StreamRefusal | undefined> {
@@ -99,7 +120,8 @@ export class MysqlAppends {
     const { rows } = await (tx === undefined ? this.#query : queryWithin(tx))(sql, [bytes(stream), bytes(stream)]);
     const { versioned, seq } = rows[0]!;
     const isVersioned = seq === null ? undefined : versioned !== null;
-    if (isVersioned === false) this.#witnesses.set(stream, Number(seq));
+    if (isVersioned === false)
+      this.#witnesses.set(stream, { seq: Number(seq), trustedUntil: Number.NEGATIVE_INFINITY });
     else this.#witnesses.delete(stream);
     return isVersioned;
   }
@@ -156,6 +178,7 @@ export class MysqlAppends {
     const columns = 'stream, append_id, id, is_unique, event_key, hash, version, partitions, headers, body, time_ms';
     const sizeOf = ({ id, key, headers, body }: NewStreamEvent): number =>
       ROW_BYTES + bytesIn([stream, id, key, headers, body]);
+    const name = bytes(stream);
     let index = 0;
     return inStatements(admission.events, sizeOf).map((part) => {
       const rows = part.map(({ id, isUnique, key, hash, headers, body }) => {
@@ -163,7 +186,7 @@ export class MysqlAppends {
         const version = admission.versions?.[index] ?? 0;
         index += 1;
         return [
-          bytes(stream),
+          name,
           marker,
           bytes(id),
           isUnique ? 1 : 0,
@@ -175,8 +198,8 @@ export class MysqlAppends {
           bytes(body),
         ];
       });
-      // Numbering raises each time to that of the previous event, so the server computes only the first.
-      const list = `(?, ${NOW_MS} + (${guard}))${', (?, 0)'.repeat(rows.length - 1)}`;
+      // Numbering raises each time to that of the previous event, so only the first needs the costly precise one.
+      const list = `(?, ${NOW_MS} + (${guard}))${', (?, 1000 * unix_timestamp())'.repeat(rows.length - 1)}`;
       const values = [rows[0], ...guardValues, ...rows.slice(1)];
       return [`${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${list}`, values];
     });
