@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import type { Stream } from '@quorate/engines';
 import { defineActor, startActors } from 'quorate/actors';
 import { describe, expect, test } from 'vitest';
 import {
@@ -33,6 +34,47 @@ describe('the SQLite queue store', () => {
     }
     await queue.work(() => {}).stopWhenEmpty();
     expect([await queue.purge('completed'), countApart()]).toEqual([1, 0]);
+  });
+});
+
+describe('the index of the keys of a stream', () => {
+  const entries = (count: number) => Array.from({ length: count }, (_, at) => ({ key: `k${at % 1000}`, body: '' }));
+
+  async function expectKeyAt(stream: Stream<string, unknown>, positions: number[]): Promise<void> {
+    const forwards = (await Array.fromAsync(stream.read({ key: 'k0' }))).map(({ position }) => position);
+    const backwards = (await stream.browse({ key: 'k0', reverse: true })).events.map(({ position }) => position);
+    expect({ forwards, backwards }).toEqual({ forwards: positions, backwards: positions.toReversed() });
+  }
+
+  test('is written in batches, and a search also finds the events that are not in it yet', async () => {
+    const { db, shared } = await openApplication();
+    const stream = shared.stream<string>('orders');
+    const countIndexed = () => column(db, 'select count(*) from quorate_stream_key')[0];
+    for (const count of [3000, 2000, 1001]) await stream.append(entries(count));
+    expect(countIndexed()).toBe(5000);
+    await expectKeyAt(stream, [1, 1001, 2001, 3001, 4001, 5001, 6001]);
+    const { streams } = shared.backend;
+    const [header] = (await streams!.load('orders', [{ set: 'header' }])).records;
+    await streams!.trim('orders', 1000, header?.version ?? 0);
+    expect(countIndexed()).toBe(4000);
+  });
+
+  test('is built by an upgrade, and catches up after a writer of an earlier release', async () => {
+    const { db, shared } = await openApplication();
+    const stream = shared.stream<string>('orders');
+    const indexed = () => column(db, "select json_extract(tail, '$.indexed') from quorate_stream")[0];
+    await stream.append(entries(5000));
+    db.exec("drop table quorate_stream_key; update quorate_stream set tail = json_remove(tail, '$.indexed')");
+    await shared.prepare();
+    expect(indexed()).toBe(5000);
+    await expectKeyAt(stream, [1, 1001, 2001, 3001, 4001]);
+    db.exec("update quorate_stream set tail = json_remove(tail, '$.indexed')");
+    await stream.append(entries(1));
+    expect(indexed()).toBe(4097);
+    await expectKeyAt(stream, [1, 1001, 2001, 3001, 4001, 5001]);
+    db.exec("insert into quorate_stream_key values ('orders', 'trimmed earlier', 1)");
+    await stream.delete();
+    expect(column(db, 'select key from quorate_stream_key')).toEqual([]);
   });
 });
 

@@ -79,7 +79,10 @@ const MIGRATIONS: readonly Migration[] = [
         'stream_record',
         'stream text not null, name text not null, slot integer not null, version integer not null, value text not null, primary key (stream, name, slot)',
       ),
-      index('stream_event', 'key', '(stream, key, position)'),
+      keyedTable(
+        'stream_key',
+        'stream text not null, key text not null, position integer not null, primary key (stream, key, position)',
+      ),
       keyedTable(
         'stream_version',
         'stream text not null, position integer not null, version integer not null, primary key (stream, position)',
@@ -111,12 +114,20 @@ const INDEX_IDLE_JOBS = `update quorate_job set turn = 'idle/' || lower(hex(json
 const REMIND_OF_STREAMS =
   'insert or ignore into quorate_stream_reminder (at, stream) select 0, name from quorate_stream';
 
+/** Indexes the events of an earlier release by key. The fields of `tail` are those of `streams.ts`. */
+const INDEX_STREAM_KEYS = [
+  'insert or ignore into quorate_stream_key select stream, key, position from quorate_stream_event order by 1, 2, 3',
+  `update quorate_stream set tail = json_set(tail, '$.indexed',
+  (select coalesce(max(position), 0) from quorate_stream_key where stream = name))`,
+];
+
 const STEPS = creatingSteps([VERSIONS, ...MIGRATIONS]);
 
 export const MIGRATION_SCRIPT: string = [
   ...STEPS.map(({ sql }) => sql),
   INDEX_IDLE_JOBS,
   REMIND_OF_STREAMS,
+  ...INDEX_STREAM_KEYS,
   RECORD_VERSION,
 ]
   .map((sql) => `${sql};\n`)
@@ -136,6 +147,7 @@ export function migrate(sql: Sql): void {
   for (const step of STEPS) if (!existing.has(step.creates)) sql.run(step.sql);
   if (version < 2) sql.run(INDEX_IDLE_JOBS);
   if (!existing.has('quorate_stream_reminder')) sql.run(REMIND_OF_STREAMS);
+  if (!existing.has('quorate_stream_key')) for (const statement of INDEX_STREAM_KEYS) sql.run(statement);
   if (version < MIGRATIONS.length) sql.run(RECORD_VERSION);
 }
 

@@ -22,10 +22,17 @@ import type { Runner } from './records.ts';
 
 const RECORD_KEY = 'stream = ? and name = ? and slot = ?';
 const VERSION = `coalesce((select version from quorate_stream_version v where v.stream = e.stream and v.position = e.position), 0)`;
-/** Without statistics, the planner would follow the primary key through the whole stream. */
-const OF_KEY = 'quorate_stream_event e indexed by quorate_stream_event_key where stream = ? and key = ?';
+/**
+ * An unversioned stream indexes its keys once this many events have collected, and a search reads the newer events
+ * themselves. Otherwise every commit would write a page of the index for each of its keys.
+ */
+const UNINDEXED_MAX = 4096;
 
-type StoredTail = Tail & { readonly isVersioned?: boolean | undefined };
+interface StoredTail extends Tail {
+  readonly isVersioned?: boolean | undefined;
+  /** The events up to this position are in `quorate_stream_key`. In a versioned stream, it is the head. Default: 0. */
+  readonly indexed?: number | undefined;
+}
 
 function tailOf(sql: Sql, stream: string): StoredTail | undefined {
   const row = sql.get<{ tail: string }>('select tail from quorate_stream where name = ?', stream);
@@ -39,11 +46,23 @@ const recordVersion = (sql: Sql, stream: string, set: string, slot: number): num
   sql.get<{ version: number }>(`select version from quorate_stream_record where ${RECORD_KEY}`, stream, set, slot)
     ?.version ?? 0;
 
+/** Returns the new value of `indexed`. The work is bounded, because a writer of an earlier release resets that field. */
+function indexKeys(sql: Sql, stream: string, before: StoredTail, head: number, isVersioned: boolean): number {
+  const { indexed = 0 } = before;
+  if (!isVersioned && head - indexed < UNINDEXED_MAX) return indexed;
+  const through = isVersioned ? head : Math.min(head, indexed + UNINDEXED_MAX + head - before.head);
+  const statement = `insert or ignore into quorate_stream_key
+    select stream, key, position from quorate_stream_event where stream = ? and position > ? and position <= ?`;
+  sql.run(statement, stream, indexed, through);
+  return through;
+}
+
 export function appendEvents(sql: Sql, stream: string, append: StreamAppend): StreamRefusal | undefined {
   const appendId = append.mayRepeat ? append.id : null;
   if (appendId && sql.get('select 1 from quorate_stream_event where append_id = ?', appendId)) return undefined;
   const before: StoredTail = tailOf(sql, stream) ?? emptyTail(append.partitions);
-  const lastVersion = `select ${VERSION} as version from ${OF_KEY} order by position desc limit 1`;
+  const lastVersion = `select ${VERSION} as version from quorate_stream_key e where stream = ? and key = ?
+    order by position desc limit 1`;
   const { events, versions, refusal } = admit(append, {
     isVersioned: before.head === 0 ? undefined : before.isVersioned === true,
     hasId: (id) => Boolean(sql.get('select 1 from quorate_stream_id where stream = ? and id = ?', stream, id)),
@@ -62,7 +81,8 @@ export function appendEvents(sql: Sql, stream: string, append: StreamAppend): St
     if (versions) sql.run('insert into quorate_stream_version values (?, ?, ?)', stream, position, versions[index]!);
     if (isUnique) sql.run('insert into quorate_stream_id values (?, ?, ?)', stream, id, position);
   }
-  putTail(sql, stream, { ...tail, isVersioned: versions && true });
+  const indexed = indexKeys(sql, stream, before, tail.head, versions !== undefined);
+  putTail(sql, stream, { ...tail, isVersioned: versions && true, indexed });
   return undefined;
 }
 
@@ -90,6 +110,16 @@ function readEvents(sql: Sql, stream: string, ranges: readonly StreamRange[], si
   return events;
 }
 
+function findEvents(sql: Sql, stream: string, { key, beyond, isReversed, limit }: StreamKeySearch): number[] {
+  const { head, indexed = 0 }: StoredTail = tailOf(sql, stream) ?? emptyTail(0);
+  const [after, before] = isReversed ? [0, beyond] : [beyond, head + 1];
+  const wanted = 'where stream = ? and key = ? and position > ? and position < ?';
+  const query = `select position from quorate_stream_key ${wanted}
+    union select position from quorate_stream_event ${wanted} order by position ${isReversed ? 'desc' : ''} limit ?`;
+  const values = [stream, key, after, before, stream, key, Math.max(after, indexed), before, limit];
+  return sql.all<{ position: number }>(query, ...values).map(({ position }) => position);
+}
+
 function selectRecords(sql: Sql, stream: string, { set, slots, known = 0 }: StreamSelection): StreamRecord[] {
   const all = `select name as "set", slot, version, case when version = ? then '' else value end as value
     from quorate_stream_record where stream = ? and name = ?`;
@@ -103,6 +133,8 @@ function trimEvents(sql: Sql, stream: string, through: number): void {
   const bounds = [stream, through - STREAM_PAGE_MAX, through];
   const ids = `select stream, id, position from quorate_stream_event where ${old}`;
   sql.run(`delete from quorate_stream_id where (stream, id, position) in (${ids})`, ...bounds);
+  const keys = `select stream, key, position from quorate_stream_event where ${old}`;
+  sql.run(`delete from quorate_stream_key where (stream, key, position) in (${keys})`, ...bounds);
   sql.run(`delete from quorate_stream_version where ${old}`, ...bounds);
   sql.run(`delete from quorate_stream_event where ${old}`, ...bounds);
 }
@@ -137,12 +169,8 @@ export class SqliteStreams implements StreamStore<SqliteDatabase> {
     return this.#database.run((sql) => readEvents(sql, stream, ranges, sizeMax));
   }
 
-  find(stream: string, { key, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
-    const direction = isReversed ? '< ? order by position desc' : '> ? order by position';
-    const query = `select position from ${OF_KEY} and position ${direction} limit ?`;
-    return this.#database.run((sql) =>
-      sql.all<{ position: number }>(query, stream, key, beyond, limit).map(({ position }) => position),
-    );
+  find(stream: string, search: StreamKeySearch): Promise<readonly number[]> {
+    return this.#database.run((sql) => findEvents(sql, stream, search));
   }
 
   /** It is urgent, because renewals are among these writes. */
@@ -165,6 +193,8 @@ export class SqliteStreams implements StreamStore<SqliteDatabase> {
     return this.#database.write((sql) => {
       if (tailOf(sql, stream)?.head !== head || !swapRecord(sql, stream, header)) return false;
       sql.run('delete from quorate_stream where name = ?', stream);
+      // An earlier release leaves these rows when it trims.
+      sql.run('delete from quorate_stream_key where stream = ?', stream);
       return true;
     });
   }
