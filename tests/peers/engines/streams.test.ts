@@ -200,6 +200,22 @@ describe.skipIf(redisProgram === undefined)('streams on Redis', () => {
     expect(await client.keys('{quorate/stream/full}:*')).toEqual(['{quorate/stream/full}:records']);
   });
 
+  test('a repeated append is ignored after those of other producers, and trimming forgets them all', async () => {
+    await using shared = redis(client);
+    const store = shared.backend.streams!;
+    const events = [{ id: 'event', key: 'ann', hash: 0, headers: '', body: '1' }];
+    const append = (producer: string, number: number, mayRepeat = true) =>
+      store.append('turns', { id: `${producer.repeat(23)}${number}`, mayRepeat, partitions: 1, events });
+    for (const number of [1, 1, 2]) for (const producer of ['a', 'a', 'b']) await append(producer, number);
+    for (const number of [1, 1]) await append('c', number, false);
+    for (const producer of ['a', 'b']) await append(producer, 2);
+    await append('a', 3);
+    expect((await store.load('turns', [])).head).toBe(7);
+    await store.trim('turns', 7, 0);
+    await append('d', 1);
+    expect(await client.keys('{quorate/stream/turns}:producer:*')).toEqual([]);
+  });
+
   test('a sample of format 1 is read, and a later format is refused', async () => {
     const { header, cursor, ids, timeMs } = SAMPLE;
     const key = (suffix: string): string => `{quorate/stream/sample}:${suffix}`;

@@ -2,7 +2,7 @@
  * The stored format of a stream, and the Lua functions that its scripts share. All keys have the stream's hash tag, and
  * each has a bounded size, because Redis cannot move a key of more than 512 MB between nodes.
  *
- * - `tail`: a hash of `head`, `time`, `versioned`, and `offsets` as JSON.
+ * - `tail`: a hash of `head`, `time`, `versioned`, `offsets` as JSON, and `append`, the id of the last append.
  * - `records`: a hash. `<slot> <set>` maps to `<version> <value>`.
  * - `events:<n>`: a hash of 256 positions. Each maps to `<partition> <offset> <time> <version> <append> <unique> <id>
  *   <key>`, the headers and the body, separated by NUL, which keys and JSON text never contain. `<append>` is the id of
@@ -11,7 +11,7 @@
  * - `key:<key>`: a list of the key's latest positions. A full one is renamed to `key<last position>:<key>`, and that
  *   position is added to the sorted set `keys:<key>`.
  * - `version:<key>`, `id:<id>`: the version of a key, and the mark of a unique event.
- * - `producer:<producer>`: the number of its last append.
+ * - `producer:<producer>`: the number of its last append. It is written when another producer replaces `append`.
  *
  * Format 1 had the keys `events`, `order` and `appends` instead of all but the first two.
  */
@@ -46,9 +46,8 @@ local function isOutdated() return call('exists', OLD_ORDER) == 1 end
 local function bucketKey(position) return format('%sevents:%d', BASE, floor(position / BUCKET)) end
 local function partKey(partition, index) return format('%spart:%d:%d', BASE, partition, index) end
 -- Without a brace in the text, the key cannot be one of another stream.
-local ESCAPES = {['%'] = '%25', ['}'] = '%7D'}
 local function named(kind, text)
-  return BASE .. kind .. ':' .. (find(text, '[%%}]') and string.gsub(text, '[%%}]', ESCAPES) or text)
+  return BASE .. kind .. ':' .. (find(text, '[%%}]') and string.gsub(text, '[%%}]', {['%'] = '%25', ['}'] = '%7D'}) or text)
 end
 local function hasHeader(version) return string.match(call('hget', RECORDS, '0 header') or '0', '^%d+') == version end
 ${body}`);
@@ -61,6 +60,7 @@ ${body}`);
  * positions are collected in a short string. `RUN` divides `PART`, so that such a run never spans two keys.
  */
 export const WRITER: string = `
+local min = math.min
 local RUN, bucket, filled, latest, runs, firsts, keys, padding = 32, {}, 0, 0, {}, {}, {}, ''
 local function flushBucket()
   if filled > 0 then call('hset', bucketKey(latest), unpack(bucket, 1, filled)) end
@@ -90,7 +90,7 @@ local function flush()
   for key, list in pairs(keys) do
     local name = named('key', key)
     for from = 1, #list, LIST_MAX do
-      local to = math.min(#list, from + LIST_MAX - 1)
+      local to = min(#list, from + LIST_MAX - 1)
       if call('rpush', name, unpack(list, from, to)) >= LIST_MAX then
         call('rename', name, named('key' .. list[to], key))
         call('zadd', named('keys', key), list[to], list[to])

@@ -16,11 +16,12 @@ export const CREATE: Script = streamScript(`return call('hsetnx', TAIL, 'offsets
  */
 export const APPEND: Script = streamScript(`${UNLESS_OUTDATED}${WRITER}
 local id, follows, expected = ARGV[3], ARGV[4], tonumber(ARGV[7])
+local head, time, stored, isVersioned, previous = unpack(call('hmget', TAIL, 'head', 'time', 'offsets', 'versioned', 'append'))
 local producer, number = string.sub(id, 1, 16), string.sub(id, 17)
-local last = id ~= '-' and call('get', named('producer', producer))
+local isSameProducer = previous and string.sub(previous, 1, 16) == producer
+local last = id ~= '-' and (isSameProducer and string.sub(previous, 17) or call('get', named('producer', producer)))
 if last and tonumber(last, 16) >= tonumber(number, 16) then return 'stored' end
 if follows ~= '' and follows ~= producer .. (last or '') then return 'early' end
-local head, time, stored, isVersioned = unpack(call('hmget', TAIL, 'head', 'time', 'offsets', 'versioned'))
 if not head then isVersioned = ARGV[6] == '1'
 elseif ARGV[6] == '1' and not isVersioned then return 'unversioned' end
 head, time = tonumber(head) or 0, format('%d', math.max(tonumber(time) or 0, nowMs()))
@@ -51,9 +52,13 @@ if head < first then return 'stored' end
 flush()
 for key, version in pairs(versions) do call('set', named('version', key), format('%d', version)) end
 for _, eventId in ipairs(ids) do call('set', named('id', eventId), '1') end
-if id ~= '-' then call('set', named('producer', producer), number) end
+if previous and previous ~= '-' and not isSameProducer then
+  call('set', named('producer', string.sub(previous, 1, 16)), string.sub(previous, 17))
+end
 if isVersioned and first == 1 then call('hset', TAIL, 'versioned', '1') end
-call('hset', TAIL, 'head', format('%d', head), 'time', time, 'offsets', cjson.encode(offsets))
+-- cjson formats numbers as floats, which is slower.
+local offsetsJson = format('[%d' .. string.rep(',%d', count - 1) .. ']', unpack(offsets))
+call('hset', TAIL, 'head', format('%d', head), 'time', time, 'offsets', offsetsJson, 'append', id)
 -- If this user may not publish, consumers poll.
 redis.pcall('publish', ARGV[1], ARGV[2] .. '\\0' .. format('%d %d', partition, offsets[partition + 1]))
 return stored and 'stored' or 'created'`);
@@ -163,6 +168,7 @@ local through, positions = tonumber(ARGV[1]), {}
 addPositions(positions, '', math.max(0, through - ${STREAM_PAGE_MAX}), math.min(through, ${STREAM_PAGE_MAX}))
 local old = read(positions, 0)
 local offsets = cjson.decode(call('hget', TAIL, 'offsets') or '[]')
+local lastAppend = call('hget', TAIL, 'append')
 local function deleteIf(name, value) if call('get', name) == value then call('del', name) end end
 for i = 1, #old, 2 do
   local position = old[i]
@@ -176,6 +182,7 @@ for i = 1, #old, 2 do
   if version ~= '0' then deleteIf(named('version', key), version) end
   if unique ~= '-' then call('del', named('id', id)) end
   if appendId ~= '-' then deleteIf(named('producer', string.sub(appendId, 1, 16)), string.sub(appendId, 17)) end
+  if appendId == lastAppend then call('hdel', TAIL, 'append') end
 end
 return 1`);
 
