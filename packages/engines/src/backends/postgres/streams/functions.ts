@@ -212,18 +212,19 @@ const READ = `  begin
       with runs as materialized (
         select lane, run.* from json_to_recordset(ranges) as r (lane int, after bigint, through bigint), ${runsIn(tablesIn(undefined))}
       ), wanted as materialized (
-        select string_agg(format('{%s,%s,%s,%s,%s}', lane, first, seqs, others, times), ',') as places,
-          sum(cardinality(seqs)) as count, size_max / sum(cardinality(seqs)) as share
-        from runs
+        select sum(cardinality(seqs)) as count, size_max / sum(cardinality(seqs)) as share from runs
       ), page as (
-        select array_agg(seq) as seqs, array_agg(octet_length(body)) as sizes, max(octet_length(body)) as largest,
+        select count(*) < (select count from wanted) as has_gaps,
+          array_agg(seq) as seqs, array_agg(octet_length(body)) as sizes, max(octet_length(body)) as largest,
           array_agg(part) filter (where lane = -1) as parts, string_agg(coalesce(version::text, ''), ',') as versions,
           string_agg(id, ' ') as ids, to_json(array_agg(key)) as keys, string_agg(headers, chr(1)) as headers,
           string_agg(case when octet_length(body) <= (select share from wanted) then body else '' end, chr(1)) as bodies
         from runs run, ${eventsIn(tablesIn(undefined))}
         having count(*) > 0
       )
-      select concat_ws(chr(2), places, case when cardinality(seqs) < count then seqs else '{}' end, coalesce(parts, '{}'),
+      select concat_ws(chr(2),
+        (select string_agg(format('{%s,%s,%s,%s,%s}', lane, first, case when has_gaps then runs.seqs else '{}' end, others, times), ',') from runs),
+        case when has_gaps then seqs else '{}' end, coalesce(parts, '{}'),
         versions, ids, keys, headers, bodies, case when largest > share and size_max > 0 then (
           select string_agg(case when size > share then (select body from quorate_stream_event where seq = sized.seq) else '' end, chr(1))
           from (select *, sum(size) over (rows unbounded preceding) as total from unnest(seqs, sizes) as found (seq, size)) sized

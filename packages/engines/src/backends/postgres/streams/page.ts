@@ -26,7 +26,7 @@ export function eventsOf(found: unknown): StoredStreamEvent[] {
   if (isNull(found)) return [];
   const lists = (found as string).split('\u0002');
   const runs: Run[] = JSON.parse(`[${lists[0]!.replaceAll('{', '[').replaceAll('}', ']')}]`);
-  // Empty unless some events of the runs have been deleted.
+  // This list and the `seqs` of the runs are empty, unless some of their events have been deleted.
   const keptSeqs = numbersIn(lists[1]!);
   const partitions = numbersIn(lists[2]!);
   const versions = lists[3]!.split(',');
@@ -39,9 +39,9 @@ export function eventsOf(found: unknown): StoredStreamEvent[] {
   const events: StoredStreamEvent[] = [];
   for (const [lane, first, seqs, others, times] of runs) {
     const isPartition = lane !== -1;
-    for (let n = 0; n < seqs.length && events.length < count; n++) {
+    for (let n = 0; n < times.length && events.length < count; n++) {
       const at = events.length;
-      if (keptSeqs.length > 0 && keptSeqs[at] !== seqs[n]) continue;
+      if (keptSeqs[at] !== seqs[n]) continue;
       events.push({
         ...BLANK,
         id: ids[at]!,
