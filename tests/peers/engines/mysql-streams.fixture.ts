@@ -3,8 +3,6 @@ import { mysql } from '@quorate/engines/mysql';
 import { createPool, type RowDataPacket } from 'mysql2/promise';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 
-/** After this time, a producer checks again that its stream is unversioned. */
-const UNTRUSTED_MS = 60;
 const ENTRIES = ['ann', 'bob'].map((key) => ({ key, body: '' }));
 
 export function testPlainAppends(port: () => number): void {
@@ -40,8 +38,14 @@ export function testPlainAppends(port: () => number): void {
       const { shared, tx, append } = await open('alone');
       await tx.beginTransaction();
       await shared.stream('alone too', { versioned: true }).append(ENTRIES, { tx });
-      await delay(UNTRUSTED_MS);
-      expect([await append(), await append()]).toEqual([0, 0]);
+      // The first append after a pause checks again.
+      await expect.poll(append, { interval: 1, timeout: 10_000 }).toBe(0);
+    });
+
+    test('checks again after a pause, in case a versioned first append has committed late', async () => {
+      const { append } = await open('paused');
+      await delay(110);
+      expect(await append()).toBe(1);
     });
 
     test('does not wait for a paused process that has locked the earlier events', async () => {
@@ -50,7 +54,6 @@ export function testPlainAppends(port: () => number): void {
       const [rows] = await tx.query<RowDataPacket[]>(`select seq from ${table} where stream = 'locked'`);
       await tx.beginTransaction();
       for (const { seq } of rows) await tx.query(`select 1 from ${table} where seq = ? for update`, [seq]);
-      await delay(UNTRUSTED_MS);
       expect(await append()).toBe(1);
     });
 
@@ -58,10 +61,8 @@ export function testPlainAppends(port: () => number): void {
       const { pool, append } = await open('replaced');
       await using other = mysql(pool, { database: 'appends' });
       const accounts = other.stream('replaced', { versioned: true });
-      const startedAt = performance.now();
       await append();
       await other.stream('replaced').delete();
-      expect(performance.now() - startedAt).toBeGreaterThan(UNTRUSTED_MS);
       await accounts.append(ENTRIES);
       await append();
       expect((await accounts.browse()).events.map(({ version }) => version)).toEqual([1, 1, 2, 2]);

@@ -14,17 +14,15 @@ import { bytesIn, inStatements } from '../statement-size.ts';
 export const NOW_MS: string = `${NOW} div 1000`;
 const ROW_BYTES = 200;
 const WITNESSES_MAX = 1000;
-/** `trim` keeps an event for at least this long, so its producer knows meanwhile that the stream has not been replaced. */
-export const EVENT_LIFE_MIN_MS = 100;
-/** The other half is a margin for the difference between the clocks' rates, and for the next request. */
-const TRUST_MS = EVENT_LIFE_MIN_MS / 2;
+/** If a versioned and an unversioned first append overlap, both succeed. Only a new check then finds the versions. */
+const WITNESS_MS = 100;
 
 /** The evidence that a stream is unversioned. It cannot become versioned before all its events have been deleted. */
 interface Witness {
   /** One of its events. */
   readonly seq: number;
-  /** Until this monotonic time, an event that this process has appended is certain to exist. */
-  trustedUntil: number;
+  /** A monotonic time. */
+  readonly validUntil: number;
 }
 
 /** An expression that is 0 or fails its statement, and its parameters. */
@@ -68,13 +66,11 @@ export class MysqlAppends {
   async #appendIfWitnessed(stream: string, append: StreamAppend): Promise<boolean> {
     const witness = this.#witnesses.get(stream);
     if (witness === undefined || append.isVersioned !== false || hasIds(append)) return false;
-    const startedAt = this.#env.clock.monotonic();
-    const guard = startedAt < witness.trustedUntil ? undefined : this.#existenceGuard(stream, witness);
-    const statements = this.#insertions(stream, append, append, guard);
+    if (this.#env.clock.monotonic() >= witness.validUntil) return false;
+    const statements = this.#insertions(stream, append, append, this.#existenceGuard(stream, witness));
     if (statements.length > 1) return false;
     try {
       await this.#query(...statements[0]!);
-      if (guard !== undefined) witness.trustedUntil = startedAt + TRUST_MS;
       return true;
     } catch (error) {
       if (isOutOfRange(error)) return false;
@@ -120,8 +116,8 @@ export class MysqlAppends {
     const { rows } = await (tx === undefined ? this.#query : queryWithin(tx))(sql, [bytes(stream), bytes(stream)]);
     const { versioned, seq } = rows[0]!;
     const isVersioned = seq === null ? undefined : versioned !== null;
-    if (isVersioned === false)
-      this.#witnesses.set(stream, { seq: Number(seq), trustedUntil: Number.NEGATIVE_INFINITY });
+    const validUntil = this.#env.clock.monotonic() + WITNESS_MS;
+    if (isVersioned === false) this.#witnesses.set(stream, { seq: Number(seq), validUntil });
     else this.#witnesses.delete(stream);
     return isVersioned;
   }

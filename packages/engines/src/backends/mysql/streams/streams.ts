@@ -29,7 +29,7 @@ import { bySeq, type Given, parametersOf, tableOf } from '../queues/job-table.ts
 import type { Tables } from '../schema.ts';
 import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import type { LocalWakeups } from '../wakeups.ts';
-import { EVENT_LIFE_MIN_MS, MysqlAppends, NOW_MS } from './appends.ts';
+import { MysqlAppends, NOW_MS } from './appends.ts';
 import { inOrderOf, readBounded, type Select, selectEvents, selectState, stateOf } from './reads.ts';
 import { swapRecords } from './records.ts';
 
@@ -172,13 +172,11 @@ where hash = ? and stream = ? and pos ${isReversed ? '< ? order by pos desc' : '
   async trim(stream: string, through: number, headerVersion: number): Promise<void> {
     const { streamEvent: events, streamRecord, streamMark: marks } = this.#tables;
     const name = bytes(stream);
-    const old = `select seq, id, is_unique, event_key, version, ${NOW_MS} - time_ms as age_ms
-from ${events} force index (by_pos) where stream = ? and pos > ? and pos <= ?
+    const old = `select seq, id, is_unique, event_key, version from ${events} force index (by_pos) where stream = ? and pos > ? and pos <= ?
 and ifnull((select r.version from ${streamRecord} r where r.stream = ? and name = ? and slot = 0), 0) = ? ${ALL}`;
     const guard = [name, bytes(STREAM_HEADER), headerVersion];
     const { rows } = await this.#query(old, [name, through - STREAM_PAGE_MAX, through, ...guard]);
     if (rows.length === 0) return;
-    await this.#outlastTrust(rows);
     const given = bySeq(rows.map(({ seq }) => Number(seq)));
     const joined = `${tableOf(given)} straight_join ${events} ${BY_KEY} on seq = wanted`;
     const deleteMarks = (found: string): string =>
@@ -194,14 +192,6 @@ and ifnull((select r.version from ${streamRecord} r where r.stream = ? and name 
     await (statements.length === 1
       ? runAll(this.#query)
       : this.#options.transactions.run((tx) => runAll(queryWithin(tx))));
-  }
-
-  /** Waits until no producer relies on these events. The server sleeps, because tests may have faked the timers. */
-  async #outlastTrust(events: readonly Row[]): Promise<void> {
-    const ages = events.flatMap((row) => (Number(row['version']) === 0 ? Number(row['age_ms']) : []));
-    // An age is negative if the server's clock has been set back.
-    const waitMs = EVENT_LIFE_MIN_MS - Math.max(0, Math.min(...ages));
-    if (waitMs > 0) await this.#options.query('do sleep(?)', [waitMs / 1000]);
   }
 
   async remove(stream: string, head: number, headerVersion: number): Promise<boolean> {
