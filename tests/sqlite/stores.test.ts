@@ -59,7 +59,7 @@ describe('the index of the keys of a stream', () => {
     expect(countIndexed()).toBe(4000);
   });
 
-  test('is built by an upgrade, and catches up after a writer of an earlier release', async () => {
+  test('is built by an upgrade, and is deleted with its stream', async () => {
     const { db, shared } = await openApplication();
     const stream = shared.stream<string>('orders');
     const indexed = () => column(db, "select json_extract(tail, '$.indexed') from quorate_stream")[0];
@@ -68,11 +68,8 @@ describe('the index of the keys of a stream', () => {
     await shared.prepare();
     expect(indexed()).toBe(5000);
     await expectKeyAt(stream, [1, 1001, 2001, 3001, 4001]);
-    db.exec("update quorate_stream set tail = json_remove(tail, '$.indexed')");
     await stream.append(entries(1));
-    expect(indexed()).toBe(4097);
     await expectKeyAt(stream, [1, 1001, 2001, 3001, 4001, 5001]);
-    db.exec("insert into quorate_stream_key values ('orders', 'trimmed earlier', 1)");
     await stream.delete();
     expect(column(db, 'select key from quorate_stream_key')).toEqual([]);
   });

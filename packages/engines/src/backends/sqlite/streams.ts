@@ -46,15 +46,13 @@ const recordVersion = (sql: Sql, stream: string, set: string, slot: number): num
   sql.get<{ version: number }>(`select version from quorate_stream_record where ${RECORD_KEY}`, stream, set, slot)
     ?.version ?? 0;
 
-/** Returns the new value of `indexed`. The work is bounded, because a writer of an earlier release resets that field. */
-function indexKeys(sql: Sql, stream: string, before: StoredTail, head: number, isVersioned: boolean): number {
-  const { indexed = 0 } = before;
+/** Returns the new value of `indexed`. */
+function indexKeys(sql: Sql, stream: string, { indexed = 0 }: StoredTail, head: number, isVersioned: boolean): number {
   if (!isVersioned && head - indexed < UNINDEXED_MAX) return indexed;
-  const through = isVersioned ? head : Math.min(head, indexed + UNINDEXED_MAX + head - before.head);
   const statement = `insert or ignore into quorate_stream_key
-    select stream, key, position from quorate_stream_event where stream = ? and position > ? and position <= ?`;
-  sql.run(statement, stream, indexed, through);
-  return through;
+    select stream, key, position from quorate_stream_event where stream = ? and position > ?`;
+  sql.run(statement, stream, indexed);
+  return head;
 }
 
 export function appendEvents(sql: Sql, stream: string, append: StreamAppend): StreamRefusal | undefined {
@@ -193,8 +191,6 @@ export class SqliteStreams implements StreamStore<SqliteDatabase> {
     return this.#database.write((sql) => {
       if (tailOf(sql, stream)?.head !== head || !swapRecord(sql, stream, header)) return false;
       sql.run('delete from quorate_stream where name = ?', stream);
-      // An earlier release leaves these rows when it trims.
-      sql.run('delete from quorate_stream_key where stream = ?', stream);
       return true;
     });
   }
