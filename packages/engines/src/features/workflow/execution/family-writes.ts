@@ -105,7 +105,10 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
   return jobs.map((job) => added.get(job)!);
 }
 
-/** A failover keeps all the jobs that one request has added, or none. So the first stands for the others. */
+/**
+ * A failover keeps all the jobs that one request has added, or none. So the first stands for the others. Shards fail
+ * over independently, so no read could prove anything about their jobs.
+ */
 async function isRequestStored({ journal }: Run, store: RunStore, [first]: readonly NewQueueJob[]): Promise<boolean> {
   const found = await journal.persist(() => store.jobs([first!.id]));
   return found.get(first!.id)?.data === first!.data;
