@@ -10,6 +10,24 @@ const SHARED_MS = 20;
 /** A slower response says little about the offset: it was correct at some unknown moment during the request. */
 const PROMPT_MS = 500;
 
+/** The last usable response. */
+interface Sample {
+  readonly time: number;
+  /** When it arrived, and the estimate of the server's time then. */
+  readonly at: Instant;
+  readonly estimate: number;
+  readonly tookMs: number;
+}
+
+/**
+ * Estimates the server's time when its response arrives. The middle of a slow round trip can be far off, and two
+ * processes would then disagree on the order of their events. Most machines have synchronised clocks, so the local time
+ * is the better estimate unless the response contradicts it.
+ */
+function estimateOf(time: number, tookMs: number, localTime: number): number {
+  return localTime >= time && localTime <= Math.ceil(time + tookMs) ? localTime : time + tookMs / 2;
+}
+
 /**
  * The time that all instances agree on: that of the backend's server, in milliseconds since the Unix epoch. If the
  * backend has no clock, each instance uses its own.
@@ -17,8 +35,7 @@ const PROMPT_MS = 500;
 export class ServerClock {
   readonly #env: EngineEnv;
   readonly #backend: Pick<Backend<unknown>, 'now'>;
-  /** The last usable response: the server's time, when it arrived, and its round trip. */
-  #sample: { readonly time: number; readonly at: Instant; readonly tookMs: number } | undefined;
+  #sample: Sample | undefined;
   #request: { readonly at: Instant; readonly response: Promise<number> } | undefined;
   #refresh: Promise<void> | undefined;
 
@@ -31,7 +48,7 @@ export class ServerClock {
   now(): number {
     const { clock } = this.#env;
     const sample = this.#sample;
-    return sample === undefined ? clock.wall() : sample.time + sample.tookMs / 2 + (clock.monotonic() - sample.at);
+    return sample === undefined ? clock.wall() : sample.estimate + (clock.monotonic() - sample.at);
   }
 
   /** Updates the estimate if it is old. Never rejects: without a response, the old estimate stays in use. */
@@ -69,7 +86,8 @@ export class ServerClock {
     const [tookMs, earlier] = [at - sentAt, this.#sample];
     const isPrompt = tookMs <= PROMPT_MS;
     const hasBetter = earlier !== undefined && earlier.tookMs <= PROMPT_MS && at - earlier.at < REFRESH_MS;
-    if (isPrompt || (tookMs <= REFRESH_TIMEOUT_MS && !hasBetter)) this.#sample = { time, at, tookMs };
+    if (isPrompt || (tookMs <= REFRESH_TIMEOUT_MS && !hasBetter))
+      this.#sample = { time, at, tookMs, estimate: estimateOf(time, tookMs, this.#env.clock.wall()) };
     if (isPrompt || earlier === undefined) return time;
     // Use the earlier sample to place this response within its round trip.
     return Math.max(time, Math.floor(Math.min(earlier.time + (at - earlier.at), time + tookMs)));
