@@ -29,3 +29,15 @@ test('a client that never reports that it is ready is used again after a fault',
   client.emit('error', expired);
   expect(await faults.during(async () => 'answer')).toBe('answer');
 });
+
+test('a cluster client may ignore the failure of ASKING, on its present and its later nodes', async () => {
+  const newNode = () => Object.assign(new EventEmitter(), { asking: () => Promise.reject(new Error('closed')) });
+  const [present, later] = [newNode(), newNode()];
+  const cluster = Object.assign(new EventEmitter(), { status: 'ready', nodes: () => [present] });
+  ConnectionFaults.of(cluster);
+  cluster.emit('+node', later);
+  const responses = [present.asking(), later.asking()];
+  // An unhandled rejection would fail the run here.
+  await new Promise(setImmediate);
+  for (const response of responses) await expect(response).rejects.toThrow('closed');
+});

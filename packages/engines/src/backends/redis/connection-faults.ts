@@ -23,6 +23,7 @@ interface Listening {
     };
   /** Present on a cluster client of ioredis. */
   nodes?(): readonly Listening[];
+  asking?(...args: unknown[]): Promise<unknown>;
 }
 interface Resending {
   readonly autoResendUnfulfilledCommands?: boolean;
@@ -35,6 +36,20 @@ interface Place {
 function warnOfDatabase(client: object, error: unknown): void {
   const message = `ioredis could not select its database and is using database 0, which has separate locks and keys: ${messageOf(error)}`;
   warningsAbout(client).emit('QUORATE_POOL', message);
+}
+
+/**
+ * While a slot moves, ioredis sends `ASKING` before a redirected command, and ignores its promise. It closes the
+ * connection to a new primary that has no slot yet, and that rejection would end the process. The command is retried.
+ */
+function handleAskingRejections(node: Listening): void {
+  const { asking } = node;
+  if (asking === undefined) return;
+  node.asking = (...args) => {
+    const response = asking.apply(node, args);
+    response.catch(() => {});
+    return response;
+  };
 }
 
 export class ConnectionFaults {
@@ -88,6 +103,7 @@ export class ConnectionFaults {
 
   /** In a cluster, a broken connection also fails the calls to other nodes, with an unknown outcome. */
   #watch(connection: Listening): void {
+    if (connection !== this.#client) handleAskingRejections(connection);
     let isConnected = connection.status === 'ready';
     connection.on?.('ready', () => {
       isConnected = true;
