@@ -54,10 +54,10 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
   });
 
   test('has the generated API and CLI references', async () => {
-    expect(await (await open('api/engines.html')).locator('main').textContent()).toMatch(
-      /ttlMs\?: number\s*Lease duration/,
-    );
-    expect(await (await open('reference/cli.html')).locator('main').textContent()).toContain('quorate snapshot save');
+    // The network can be idle while the browser is still parsing these long pages.
+    const textOf = (page: Page) => expect.poll(() => page.locator('main').textContent(), { timeout: 100_000 });
+    await textOf(await open('api/engines.html')).toMatch(/ttlMs\?: number\s*Lease duration/);
+    await textOf(await open('reference/cli.html')).toContain('quorate snapshot save');
   });
 
   test('has no broken link, anchor or image', () => {
