@@ -10,6 +10,7 @@ import {
   type QueueSettlement,
   SUSPECT_CRASHES,
 } from '../../ports/queue-store.ts';
+import type { EveryField } from '../support/every-field.ts';
 import { endingOf, termsText } from '../support/job-index.ts';
 import { hasEnded, isFinished } from '../support/queue-stages.ts';
 import type { Job } from './job.ts';
@@ -53,7 +54,26 @@ const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment):
   dedupe: undefined,
 });
 
-export function created(spec: NewQueueJob, at: Moment): Job {
+/** The fields that are stored below, or that the callers act on. */
+type StoredJob = EveryField<
+  NewQueueJob,
+  | 'id'
+  | 'isNamed'
+  | 'replacesCancelled'
+  | 'version'
+  | 'data'
+  | 'options'
+  | 'priority'
+  | 'delayMs'
+  | 'runAtMs'
+  | 'key'
+  | 'keyConcurrentMax'
+  | 'dedupeKey'
+  | 'replaces'
+  | 'terms'
+>;
+
+export function created(spec: StoredJob, at: Moment): Job {
   const job: Job = {
     id: spec.id,
     seq: at.position,

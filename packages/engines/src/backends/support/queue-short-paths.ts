@@ -1,15 +1,45 @@
 /** Recognises the commonest requests to a queue, for which the stores have short paths. */
 import type { NewQueueJob, QueueSettlement } from '../../ports/queue-store.ts';
+import type { EveryField } from './every-field.ts';
 
-/** Whether the request has one job, with a random id, and without a key, a dedupe key, a delay, a version or terms. */
-export function isOnePlainJob(jobs: readonly NewQueueJob[]): boolean {
-  if (jobs.length !== 1) return false;
-  const { key, dedupeKey, delayMs, runAtMs, isNamed, version, terms } = jobs[0]!;
-  return delayMs === 0 && isNamed !== true && (key ?? dedupeKey ?? runAtMs ?? version ?? terms) === undefined;
-}
+const STORED = undefined;
+
+/**
+ * For each field of a job, a test that the job does not need it, unless the short paths store the field. The compiler
+ * requires a row for a new field, which a short path would otherwise drop.
+ */
+const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typeof STORED> = {
+  id: STORED,
+  data: STORED,
+  options: STORED,
+  priority: STORED,
+  isNamed: (job) => job.isNamed !== true,
+  replacesCancelled: (job) => job.replacesCancelled !== true,
+  version: (job) => job.version === undefined,
+  delayMs: (job) => job.delayMs === 0,
+  runAtMs: (job) => job.runAtMs === undefined,
+  key: (job) => job.key === undefined,
+  keyConcurrentMax: (job) => job.key === undefined,
+  dedupeKey: (job) => job.dedupeKey === undefined,
+  replaces: (job) => job.dedupeKey === undefined,
+  terms: (job) => job.terms === undefined,
+};
+const TESTS = Object.values(IS_UNUSED).filter((test) => test !== STORED);
+
+/** Whether the request has one job, which needs only its id, payload, options and priority to be stored. */
+export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean =>
+  jobs.length === 1 && TESTS.every((isUnused) => isUnused(jobs[0]!));
+
+/** The fields that the short paths handle or can do without. */
+type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed';
+type Completion = Extract<QueueSettlement, { kind: 'complete' }>;
 
 /** Whether the settlement completes its job, and stores nothing else. */
 export const isBareCompletion = (settlement: QueueSettlement): boolean =>
-  settlement.kind === 'complete' &&
-  settlement.isAbandoned !== true &&
-  (settlement.result ?? settlement.progress ?? settlement.options ?? settlement.follows) === undefined;
+  settlement.kind === 'complete' && storesNothing(settlement);
+
+const storesNothing = (
+  completion: EveryField<Completion, BareField | 'isAbandoned' | 'result' | 'progress' | 'options' | 'follows'>,
+): boolean =>
+  completion.isAbandoned !== true &&
+  (completion.result ?? completion.progress ?? completion.options ?? completion.follows) === undefined;

@@ -212,19 +212,6 @@ export interface QueueCountOptions {
   readonly limit?: number | undefined;
 }
 
-export const JOB_OPTIONS: Names<QueueJobOptions> = {
-  id: true,
-  delayMs: true,
-  runAt: true,
-  priority: true,
-  key: true,
-  keyConcurrentMax: true,
-  dedupeKey: true,
-  debounce: true,
-  attemptsMax: true,
-  runMaxMs: true,
-};
-
 const WORK_OPTIONS: Names<QueueWorkOptions> = {
   concurrentMax: true,
   attemptsMax: true,

@@ -25,6 +25,7 @@ import { BulkChange, type BulkTarget, FINISHED, PAGE_MAX, QUEUED } from './bulk.
 import { withCompanions } from './companions.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
+import { JOB_OPTIONS } from './job-options.ts';
 import { listKeyed, UNFINISHED } from './keyed-jobs.ts';
 import {
   addedId,
@@ -40,7 +41,6 @@ import {
   batchSettings,
   checkInteger,
   checkState,
-  JOB_OPTIONS,
   type QueueAddManyOptions,
   type QueueAddOptions,
   type QueueBatchOptions,
@@ -72,8 +72,8 @@ const DELETION_MS = 60_000;
 
 const ADD = new Operation('queue.add');
 
-const ADD_OPTIONS = { ...JOB_OPTIONS, tx: true } as const;
-const ENTRY_FIELDS = { ...JOB_OPTIONS, data: true } as const;
+const ADD_OPTIONS = { ...JOB_OPTIONS.add, tx: true } as const;
+const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;
 const BULK_OPTIONS = { onProgress: true, signal: true } as const;
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
 const ADD_ATTEMPTS = 3;

@@ -1,12 +1,10 @@
 /** The options of stored schedules, and the views of them that the application gets. */
 import type { ScheduleOptions } from '../cron/calendar.ts';
 import type { MissedRunPolicy } from '../cron/missed.ts';
-import type { QueueJobOptions } from '../queue/options.ts';
+import type { JobOptionsFor } from '../queue/job-options.ts';
 
 /** What a schedule starts, and when. Set either `cron` or `everyMs`. */
-export interface ScheduleDefinition<I = unknown>
-  extends ScheduleOptions,
-    Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority'> {
+export interface ScheduleDefinition<I = unknown> extends ScheduleOptions, JobOptionsFor<'schedule'> {
   /** The input of each run, or the payload of each job: any value of up to 64 KiB. A job's default payload is null. */
   readonly input?: I;
   /** Which times to make up after a pause or a period without workers: `last`, `all` or `none`. Default `last`. */

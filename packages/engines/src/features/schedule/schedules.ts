@@ -3,6 +3,7 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkFrom, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { checkMissed } from '../cron/missed.ts';
+import { JOB_OPTIONS, jobOptionsFor } from '../queue/job-options.ts';
 import { newJob } from '../queue/new-jobs.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
@@ -18,9 +19,7 @@ const FIELDS: Names<ScheduleDefinition> = {
   missed: true,
   overlap: true,
   input: true,
-  key: true,
-  keyConcurrentMax: true,
-  priority: true,
+  ...JOB_OPTIONS.schedule,
   tags: true,
 };
 /** The record is rewritten at each of its times. */
@@ -170,7 +169,8 @@ export class Schedules<I = unknown, Tx = never> {
 
   #stored(definition: ScheduleDefinition<I>): StoredDefinition {
     checkKnown('schedules.put', definition ?? null, FIELDS);
-    const { cron, timeZone, everyMs, overlap = 'skip', key, keyConcurrentMax, priority } = definition;
+    const { cron, timeZone, everyMs, overlap = 'skip' } = definition;
+    const jobOptions = jobOptionsFor('schedule', definition);
     if ((cron === undefined) === (everyMs === undefined)) throw invalid('a schedule needs either cron or everyMs');
     if (cron !== undefined) checkName(cron, 'cron');
     if (timeZone !== undefined) checkName(timeZone, 'timeZone');
@@ -181,14 +181,14 @@ export class Schedules<I = unknown, Tx = never> {
     const { env, values } = this.#context;
     // Both throw now what a worker would meet later.
     this.#rules.calendarOf({ cron, timeZone, everyMs });
-    newJob(env, '', { key, keyConcurrentMax, priority });
+    newJob(env, '', jobOptions);
     const missed = checkMissed(definition.missed);
     if (definition.tags !== undefined && this.#kind === 'queue')
       throw invalid('jobs have no tags, so only the schedule of a workflow can set them');
     const tags = checkTags(definition.tags);
     const input =
       definition.input === undefined ? undefined : values.encode('input', definition.input, INPUT_MAX_BYTES);
-    return { cron, timeZone, everyMs, missed, overlap, key, keyConcurrentMax, priority, tags, input };
+    return { cron, timeZone, everyMs, missed, overlap, ...jobOptions, tags, input };
   }
 
   #inputOf({ input }: StoredDefinition): unknown {

@@ -20,6 +20,7 @@ import { type ChosenTime, chooseTime } from '../cron/missed.ts';
 import type { HeldJob } from '../queue/attempt.ts';
 import { type Companion, companionQueueOf } from '../queue/companions.ts';
 import { storedIdOf } from '../queue/job-ids.ts';
+import { type JobOptionsFor, jobOptionsFor } from '../queue/job-options.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { FailingSchedules } from './failing.ts';
 import type { ScheduleDefinition } from './options.ts';
@@ -49,7 +50,7 @@ export interface ScheduleTarget {
   start(
     id: string,
     input: string | undefined,
-    options: Pick<ScheduleDefinition, 'key' | 'keyConcurrentMax' | 'priority' | 'tags'>,
+    options: JobOptionsFor<'schedule'> & Pick<ScheduleDefinition, 'tags'>,
   ): Promise<unknown>;
 }
 
@@ -162,9 +163,9 @@ class Timers {
       return isBacklog ? retryAfter(now - previous.at, SOON_MS) : this.#record(turn, scheduledAt, 'skipped');
     }
     if (turn.held.interruption === 'lost') return releaseFor(0);
-    const { input, key, keyConcurrentMax, priority, tags } = current.definition;
-    const start = (): Promise<unknown> =>
-      this.#target.start(startedIdOf(id, scheduledAt), input, { key, keyConcurrentMax, priority, tags });
+    const { input, tags } = current.definition;
+    const options = { ...jobOptionsFor('schedule', current.definition), tags };
+    const start = (): Promise<unknown> => this.#target.start(startedIdOf(id, scheduledAt), input, options);
     await (START.isObserved ? START.trace(this.#callOf(id, scheduledAt), start) : start());
     return this.#record(turn, scheduledAt, 'started');
   }

@@ -3,12 +3,8 @@ import { VERSION_MAX } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import {
-  checkInteger,
-  type QueueJobOptions,
-  type QueueResultOptions,
-  type QueueWorkOptions,
-} from '../queue/options.ts';
+import type { JobOptionsFor } from '../queue/job-options.ts';
+import { checkInteger, type QueueResultOptions, type QueueWorkOptions } from '../queue/options.ts';
 import { checkSchema, type QueueSchema } from '../queue/schema.ts';
 import type { WorkflowRunState } from './run-info.ts';
 import { checkSignals, type WorkflowSignals } from './schemas.ts';
@@ -44,8 +40,7 @@ export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = Workflo
 }
 
 /** Options of {@link Workflow.start}. With a `key`, runs are ordered or limited like the jobs of a queue. */
-export interface WorkflowStartOptions<Tx = never>
-  extends Pick<QueueJobOptions, 'delayMs' | 'runAt' | 'priority' | 'key' | 'keyConcurrentMax'> {
+export interface WorkflowStartOptions<Tx = never> extends JobOptionsFor<'start'> {
   /** Up to 16 names by which `find()` and the other filters select the run. They are stored as plain text. */
   readonly tags?: readonly string[] | undefined;
   /** Cancels the run if it has not finished this many milliseconds after it was due. Unlimited by default. */

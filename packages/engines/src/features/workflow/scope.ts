@@ -1,7 +1,7 @@
 /** What a workflow function can do. */
 
 import type { StoredValue } from '../../runtime/values/stored.ts';
-import type { QueueJobOptions } from '../queue/options.ts';
+import type { JobOptionsFor } from '../queue/job-options.ts';
 import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
 import type { WorkflowSignals, WorkflowSignalValue } from './schemas.ts';
 
@@ -95,9 +95,7 @@ export interface WorkflowTransactionOptions<Tx = never, T = unknown>
 }
 
 /** Options of {@link WorkflowScope.child}. */
-export interface WorkflowChildOptions<T = unknown>
-  extends WorkflowCallOptions,
-    Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority' | 'delayMs'> {
+export interface WorkflowChildOptions<T = unknown> extends WorkflowCallOptions, JobOptionsFor<'child'> {
   /** As for `start()`. A child does not inherit the tags of its parent. */
   readonly tags?: readonly string[] | undefined;
   /** Cancels the child if it has not finished this many milliseconds after it was due. Unlimited by default. */

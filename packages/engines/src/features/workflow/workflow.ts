@@ -2,6 +2,7 @@ import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { JOB_OPTIONS } from '../queue/job-options.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { declareShards } from '../queue/store.ts';
 import type { QueueWorker } from '../queue/worker.ts';
@@ -23,11 +24,7 @@ import { type RunLimits, runJob, storable, storedLimits } from './storage/format
 import { snapshotOf } from './storage/snapshot.ts';
 
 const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
-  delayMs: true,
-  runAt: true,
-  priority: true,
-  key: true,
-  keyConcurrentMax: true,
+  ...JOB_OPTIONS.start,
   deadlineMs: true,
   tags: true,
 };

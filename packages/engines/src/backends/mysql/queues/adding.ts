@@ -1,6 +1,7 @@
 /** Adds jobs with `insert`, which locks no key. A debounce locks its twin, so that it cannot start before a commit. */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { inLockOrder, mayCollide } from '../../sql/colliding-jobs.ts';
+import type { EveryField } from '../../support/every-field.ts';
 import { termsText } from '../../support/job-index.ts';
 import { VERSION_STEP } from '../../support/queue-stages.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
@@ -64,8 +65,27 @@ export function insertions(
   return parts.map((part) => insertion(table, part, isWithin));
 }
 
+/** The fields that are stored below. */
+type StoredJob = EveryField<
+  NewQueueJob,
+  | 'id'
+  | 'isNamed'
+  | 'replacesCancelled'
+  | 'version'
+  | 'data'
+  | 'options'
+  | 'priority'
+  | 'delayMs'
+  | 'runAtMs'
+  | 'key'
+  | 'keyConcurrentMax'
+  | 'dedupeKey'
+  | 'replaces'
+  | 'terms'
+>;
+
 function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWithin: boolean): [string, unknown[]] {
-  const jobs = part.map(({ job }) => job);
+  const jobs: StoredJob[] = part.map(({ job }) => job);
   const hinted = new Set<string>();
   const rows = part.map(({ job, offsetUs }, index) => {
     const line = `${job.priority} ${job.key}`;

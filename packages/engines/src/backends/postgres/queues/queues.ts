@@ -38,7 +38,6 @@ import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs
 import { termPrefixOf } from '../../sql/job-index.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import { termsText } from '../../support/job-index.ts';
 import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
@@ -59,7 +58,7 @@ import { PostgresJobIndex } from './job-index.ts';
 import { OUTPUTS, PostgresJournals } from './journals.ts';
 import { pinExpiry, pinStatement } from './pins.ts';
 import { ReadingStatements, STORED_STATES } from './reading.ts';
-import { byId, claimIdsById, inOrderOf, listIn, type StoredRow, settlingOf, storedOf } from './rows.ts';
+import { byId, claimIdsById, inOrderOf, listIn, rowOfJob, type StoredRow, settlingOf, storedOf } from './rows.ts';
 import { QueueStatements } from './statements.ts';
 
 export interface PostgresQueueOptions {
@@ -172,22 +171,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     if (isOnePlainJob(jobs))
       return [this.#sql.addPlain(), [queue, first!.id, first!.priority, first!.data, first!.options ?? null]];
     const sorted = inLockOrder(jobs);
-    const rows = sorted.map(({ job, offsetUs }) => ({
-      id: job.id,
-      key: job.key,
-      key_limit: job.keyConcurrentMax,
-      dedupe_key: job.dedupeKey,
-      replaces: job.replaces,
-      priority: job.priority,
-      delay: job.delayMs,
-      run_at: job.runAtMs,
-      options: job.options,
-      offset_us: offsetUs,
-      version: job.version,
-      named: job.isNamed,
-      replaces_cancelled: job.replacesCancelled,
-      terms: termsText(job.terms),
-    }));
+    const rows = sorted.map(({ job, offsetUs }) => rowOfJob(job, offsetUs));
     const timeoutMs = jobs.length === 1 ? LOCK_TIMEOUT_MS : BATCH_LOCK_TIMEOUT_MS;
     const isIndexed = jobs.some(({ terms }) => terms !== undefined);
     const statement = this.#sql.add({

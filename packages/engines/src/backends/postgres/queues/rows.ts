@@ -3,17 +3,56 @@ import type { JobPhase } from '../../../ports/job-index.ts';
 import type { JobRestart } from '../../../ports/journal-store.ts';
 import type {
   ClaimedQueueJob,
+  NewQueueJob,
   QueueClaim,
   QueueJobState,
   QueueSettlement,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
-import { endingOf, entryOf } from '../../support/job-index.ts';
+import type { EveryField } from '../../support/every-field.ts';
+import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
 import { isBareCompletion } from '../../support/queue-short-paths.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Settling } from './exchange.ts';
 import { ascii } from './fragments.ts';
+
+/** The fields that are stored below. */
+type StoredJob = EveryField<
+  NewQueueJob,
+  | 'id'
+  | 'isNamed'
+  | 'replacesCancelled'
+  | 'version'
+  | 'data'
+  | 'options'
+  | 'priority'
+  | 'delayMs'
+  | 'runAtMs'
+  | 'key'
+  | 'keyConcurrentMax'
+  | 'dedupeKey'
+  | 'replaces'
+  | 'terms'
+>;
+
+/** The payload is sent separately. */
+export const rowOfJob = (job: StoredJob, offsetUs: number): object => ({
+  id: job.id,
+  key: job.key,
+  key_limit: job.keyConcurrentMax,
+  dedupe_key: job.dedupeKey,
+  replaces: job.replaces,
+  priority: job.priority,
+  delay: job.delayMs,
+  run_at: job.runAtMs,
+  options: job.options,
+  offset_us: offsetUs,
+  version: job.version,
+  named: job.isNamed,
+  replaces_cancelled: job.replacesCancelled,
+  terms: termsText(job.terms),
+});
 
 export interface StoredRow
   extends Pick<ClaimedQueueJob, 'id' | 'data' | 'attempt' | 'crashes'>,

@@ -5,6 +5,7 @@
  * The entry is written together with the record, so the copy is current as long as the record has the entry's revision.
  * The claim's compare-and-set checks exactly that. No other write has to maintain the copy.
  */
+import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import type { Job } from '../../queue-model/job.ts';
 import { created } from '../../queue-model/transitions.ts';
 import type { IndexEntry } from './bundles.ts';
@@ -59,7 +60,8 @@ export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJ
       keyConcurrentMax: 1,
       dedupeKey: undefined,
       replaces: false,
-    },
+      replacesCancelled: undefined,
+    } satisfies Record<keyof NewQueueJob, unknown>,
     { now: added, position: placeIn(key) },
   );
   return { job, revision, data };

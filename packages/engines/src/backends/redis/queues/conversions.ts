@@ -1,6 +1,7 @@
 /** Converts between the types of the queue port and the JSON of the scripts. */
 import type { ClaimedQueueJob, NewQueueJob, QueueSettlement, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { timeKey } from '../../queue-model/job.ts';
+import type { EveryField } from '../../support/every-field.ts';
 import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
 import { isBareCompletion } from '../../support/queue-short-paths.ts';
 import { isFinished, publicState } from '../../support/queue-stages.ts';
@@ -42,7 +43,26 @@ export const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
     };
   });
 
-export const inputOfJob = (job: NewQueueJob, attach: Attach): object => ({
+/** The fields that are stored below. */
+type StoredJob = EveryField<
+  NewQueueJob,
+  | 'id'
+  | 'isNamed'
+  | 'replacesCancelled'
+  | 'version'
+  | 'data'
+  | 'options'
+  | 'priority'
+  | 'delayMs'
+  | 'runAtMs'
+  | 'key'
+  | 'keyConcurrentMax'
+  | 'dedupeKey'
+  | 'replaces'
+  | 'terms'
+>;
+
+export const inputOfJob = (job: StoredJob, attach: Attach): object => ({
   id: job.id,
   data: attach(job.data),
   options: job.options,

@@ -3,6 +3,7 @@ import type { WorkflowCall } from '@quorate/patterns/transactions';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../../runtime/validation/arguments.ts';
+import { JOB_OPTIONS } from '../../queue/job-options.ts';
 import { ATTEMPT_OPTIONS, checkAttempts } from '../options.ts';
 import type {
   WorkflowAttemptOptions,
@@ -22,10 +23,7 @@ const RECEIVE_OPTIONS = { ...CALL_OPTIONS, timeoutMs: true } as const;
 const STEP_OPTIONS = { ...CALL_OPTIONS, ...ATTEMPT_OPTIONS, ...LIMIT_OPTIONS, compensate: true } as const;
 const CHILD_OPTIONS = {
   ...CALL_OPTIONS,
-  key: true,
-  keyConcurrentMax: true,
-  priority: true,
-  delayMs: true,
+  ...JOB_OPTIONS.child,
   deadlineMs: true,
   tags: true,
   compensate: true,

@@ -22,8 +22,8 @@ import { storedCopy } from '../../../runtime/values/format.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
 import { storedIdOf } from '../../queue/job-ids.ts';
+import { type JobOptionsFor, jobOptionsFor } from '../../queue/job-options.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue/new-jobs.ts';
-import type { QueueJobOptions } from '../../queue/options.ts';
 import { checkTags, termsOf } from '../finding/terms.ts';
 
 /** A worker leaves a run with a later format to a newer release. */
@@ -170,8 +170,9 @@ export function runJob(
   { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
   workflow: string,
   run: Omit<RunData, 'format' | 'isOrdered' | 'tags'>,
-  { delayMs, runAt, priority, key, keyConcurrentMax, tags }: QueueJobOptions & Pick<RunData, 'tags'>,
+  options: JobOptionsFor<'start'> & Pick<RunData, 'tags'>,
 ): NewQueueJob {
+  const { key, keyConcurrentMax, tags } = options;
   const isOrdered = key !== undefined && (keyConcurrentMax ?? 1) === 1;
   const data: RunData = {
     format: FORMAT,
@@ -181,7 +182,7 @@ export function runJob(
     ...(isOrdered && { isOrdered }),
   };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
-  return Object.assign(newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax }), {
+  return Object.assign(newJob(env, text, jobOptionsFor('start', options)), {
     id: jobIdOf(workflow, run.id),
     isNamed: true,
     version: run.version || undefined,
