@@ -264,7 +264,9 @@ describe('misuse', () => {
     const circular: { self?: unknown } = {};
     circular.self = circular;
     const values = {
-      instance: new (class Cart {})(),
+      instance: new (class Cart {
+        add(): void {}
+      })(),
       symbol: Symbol(),
       circular,
       large: 'x'.repeat(300_000),

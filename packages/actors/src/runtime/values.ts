@@ -3,15 +3,15 @@ import { EngineError } from '@quorate/engines';
 import { byteLength, deserialise as fromText, serialise as toText } from '@quorate/engines/internal';
 
 /**
- * Returns the text of a value, or '' for undefined. It refuses an instance of a class, whose methods a state would keep
- * only until the actor is next loaded.
+ * Returns the text of a value, or '' for undefined. It refuses an instance with methods, which a state would keep only
+ * until the actor is next loaded.
  */
 export function serialise(value: unknown, bytesMax: number, what: string): string {
   if (value === undefined) return '';
   let text: string;
   try {
     // A value just past the limit is serialised, so that the error can report its size.
-    text = toText(what, value, { maxBytes: 2 * bytesMax, refusesInstances: true });
+    text = toText(what, value, { maxBytes: 2 * bytesMax });
   } catch (error) {
     throw (error as EngineError).reason === 'too-large' ? tooLarge(what, `more than ${2 * bytesMax}`, bytesMax) : error;
   }

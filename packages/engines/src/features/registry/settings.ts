@@ -8,7 +8,7 @@ import { withTimeouts } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import { ACCEPTED, deserialise, serialise, storedCopy } from '../../runtime/values/format.ts';
-import { kindOf as tagOf } from '../../runtime/values/normalise.ts';
+import { kindOf as tagOf } from '../../runtime/values/kinds.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
 import type { Values } from '../../runtime/values/values.ts';

@@ -41,7 +41,7 @@ export function checkVerdict(verdict: StepVerdict<unknown>): void {
     throw invalid(`verdict.kind must be 'applied' or 'not-applied', not ${shown(kind)}`);
   const { result, why } = rest as { readonly result?: unknown; readonly why?: unknown };
   if (kind === 'not-applied' && typeof why !== 'string') throw invalid(`why must be a string, not ${shown(why)}`);
-  if (result !== undefined) serialise('result', result, { maxBytes: RECORD_MAX_BYTES });
+  if (result !== undefined) serialise('result', result, { maxBytes: RECORD_MAX_BYTES, convertsInstances: true });
 }
 
 /** A verdict about a step that does not exist would silently never apply. `steps` are those of this saga. */

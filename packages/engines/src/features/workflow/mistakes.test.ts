@@ -162,9 +162,7 @@ test('an input must be declared as it is once stored', () =>
     const mistaken = shared.workflow('dated', dated);
     // @ts-expect-error: the SQL backends declare the method again, with the driver's transaction type
     (shared as TypedCoordinator<never, never>).workflow('typed', dated);
-    mistaken.work();
-    await mistaken.start('1', { at: () => new Date(0) });
-    expect(await mistaken.result('1')).toBe('undefined');
+    await expect(mistaken.start('1', { at: () => new Date(0) })).rejects.toThrow('at in the input is a function');
   }));
 
 test('a function that recurses endlessly is stuck, and affects neither the process nor other runs', () =>

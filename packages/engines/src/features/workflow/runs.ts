@@ -44,7 +44,7 @@ import {
   type WorkflowRunSummary,
 } from './run-info.ts';
 import { schemaOf, type WorkflowSignalArguments, type WorkflowSignalInput, type WorkflowSignals } from './schemas.ts';
-import { cancelMessage, jobIdOf, type RunLimits, type Signal, storable } from './storage/format.ts';
+import { cancelMessage, jobIdOf, type RunLimits, type Signal, storable, storableInput } from './storage/format.ts';
 import type { PostResult } from './storage/inbox-writer.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
 import { snapshotOf } from './storage/snapshot.ts';
@@ -215,7 +215,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
       kind: 'signal',
       id: dedupeKey === undefined ? randomId(this.#context.env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
       name: checkName(name, 'the name of a signal'),
-      value: storable('the value of a signal', value),
+      value: storableInput('the value of a signal', value),
       atMs: this.#nowMs,
     };
   }

@@ -20,7 +20,7 @@ import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport 
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowFunction } from './scope.ts';
-import { type RunLimits, runJob, storable, storedLimits } from './storage/format.ts';
+import { type RunLimits, runJob, storable, storableInput, storedLimits } from './storage/format.ts';
 import { snapshotOf } from './storage/snapshot.ts';
 
 const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
@@ -75,7 +75,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   async startVersion(version: number, id: string, input: I, options: WorkflowStartOptions<Tx>): Promise<boolean> {
     checkKnown('workflow.start', options, { ...RUN_OPTIONS, tx: true });
     const { context, schema } = this.#definition;
-    const copy = storable('the input', input);
+    const copy = storableInput('the input', input);
     if (schema !== undefined && version === this.version)
       await validated(schema, storable('the input', copy), 'the input', 'workflow');
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
@@ -89,7 +89,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     checkKnown('within().start', options, RUN_OPTIONS);
     const { schema } = this.#definition;
     if (schema !== undefined) validateSynchronously(schema, storable('the input', input), 'the input', 'workflow');
-    const { mismatch } = this.store.startWithin(tx, this.#newRun(id, storable('the input', input), options));
+    const { mismatch } = this.store.startWithin(tx, this.#newRun(id, storableInput('the input', input), options));
     if (mismatch !== undefined) throw mismatch;
   }
 

@@ -1,11 +1,11 @@
 /** Compares values by content. Stored texts cannot be compared, because a codec may encode one value in many ways. */
 import { fingerprintOf } from '../fingerprint.ts';
 import { ACCEPTED, storedCopy } from './format.ts';
-import { kindOf } from './normalise.ts';
+import { isTemporal, kindOf } from './kinds.ts';
 
 /**
- * Whether two values would be stored alike, ignoring the order of keys. A `Date` equals its ISO string, which is how
- * earlier releases stored it. Throws `invalid-argument` if one of them cannot be stored.
+ * Whether two values would be stored alike, ignoring the order of keys. A `Date` or a `Temporal` value equals its ISO
+ * string, which is how earlier releases stored it. Throws `invalid-argument` if one of them cannot be stored.
  */
 export const isSameValue = (a: unknown, b: unknown): boolean => canonicalOf(a) === canonicalOf(b);
 
@@ -22,7 +22,7 @@ function textOf(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
   if (Array.isArray(value)) return `[${value.map(textOf)}]`;
   const kind = kindOf(value);
-  if (kind === 'Date') return JSON.stringify(value);
+  if (kind === 'Date' || isTemporal(kind)) return JSON.stringify(value);
   if (kind === 'Map' || kind === 'Set') return `${kind}(${Array.from(value as Set<unknown>, textOf).sort()})`;
   // A stored copy has a buffer of its own, except for a Buffer.
   if (kind === 'Uint8Array') return `${kind}(${fingerprintOf([value])})`;

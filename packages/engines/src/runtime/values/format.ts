@@ -6,6 +6,7 @@ import { isPlain, reasonOf } from '@quorate/patterns/base';
 import { stringify, unflatten } from 'devalue';
 import { EngineError, invalid } from '../errors/engine-error.ts';
 import { type ErrorDetails, errorFromDetails } from '../errors/error-details.ts';
+import { durationOf, fieldsOfDuration, kindOf } from './kinds.ts';
 import { Normaliser, StoredError, type ValueRules } from './normalise.ts';
 import { DEPTH_MAX, isPlainJson } from './plain-json.ts';
 import { checkSize } from './size.ts';
@@ -36,10 +37,12 @@ export function envelopeIn(text: string): Envelope {
   return envelope;
 }
 
-/** The types that devalue lacks. The names are part of the stored format. */
+/** The types that devalue lacks or changes. The names are part of the stored format. */
 const REDUCERS = {
   Buffer: (value: unknown) => globalThis.Buffer?.isBuffer(value) && [value.toString('base64')],
   Error: (value: unknown) => value instanceof StoredError && JSON.stringify(value.details),
+  Duration: (value: unknown) =>
+    typeof value === 'object' && kindOf(value) === 'Temporal.Duration' && fieldsOfDuration(value!),
   // devalue refuses this key, which any parsed request body may have.
   Entries: (value: unknown) => isPlain(value) && Object.hasOwn(value, '__proto__') && Object.entries(value),
 };
@@ -47,6 +50,7 @@ const REDUCERS = {
 const REVIVERS = {
   Buffer: ([base64]: [string]) => Buffer.from(base64, 'base64'),
   Error: (details: string) => errorFromDetails(JSON.parse(details) as ErrorDetails),
+  Duration: durationOf,
   Entries: (entries: [string, unknown][]) => Object.fromEntries(entries),
 };
 
@@ -87,7 +91,11 @@ export const storedCopy = (what: string, value: unknown, rules: ValueRules): unk
   value === undefined ? undefined : deserialise(serialise(what, value, rules));
 
 /** For a value that has been accepted before. A record adds levels to it, and earlier releases had no limit. */
-export const ACCEPTED: ValueRules = { maxBytes: Number.POSITIVE_INFINITY, depthMax: 4 * DEPTH_MAX };
+export const ACCEPTED: ValueRules = {
+  maxBytes: Number.POSITIVE_INFINITY,
+  depthMax: 4 * DEPTH_MAX,
+  convertsInstances: true,
+};
 
 /** Copies a value that has been accepted before. Unlike `structuredClone`, it keeps a `Buffer`. */
 export const cloneValue = <T>(value: T): T => storedCopy('a stored value', value, ACCEPTED) as T;

@@ -2,23 +2,41 @@
 import { isPlain } from '@quorate/patterns/base';
 import { invalid } from '../errors/engine-error.ts';
 import { errorDetailsOf } from '../errors/error-details.ts';
+import { durationOf, fieldsOfDuration, isError, isTemporal, kindOf, temporalClassOf } from './kinds.ts';
+import { inheritedMembers, ownMember } from './members.ts';
 import { DEPTH_MAX, isJsonNumber } from './plain-json.ts';
 import { valueTooLarge } from './size.ts';
 
+/** By default, a value is refused if its copy would lack a method or a getter. */
 export interface ValueRules {
   readonly maxBytes: number;
   readonly depthMax?: number | undefined;
-  /** Refuses an instance of the application's classes, instead of storing its fields or the result of `toJSON()`. */
-  readonly refusesInstances?: boolean | undefined;
-  /** Leaves out the functions in a plain object, instead of refusing them. For values whose type says so. */
+  /** Stores an instance as its fields, or as the result of `toJSON()`. For results, since their work has been done. */
+  readonly convertsInstances?: boolean | undefined;
+  /** Converts instances, and also leaves out the functions in a plain object. For values whose type says so. */
   readonly dropsMethods?: boolean | undefined;
 }
 
-/** Unlike `instanceof`, this recognises objects from another realm, as in Jest. */
-export const kindOf = (value: unknown): string => Object.prototype.toString.call(value).slice('[object '.length, -1);
+/** A value with more objects is measured before it is copied. Parts that it repeats could otherwise fill the heap. */
+const UNMEASURED_OBJECTS_MAX = 50_000;
+/** A value just past the limit is serialised, so that the error can report its size. */
+const SLACK_MAX_BYTES = 2 ** 19;
 
 /** Their contents are internal, even if they have some properties. */
-const OPAQUE = new Set(['Promise', 'Blob', 'File', 'Headers', 'URLSearchParams']);
+const OPAQUE = new Set(['Blob', 'File', 'Headers', 'URLSearchParams', 'WeakMap', 'WeakSet']);
+/** These are stored with the methods of their built-in class, as typed arrays are. */
+const BUILT_IN = new Set([
+  'Array',
+  'Map',
+  'Set',
+  'Date',
+  'RegExp',
+  'URL',
+  'ArrayBuffer',
+  'String',
+  'Number',
+  'Boolean',
+]);
 
 /** Takes the place of an error in a normalised value. */
 export class StoredError {
@@ -37,16 +55,30 @@ export class Normaliser {
   readonly #rules: ValueRules;
   readonly #ancestors = new Set<object>();
   readonly #path: (string | number)[] = [];
-  #lengthLeft: number;
+  readonly #convertsInstances: boolean;
+  #lengthLeft = 0;
+  /** Below zero, the rest of the value is only measured. */
+  #objectsLeft = 0;
 
   constructor(what: string, rules: ValueRules) {
     this.#what = what;
     this.#rules = rules;
-    // With some slack, a value just past the limit is serialised, and the error can report its size.
-    this.#lengthLeft = 2 * rules.maxBytes;
+    this.#convertsInstances = rules.convertsInstances === true || rules.dropsMethods === true;
   }
 
   copy(value: unknown): unknown {
+    const copy = this.#walk(value, UNMEASURED_OBJECTS_MAX);
+    return this.#objectsLeft >= 0 ? copy : this.#walk(value, Number.POSITIVE_INFINITY);
+  }
+
+  #walk(value: unknown, objectsMax: number): unknown {
+    const { maxBytes } = this.#rules;
+    this.#lengthLeft = maxBytes + Math.min(maxBytes, SLACK_MAX_BYTES);
+    this.#objectsLeft = objectsMax;
+    return this.#copy(value);
+  }
+
+  #copy(value: unknown): unknown {
     this.#count(typeof value === 'string' ? value.length + 2 : 1);
     if (typeof value === 'function' || typeof value === 'symbol') throw this.#refusal(`a ${typeof value}`);
     if (typeof value !== 'object' || value === null) {
@@ -60,33 +92,34 @@ export class Normaliser {
     this.#ancestors.add(value);
     const copy = this.#copyObject(value);
     this.#ancestors.delete(value);
-    return copy;
+    return --this.#objectsLeft < 0 ? null : copy;
   }
 
   #copyObject(value: object): unknown {
+    if (isError(value)) return this.#copyError(value);
     const kind = kindOf(value);
+    if (kind === 'Promise') throw this.#refusal('a Promise', 'await it');
+    if (OPAQUE.has(kind)) throw this.#refusal(`a ${kind}`);
+    const isInstance = !Array.isArray(value) && !isPlain(value);
+    if (!this.#convertsInstances) this.#checkMembers(value, kind);
     const leaf = this.#copyLeaf(value, kind);
     if (leaf !== undefined) return this.#typed(leaf);
-    const isInstance = !Array.isArray(value) && !isPlain(value);
     const { toJSON } = value as { toJSON?: unknown };
     if (typeof toJSON === 'function') {
-      if (this.#rules.refusesInstances) throw this.#refusal(describe(value));
+      if (!this.#convertsInstances) throw this.#lossOf(value, 'the method toJSON()');
       const json: unknown = toJSON.call(value, String(this.#path.at(-1) ?? ''));
-      if (json !== value) return this.copy(json);
+      if (json !== value) return this.#copy(json);
     }
     if (Array.isArray(value)) return this.#copyItems(value);
     if (kind === 'Set') return this.#typed(new Set(this.#copyItems(value as Set<unknown>)));
     if (kind === 'Map') return this.#typed(this.#copyMap(value as Map<unknown, unknown>));
-    if (kind === 'Error' || kind === 'DOMException') return this.#typed(new StoredError(value));
-    if (kind === 'String' || kind === 'Number' || kind === 'Boolean') return this.copy(value.valueOf());
-    if (isInstance && this.#rules.refusesInstances) throw this.#refusal(describe(value));
+    if (kind === 'String' || kind === 'Number' || kind === 'Boolean') return this.#copy(value.valueOf());
     // Callbacks often return it incidentally. Its body is a stream, and its URL may contain a secret.
     if (kind === 'Response') return { ok: (value as Response).ok, status: (value as Response).status };
-    if (kind === 'Promise') throw this.#refusal('a Promise', 'await it');
     const names = Object.keys(value);
-    if (OPAQUE.has(kind) || (names.length === 0 && kind !== 'Object')) throw this.#refusal(`a ${kind}`);
-    if (names.length === 0 && hasMethods(value)) throw this.#refusal(`${describe(value)} without public fields`);
-    const getter = isInstance ? privateGetterOf(Object.getPrototypeOf(value)) : undefined;
+    if (names.length === 0 && kind !== 'Object') throw this.#refusal(`a ${kind}`);
+    const { any: member, privateGetter: getter } = inheritedMembers(value, 'Object');
+    if (names.length === 0 && member !== undefined) throw this.#refusal(`${describe(value)} without public fields`);
     if (getter !== undefined)
       throw this.#refusal(
         `${describe(value)} whose ${getter} is in a private field`,
@@ -96,11 +129,27 @@ export class Normaliser {
     return this.#copyFields(value as Record<string, unknown>, names, isInstance || this.#rules.dropsMethods === true);
   }
 
+  #checkMembers(value: object, kind: string): void {
+    if (isPlain(value) || isTemporal(kind) || globalThis.Buffer?.isBuffer(value)) return;
+    const isBuiltIn = BUILT_IN.has(kind) || ArrayBuffer.isView(value);
+    const member = isBuiltIn
+      ? inheritedMembers(value, kind).any
+      : (inheritedMembers(value, 'Object').any ?? ownMember(value));
+    if (member !== undefined) throw this.#lossOf(value, member);
+  }
+
+  #copyError(error: Error): object {
+    const copy = new StoredError(error);
+    this.#count(JSON.stringify(copy.details).length);
+    return this.#typed(copy);
+  }
+
   /** Returns undefined unless it is a built-in type without parts. */
   #copyLeaf(value: object, kind: string): object | undefined {
     if (kind === 'Date') return new Date((value as Date).getTime());
     if (kind === 'RegExp') return new RegExp(value as RegExp);
     if (kind === 'URL') return new URL((value as URL).href);
+    if (isTemporal(kind)) return copyOfTemporal(value, kind);
     if (kind !== 'ArrayBuffer' && !ArrayBuffer.isView(value)) return undefined;
     this.#count((value as ArrayBuffer).byteLength);
     if (!ArrayBuffer.isView(value)) return (value as ArrayBuffer).slice(0);
@@ -113,9 +162,12 @@ export class Normaliser {
 
   #copyItems(items: Iterable<unknown>): unknown[] {
     const copy: unknown[] = [];
+    let index = 0;
     for (const item of items) {
-      this.#path.push(copy.length);
-      copy.push(this.copy(item));
+      this.#count(1);
+      this.#path.push(index++);
+      const part = this.#copy(item);
+      if (this.#objectsLeft >= 0) copy.push(part);
       this.#path.pop();
     }
     return copy;
@@ -123,9 +175,11 @@ export class Normaliser {
 
   #copyMap(map: Map<unknown, unknown>): Map<unknown, unknown> {
     const copy = new Map<unknown, unknown>();
+    let index = 0;
     for (const [key, item] of map) {
-      this.#path.push(typeof key === 'string' ? key : copy.size);
-      copy.set(this.copy(key), this.copy(item));
+      this.#path.push(typeof key === 'string' ? key : index);
+      index++;
+      copy.set(this.#copy(key), this.#copy(item));
       this.#path.pop();
     }
     return copy;
@@ -138,7 +192,7 @@ export class Normaliser {
       if (field === undefined || (dropsMethods && typeof field === 'function')) continue;
       this.#count(name.length + 3);
       this.#path.push(name);
-      fields.push([name, this.copy(field)]);
+      fields.push([name, this.#copy(field)]);
       this.#path.pop();
     }
     return Object.fromEntries(fields);
@@ -154,6 +208,10 @@ export class Normaliser {
     if (this.#lengthLeft < 0) throw valueTooLarge(this.#what, this.#rules.maxBytes);
   }
 
+  #lossOf(value: object, member: string): Error {
+    return this.#refusal(`${isPlain(value) ? 'an object' : describe(value)} with ${member}`);
+  }
+
   #refusal(problem: string, advice: string = 'convert it to plain data'): Error {
     const path = this.#path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`)).join('');
     const where = path === '' ? this.#what : `${path.replace(/^\./, '')} in ${this.#what}`;
@@ -163,19 +221,8 @@ export class Normaliser {
 
 const describe = (value: object): string => `an instance of ${value.constructor?.name || 'a class'}`;
 
-const privateGetters = new WeakMap<object, string | undefined>();
-
-/** Returns the name of a getter that reads a private field. It looks like data, but a copy would lack it. */
-function privateGetterOf(prototype: object | null): string | undefined {
-  if (prototype === null) return undefined;
-  if (!privateGetters.has(prototype)) {
-    const properties = Object.entries(Object.getOwnPropertyDescriptors(prototype));
-    const [name] = properties.find(([, { get }]) => String(get).includes('this.#')) ?? [];
-    privateGetters.set(prototype, name ?? privateGetterOf(Object.getPrototypeOf(prototype)));
-  }
-  return privateGetters.get(prototype);
+/** The instance of a polyfill becomes a native one. Returns undefined if the runtime has no `Temporal`. */
+function copyOfTemporal(value: object, kind: string): object | undefined {
+  const native = temporalClassOf(kind);
+  return native && (kind === 'Temporal.Duration' ? durationOf(fieldsOfDuration(value)) : native.from(String(value)));
 }
-
-/** Whether its class defines more than a constructor. The row classes of drivers often do not. */
-const hasMethods = (value: object): boolean =>
-  !isPlain(value) && Reflect.ownKeys(Object.getPrototypeOf(value)).length > 1;

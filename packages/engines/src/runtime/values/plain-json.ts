@@ -23,6 +23,8 @@ function lengthLeft(value: unknown, length: number, depth: number): number {
   if (typeof (value as { toJSON?: unknown }).toJSON === 'function') return NOT_PLAIN;
   let left = length - 2;
   if (Array.isArray(value)) {
+    // Of all prototypes, only `Array.prototype` is an array. A subclass may have methods.
+    if (!Array.isArray(Object.getPrototypeOf(value))) return NOT_PLAIN;
     for (let index = 0; index < value.length && left >= 0; index++) left = lengthLeft(value[index], left, depth - 1);
     return left;
   }

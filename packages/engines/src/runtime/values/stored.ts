@@ -1,7 +1,22 @@
 /** The types of stored values. */
 
 type Method = (...parameters: never[]) => unknown;
-type Leaf = string | number | boolean | bigint | null | undefined | Date | RegExp | ArrayBuffer | ArrayBufferView | URL;
+interface TemporalValue {
+  readonly [Symbol.toStringTag]: `Temporal.${string}`;
+}
+type Leaf =
+  | TemporalValue
+  | string
+  | number
+  | boolean
+  | bigint
+  | null
+  | undefined
+  | Date
+  | RegExp
+  | ArrayBuffer
+  | ArrayBufferView
+  | URL;
 /** Such a type is left as it is, which also ends the recursion for a type that contains itself. */
 type Preserved =
   | Leaf
@@ -11,8 +26,8 @@ type Preserved =
   | { readonly [key: string]: Preserved };
 
 /**
- * The type of a value after it has been stored. Plain data, `Date`, `bigint`, `Buffer`, typed arrays, `Map` and `Set`
- * keep their types. An instance of a class loses its methods, or becomes the result of its `toJSON()`.
+ * The type of a value after it has been stored. Plain data, `Date`, `Temporal` values, `bigint`, `Buffer`, typed arrays,
+ * `Map` and `Set` keep their types. An instance of a class loses its methods, or becomes the result of its `toJSON()`.
  */
 export type StoredValue<T> = unknown extends T
   ? T
@@ -20,7 +35,9 @@ export type StoredValue<T> = unknown extends T
     T extends Preserved | void
     ? T
     : T extends { toJSON(): infer Json }
-      ? StoredValue<Json>
+      ? T extends Error
+        ? Error
+        : StoredValue<Json>
       : T extends Method | symbol
         ? undefined
         : T extends readonly unknown[]

@@ -1,6 +1,6 @@
 /** Converts stored values to ordinary JSON, for receivers and people who do not know the stored format. */
 import { ENCODED_TEXT, EncodedValue } from './codec.ts';
-import { kindOf } from './normalise.ts';
+import { kindOf } from './kinds.ts';
 import { isPlainJson } from './plain-json.ts';
 
 /**

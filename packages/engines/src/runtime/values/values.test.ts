@@ -1,3 +1,4 @@
+/// <reference lib="esnext.temporal" />
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { runInNewContext } from 'node:vm';
@@ -11,6 +12,8 @@ import { Values, WITHOUT_CODEC } from './values.ts';
 const MAX_BYTES = 2 ** 20;
 const encode = (value: unknown, values = WITHOUT_CODEC): string => values.encode('data', value, MAX_BYTES);
 const roundTrip = (value: unknown, values = WITHOUT_CODEC): unknown => values.decode(encode(value, values));
+const asResult = (value: unknown): unknown =>
+  WITHOUT_CODEC.decode(WITHOUT_CODEC.encodeResult('data', value, MAX_BYTES));
 
 function salted(): Codec {
   let salt = 0;
@@ -49,6 +52,23 @@ describe.each([
     expect(isDeepStrictEqual(values.decode(text), value)).toBe(true);
     const record = JSON.parse(JSON.stringify(values.pack({ id: 7, value }, ['value'])));
     expect(isDeepStrictEqual(values.unpack(record, ['value']), { id: 7, value })).toBe(true);
+  });
+
+  test.each([
+    Temporal.Instant.from('2030-01-01T00:00:00.000000001Z'),
+    Temporal.ZonedDateTime.from('2030-10-27T02:30+01:00[Europe/Berlin]'),
+    Temporal.PlainDate.from('2030-01-31[u-ca=hebrew]'),
+    Temporal.PlainTime.from('07:30'),
+    Temporal.PlainDateTime.from('2030-01-31T07:30'),
+    Temporal.PlainYearMonth.from('2030-01'),
+    Temporal.PlainMonthDay.from('02-29'),
+    Temporal.Duration.from({ hours: -36, milliseconds: -1500 }),
+  ])('the Temporal value %s comes back unchanged', (value) => {
+    const { at } = roundTrip({ at: value }, values) as { at: object };
+    expect([at.constructor, String(at)]).toEqual([value.constructor, String(value)]);
+    expect(Reflect.get(at, 'milliseconds')).toBe(Reflect.get(value, 'milliseconds'));
+    expect(isSameValue(at, String(value))).toBe(true);
+    expectTypeOf<StoredValue<typeof value>>().toEqualTypeOf<typeof value>();
   });
 
   test('a plain value that looks like an envelope stays plain', () => {
@@ -92,6 +112,12 @@ test('the stored samples open, without and with a codec', () => {
   expect(samples.map((text) => values.decode(text))).toEqual([expected, expected]);
 });
 
+test('the stored sample of Temporal values opens', () => {
+  const text = readFileSync(new URL('testdata/temporal.txt', import.meta.url), 'utf8').trim();
+  const [at, duration] = WITHOUT_CODEC.decode(text) as [Temporal.Instant, Temporal.Duration];
+  expect([at.epochMilliseconds, duration.milliseconds]).toEqual([0, 1500]);
+});
+
 test('an envelope survives the normalisation of a jsonb column', () => {
   expect(WITHOUT_CODEC.decode('{"$quorate": 1.0, "typedValue": [["BigInt", "7"]]}')).toBe(7n);
 });
@@ -106,13 +132,13 @@ test('values from another realm are recognised', () => {
   expect(roundTrip(value)).toEqual({ at: new Date(1), map: new Map([[1, new Uint16Array([2])]]) });
 });
 
-test('an instance is stored as its fields or its toJSON(), and the types say so', () => {
+test('an instance in a result is stored as its fields or its toJSON(), and the types say so', () => {
   class Order {
     readonly at = new Date(0);
     readonly price = { toJSON: () => '1.50' };
     readonly total = (): number => 1;
   }
-  expect(roundTrip(new Order())).toStrictEqual({ at: new Date(0), price: '1.50' });
+  expect(asResult(new Order())).toStrictEqual({ at: new Date(0), price: '1.50' });
   expectTypeOf<StoredValue<Order>>().toEqualTypeOf<{ readonly at: Date; readonly price: string }>();
   expectTypeOf<StoredValue<{ n: bigint; all: Set<Buffer> }>>().toEqualTypeOf<{ n: bigint; all: Set<Buffer> }>();
 });
@@ -121,6 +147,45 @@ test('an error inside a value keeps its name, message and plain fields', () => {
   const [error] = roundTrip([Object.assign(new TypeError('no'), { status: 402 })]) as Error[];
   expect(error).toBeInstanceOf(Error);
   expect(error).toMatchObject({ name: 'TypeError', message: 'no', status: 402 });
+});
+
+test("a library's error comes back as an error, whatever its tag and its toJSON()", () => {
+  class Tagged extends Error {
+    readonly [Symbol.toStringTag] = 'Tagged';
+  }
+  class WithJson extends Error {
+    toJSON(): object {
+      return { transform: () => {} };
+    }
+  }
+  const inherited = Object.assign(Object.create(Error.prototype), { message: 'no', toJSON: () => 1 });
+  const all = [new Tagged('no'), new WithJson('no'), inherited, new DOMException('no'), runInNewContext('Error("no")')];
+  for (const copy of [roundTrip(all), asResult(all)] as Error[][])
+    expect(copy.map((error) => error instanceof Error && error.message)).toEqual(all.map(() => 'no'));
+  expectTypeOf<StoredValue<WithJson>>().toEqualTypeOf<Error>();
+});
+
+class Row {
+  readonly prices = [20, 5];
+}
+class Cart extends Row {
+  get total(): number {
+    return 25;
+  }
+}
+class Basket extends Cart {}
+class List extends Array {
+  first(): void {}
+}
+class Day extends Date {
+  isHoliday(): void {}
+}
+
+test('an instance without methods and getters is stored as its fields', () => {
+  class Rows extends Array {}
+  class Time extends Date {}
+  const value = [new Row(), Rows.of(1), new Time(0), Object.create(null)];
+  expect(roundTrip(value)).toStrictEqual([{ prices: [20, 5] }, [1], new Date(0), {}]);
 });
 
 const circular: Record<string, unknown> = {};
@@ -133,6 +198,11 @@ test.each<[unknown, string]>([
   [[Symbol()], '[0] in data is a symbol'],
   [new WeakMap(), 'data is a WeakMap'],
   [new Map([['k', new Headers()]]), 'k in data is a Headers'],
+  [{ cart: new Basket() }, 'cart in data is an instance of Basket with the getter total'],
+  [Object.assign(new Row(), { sum() {} }), 'data is an instance of Row with the method sum()'],
+  [{ amount: { toJSON: () => '1.50' } }, 'amount in data is an object with the method toJSON()'],
+  [[new List()], '[0] in data is an instance of List with the method first()'],
+  [new Day(), 'data is an instance of Day with the method isHoliday()'],
   [circular, 'self in data is a circular reference'],
 ])('%o is refused', (value, message) => {
   expect(() => encode(value)).toThrow(message);
@@ -143,6 +213,11 @@ test('a value that repeats its parts is refused before it is expanded', () => {
   for (let level = 0; level < 60; level++) value = [value, value];
   for (const each of [value, Array(4000).fill('x'.repeat(MAX_BYTES - 2)), new Array(2 ** 32 - 1)])
     expect(() => WITHOUT_CODEC.encode('data', each, 10_000)).toThrow(expect.objectContaining({ reason: 'too-large' }));
+});
+
+test('a value with more objects than are copied unmeasured is stored whole', () => {
+  const value = [1n, ...Array.from({ length: 60_000 }, () => [])];
+  expect(isDeepStrictEqual(roundTrip(value), value)).toBe(true);
 });
 
 test('without the right codec, decode throws and inspect returns a placeholder that can be stored again', () => {
@@ -183,7 +258,7 @@ test('comparison ignores the order of keys, and nothing else', () => {
   expect(new Set([...distinct, Buffer.from('b')].map(digestOfValue)).size).toBe(distinct.length + 1);
 });
 
-test('an instance that exposes a private field is refused, unless it has toJSON()', () => {
+test('a result that exposes a private field is refused, unless it has toJSON()', () => {
   class Money {
     readonly currency = 'EUR';
     readonly #cents = 5;
@@ -197,6 +272,6 @@ test('an instance that exposes a private field is refused, unless it has toJSON(
       return this.cents;
     }
   }
-  expect(() => encode({ price: new Price() })).toThrow('price in data is an instance of Price whose cents is');
-  expect(roundTrip(new Total())).toBe(5);
+  expect(() => asResult({ price: new Price() })).toThrow('price in data is an instance of Price whose cents is');
+  expect(asResult(new Total())).toBe(5);
 });

@@ -40,9 +40,10 @@ export class Values {
    * Returns JSON text of at most `maxBytes`. Throws `invalid-argument` if the value is undefined or cannot be stored.
    *
    * @param what The name of the value in error messages.
+   * @param convertsInstances See {@link ValueRules}.
    */
-  encode(what: string, value: unknown, maxBytes: number): string {
-    const text = this.#textOf(what, value, { maxBytes });
+  encode(what: string, value: unknown, maxBytes: number, convertsInstances: boolean = false): string {
+    const text = this.#textOf(what, value, { maxBytes, convertsInstances });
     return this.#codec === undefined ? text : checkSize(`${what}, once encoded,`, text, maxBytes);
   }
 
@@ -52,7 +53,7 @@ export class Values {
    */
   encodeResult(what: string, value: unknown, maxBytes: number): string | undefined {
     try {
-      return value === undefined ? undefined : this.encode(what, value, maxBytes);
+      return value === undefined ? undefined : this.encode(what, value, maxBytes, true);
     } catch (error) {
       const reason = (error as EngineError).reason === 'too-large' ? 'too-large' : undefined;
       // The message may quote the value's keys, or an error of the application.

@@ -14,7 +14,7 @@ import type {
   WorkflowRequest,
   WorkflowScope,
 } from '../scope.ts';
-import { type Outcome, type RunLimits, storable } from '../storage/format.ts';
+import { type Outcome, type RunLimits, storable, storableInput } from '../storage/format.ts';
 import { cancelPromise, follow, isCancellable, raceOf } from './call-promises.ts';
 import { checkLimits, LIMIT_OPTIONS } from './step-gate.ts';
 
@@ -153,7 +153,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     id,
     now: () => target.now(),
     random: () => target.random(),
-    restart: (input) => target.requestRestart(() => storable('the input', input)),
+    restart: (input) => target.requestRestart(() => storableInput('the input', input)),
     step: step('step'),
     transaction: step('transaction'),
     progress: (value) => target.reportProgress(value),
@@ -180,7 +180,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
             workflow: name,
             version,
             limits,
-            input: storable('the input', input),
+            input: storableInput('the input', input),
             isCleanup: call.isCleanup,
             options: rest,
           },

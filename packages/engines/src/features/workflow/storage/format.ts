@@ -209,7 +209,11 @@ export function stepKeyOf(workflow: string, { id, token }: RunData, call: Workfl
 export const childTokenOf = (parent: RunData, call: WorkflowCallId, epoch: number): string | undefined =>
   parent.token && stepKeyOf('', parent, call, epoch);
 
-/** Returns a value as it will be after it has been stored. */
+/** Returns an input or the value of a signal as it will be after it has been stored. Refuses one that would change. */
+export const storableInput = (what: string, value: unknown): unknown =>
+  storedCopy(what, value, { maxBytes: VALUE_MAX_BYTES });
+
+/** Returns a result as it will be after it has been stored. */
 export const storable = (what: string, value: unknown): unknown =>
   storedCopy(what, value, { maxBytes: VALUE_MAX_BYTES, dropsMethods: true });
 
