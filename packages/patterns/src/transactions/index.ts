@@ -1,3 +1,4 @@
+export { type WorkflowCallTraits, type WorkflowCallType, workflowTraitsOf } from '../workflow/call-types.ts';
 export type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from '../workflow/effects.ts';
 export {
   describeWorkflowCall,
@@ -5,7 +6,6 @@ export {
   type WorkflowCallEntry,
   type WorkflowCallEvent,
   type WorkflowCallId,
-  type WorkflowCallType,
   type WorkflowEntry,
   type WorkflowMessage,
   type WorkflowOutcome,

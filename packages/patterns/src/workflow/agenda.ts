@@ -2,7 +2,7 @@
  * Puts what has happened to a run in order: messages, deadlines and the ends of attempts. On a tie they come in that
  * order. An event is released only when no earlier one can still turn up in the inbox.
  */
-import { type Call, isWait } from './call.ts';
+import { type Call, isChild, isWait, takesSignal } from './call.ts';
 import { compareLetters, type Letter, WorkflowInbox } from './inbox.ts';
 import type { WorkflowCallEntry, WorkflowCallId } from './journal.ts';
 import { SortedList } from './sorted-list.ts';
@@ -67,14 +67,13 @@ export class Agenda<E> {
   /** Starts or stops the timer of a call, and its wait for a message, after its state has changed. */
   update(call: Call<E>): void {
     const { id, phase } = call;
-    if (id.type === 'receive')
-      this.inbox.listen(call, call.cancellation === undefined && call.isAwaited && phase !== 'over');
+    if (takesSignal(id)) this.inbox.listen(call, call.cancellation === undefined && call.isAwaited && phase !== 'over');
     // A child may have ended before its call was recorded, if the worker that started it has crashed.
-    else if (id.type === 'child') this.inbox.listen(call, phase !== 'over');
+    else if (isChild(id)) this.inbox.listen(call, phase !== 'over');
     if (phase !== 'over' && (isWait(id) || call.untilMs !== undefined)) this.#waits.add(call);
     else this.#waits.delete(call);
     this.#resetTimer(call);
-    if (id.type !== 'receive' || phase !== 'over') return;
+    if (!takesSignal(id) || phase !== 'over') return;
     // It may have taken the signal for which others were paused.
     for (const paused of this.#paused.get(id.name) ?? []) this.#resetTimer(paused);
     this.#paused.delete(id.name);
@@ -118,7 +117,7 @@ export class Agenda<E> {
   #firstTimer(): Timer<E> | undefined {
     for (;;) {
       const timer = this.#timers.first;
-      if (timer === undefined || timer.call.isAwaited || timer.call.id.type !== 'receive') return timer;
+      if (timer === undefined || timer.call.isAwaited || !takesSignal(timer.call.id)) return timer;
       const { name } = timer.call.id;
       if ((this.inbox.firstSignalOf(name)?.message.atMs ?? Infinity) > timer.atMs) return timer;
       this.#stopTimer(timer.call);
@@ -145,7 +144,7 @@ export class Agenda<E> {
    * such an event may cancel.
    */
   #isSolitary(event: Candidate<E>): boolean {
-    if (event.kind === 'timer') return event.call.id.type !== 'sleep' && event.call.id.type !== 'receive';
+    if (event.kind === 'timer') return !isWait(event.call.id);
     return event.kind === 'attempt' ? event.entry === undefined : isSignal(event);
   }
 
@@ -167,7 +166,7 @@ export class Agenda<E> {
     if (event.kind === 'attempt') this.#attempts.delete(event);
     else {
       this.#stopTimer(event.call);
-      if (event.call.id.type === 'receive') this.inbox.listen(event.call, false);
+      if (takesSignal(event.call.id)) this.inbox.listen(event.call, false);
     }
     return event;
   }

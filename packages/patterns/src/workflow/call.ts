@@ -1,4 +1,5 @@
 /** The state of one call of a workflow function, or of one compensation. */
+import { workflowTraitsOf } from './call-types.ts';
 import type { WorkflowCall, WorkflowCallEntry, WorkflowCallId } from './journal.ts';
 
 export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compensates' | 'isCleanup'> {
@@ -27,7 +28,9 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compen
   outcome?: WorkflowCallEntry<E>;
 }
 
-export const isWait = ({ type }: WorkflowCallId): boolean => type === 'sleep' || type === 'receive';
+export const isWait = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work === 'wait';
+export const isChild = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work === 'child';
+export const takesSignal = (id: WorkflowCallId): boolean => workflowTraitsOf(id).takesSignal;
 
 export const newCall = <E>(id: WorkflowCallId, sequence: number, call: Partial<WorkflowCall> = {}): Call<E> => ({
   id,
@@ -47,6 +50,6 @@ export const newCall = <E>(id: WorkflowCallId, sequence: number, call: Partial<W
 /** Whether an aborted run must undo the call. */
 export function needsUndo<E>({ id, outcome }: Call<E>): boolean {
   if (outcome?.kind === 'done') return true;
-  // A step can take effect without an entry. A transaction cannot, and a child that fails compensates itself.
-  return id.type === 'step' && !(outcome !== undefined && 'isRefused' in outcome && outcome.isRefused === true);
+  const isRefused = outcome !== undefined && 'isRefused' in outcome && outcome.isRefused === true;
+  return workflowTraitsOf(id).isUndoneAfterFailure && !isRefused;
 }

@@ -1,6 +1,7 @@
 /** The calls of a run: their phases, what each needs from the driver, and the order of their compensations. */
 import type { Agenda } from './agenda.ts';
-import { type Call, isWait, needsUndo, newCall } from './call.ts';
+import { type Call, isChild, isWait, needsUndo, newCall } from './call.ts';
+import { workflowTraitsOf } from './call-types.ts';
 import type { WorkflowEffect } from './effects.ts';
 import { type WorkflowCall, type WorkflowCallId, workflowCallKey } from './journal.ts';
 
@@ -46,7 +47,7 @@ export class Calls<E> {
   add(id: WorkflowCallId, options?: WorkflowCall): Call<E> {
     const call = newCall<E>(id, this.#count++, options);
     this.open.set(workflowCallKey(id), call);
-    if (id.type === 'child') this.children++;
+    if (isChild(id)) this.children++;
     if (call.compensates === true) this.#toUndo.push(call);
     this.review(call);
     return call;
@@ -62,12 +63,12 @@ export class Calls<E> {
     call.phase = phase;
     call.untilMs = untilMs;
     if (phase === 'over') this.open.delete(workflowCallKey(call.id));
-    if (phase === 'over' && call.id.type === 'child') this.children--;
+    if (phase === 'over' && isChild(call.id)) this.children--;
     this.review(call);
   }
 
   cancel(call: Call<E>, error: E | undefined): void {
-    if (call.id.type === 'compensation') return;
+    if (!workflowTraitsOf(call.id).isCalled) return;
     call.cancellation ??= { error };
     this.review(call);
   }
@@ -127,7 +128,7 @@ export class Calls<E> {
       return { kind: 'record', entry: { kind: 'waiting', ...deadline, call: id, atMs: nowMs } };
     }
     this.move(call, 'busy');
-    if (id.type === 'child') return { kind: 'spawn', call: id, workflow: call.workflow!, isCancelled: false };
+    if (isChild(id)) return { kind: 'spawn', call: id, workflow: call.workflow!, isCancelled: false };
     const undone = id.type === 'compensation' ? this.#toUndo.at(-1)!.outcome : undefined;
     return {
       kind: 'run',
@@ -142,16 +143,16 @@ export class Calls<E> {
 
   #stop(call: Call<E>, nowMs: number, isDetached: boolean): WorkflowEffect<E> | undefined {
     const { id, phase, cancellation } = call;
-    if (id.type !== 'child' && phase !== 'busy')
+    if (!isChild(id) && phase !== 'busy')
       return { kind: 'record', entry: { kind: 'abandoned', call: id, atMs: nowMs } };
     // A child that is being started is cancelled once it has its entry.
-    if ((id.type === 'child' && phase === 'busy') || (call.isInterrupted === true && !isDetached)) return undefined;
+    if ((isChild(id) && phase === 'busy') || (call.isInterrupted === true && !isDetached)) return undefined;
     if (phase === 'new') {
       this.move(call, 'busy');
       return { kind: 'spawn', call: id, workflow: call.workflow!, isCancelled: true };
     }
     call.isInterrupted = true;
-    if (id.type !== 'child') return { kind: 'interrupt', call: id, error: cancellation!.error, isDetached };
+    if (!isChild(id)) return { kind: 'interrupt', call: id, error: cancellation!.error, isDetached };
     if (isDetached) this.move(call, 'busy');
     return { kind: 'cancel', call: id, workflow: call.workflow!, isDetached };
   }

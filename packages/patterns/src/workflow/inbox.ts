@@ -1,5 +1,5 @@
 /** Pairs the messages of a workflow run with the calls that wait for them. Each message ends at most one call. */
-import type { Call } from './call.ts';
+import { type Call, takesSignal } from './call.ts';
 import { type WorkflowCallId, type WorkflowMessage, workflowCallKey } from './journal.ts';
 import { SortedList } from './sorted-list.ts';
 
@@ -22,7 +22,7 @@ export const compareLetters = (a: Ordered, b: Ordered): number => a.orderMs - b.
 const compareCalls = <E>(a: Call<E>, b: Call<E>): number => a.sequence - b.sequence;
 
 /** Any receive with a signal's name can take it. A result is for one child call. */
-const topicOf = (id: WorkflowCallId): string => (id.type === 'receive' ? `signal ${id.name}` : workflowCallKey(id));
+const topicOf = (id: WorkflowCallId): string => (takesSignal(id) ? `signal ${id.name}` : workflowCallKey(id));
 const addressOf = <E>({ message }: Letter<E>): string =>
   topicOf(message.kind === 'result' ? message.call : { type: 'receive', name: message.name });
 

@@ -2,9 +2,7 @@
  * The journal and the inbox of a workflow run. Both are stored as JSON, so a field never changes its meaning. `E` is
  * the stored form of an error.
  */
-
-/** What a workflow function can ask for. A `compensation` is not called by the function: it undoes another call. */
-export type WorkflowCallType = 'step' | 'transaction' | 'sleep' | 'receive' | 'reply' | 'child' | 'compensation';
+import type { WorkflowCallType } from './call-types.ts';
 
 /** Identifies a call within its run. A compensation has the name and occurrence of the call that it undoes. */
 export interface WorkflowCallId {

@@ -17,7 +17,8 @@
  */
 import { assert } from '../base/index.ts';
 import { Agenda, type AgendaEvent } from './agenda.ts';
-import { type Call, isWait } from './call.ts';
+import { type Call, isChild, isWait } from './call.ts';
+import { workflowTraitsOf } from './call-types.ts';
 import { Calls } from './calls.ts';
 import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
 import {
@@ -100,9 +101,7 @@ export class WorkflowReplay<E = unknown> {
 
   /** The children that have been started and have not reported an outcome. */
   get children(): { readonly call: WorkflowCallId; readonly workflow: string }[] {
-    const started = [...this.#calls.open.values()].filter(
-      ({ id, phase }) => id.type === 'child' && phase === 'waiting',
-    );
+    const started = [...this.#calls.open.values()].filter(({ id, phase }) => isChild(id) && phase === 'waiting');
     return started.map(({ id, workflow }) => ({ call: id, workflow: workflow! }));
   }
 
@@ -186,7 +185,7 @@ export class WorkflowReplay<E = unknown> {
     );
     const id = this.#calls.nextId(call);
     const isFirstFormat = this.#cancelled?.kind === 'cancelled';
-    if (isFirstFormat && isCleanup !== true && (isWait(id) || type === 'child')) this.#drop();
+    if (isFirstFormat && isCleanup !== true && (isWait(id) || isChild(id))) this.#drop();
     if (this.#isFrozen) return id;
     const isOver = this.#end !== undefined || (this.#cancelled !== undefined && !isFirstFormat);
     if (isCleanup !== true && (isOver || isCancelled === true))
@@ -326,7 +325,7 @@ export class WorkflowReplay<E = unknown> {
     switch (entry.kind) {
       case 'waiting':
         call.workflow = entry.workflow;
-        if (call.id.type === 'step' || call.id.type === 'transaction') call.blockedAtMs = entry.atMs;
+        if (workflowTraitsOf(call.id).hasLimits) call.blockedAtMs = entry.atMs;
         else this.#calls.move(call, 'waiting', entry.untilMs);
         return [];
       case 'retry':
@@ -359,11 +358,11 @@ export class WorkflowReplay<E = unknown> {
   ): WorkflowEffect<E>[] {
     const { id, cancellation } = call;
     if (entry.message !== undefined) this.#agenda.inbox.consume(entry.message);
-    const isStep = id.type === 'step' || id.type === 'transaction' || id.type === 'reply';
-    if (isStep && entry.kind !== 'abandoned') this.#steppedAtMs = entry.atMs;
+    const { work, isCalled } = workflowTraitsOf(id);
+    if (isCalled && work === 'attempts' && entry.kind !== 'abandoned') this.#steppedAtMs = entry.atMs;
     if (call.compensates === true) call.outcome = entry;
     this.#calls.move(call, 'over');
-    if (this.#isFrozen || call.isRejected === true || id.type === 'compensation') return [];
+    if (this.#isFrozen || call.isRejected === true || !isCalled) return [];
     // Work that has succeeded in spite of its cancellation returns its result, which the function may need to undo it.
     const isRejected = cancellation !== undefined && (entry.kind === 'failed' || isWait(id));
     if (entry.kind === 'abandoned' || isRejected) return [{ kind: 'reject', call: id, error: cancellation?.error }];

@@ -1,6 +1,6 @@
 /** Stops a run and its descendants without a worker. Every step of it can be repeated. */
 
-import { workflowCallKey } from '@quorate/patterns/transactions';
+import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { stateOf } from './run-info.ts';
 import { type ChildRun, childKey, isNote, jobIdOf, keyOf, type RunData, runJob } from './storage/format.ts';
@@ -61,7 +61,7 @@ async function readJournal(store: RunStore, job: StoredQueueJob, unread: UnreadS
     if (item.kind === 'starting') open.set(childKey(item.child), { ...item.child, isStarting: true });
     if (isNote(item)) continue;
     unread.addEntry(item);
-    if (!('call' in item) || item.call.type !== 'child') continue;
+    if (!('call' in item) || workflowTraitsOf(item.call).work !== 'child') continue;
     if (item.kind === 'waiting') {
       const child = { workflow: item.workflow!, id: keyOf(store.workflow, id, item.call, item.epoch) };
       byCall.set(workflowCallKey(item.call), childKey(child));

@@ -12,6 +12,7 @@ import {
   type WorkflowCallId,
   type WorkflowReplay,
   workflowCallKey,
+  workflowTraitsOf,
 } from '@quorate/patterns/transactions';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../ports/queue-store.ts';
@@ -84,7 +85,7 @@ const ENDINGS: readonly string[] = ['aborted', 'returned'];
 
 /** A step counts once, even if it has also been shown as running, or as waiting for a limit. */
 const isCounted = (entry: Entry): boolean =>
-  entry.kind !== 'running' && !(entry.kind === 'waiting' && ['step', 'transaction'].includes(entry.call.type));
+  entry.kind !== 'running' && !(entry.kind === 'waiting' && workflowTraitsOf(entry.call).hasLimits);
 
 /** A record that has not been sent yet, and that further entries may join. */
 interface OpenRecord {

@@ -1,5 +1,5 @@
 /** Finds the messages of a parent or a child whose sender has lost the records that led to them. */
-import { workflowCallKey } from '@quorate/patterns/transactions';
+import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
 import type { Entry, Message, Proof } from '../storage/format.ts';
 
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
@@ -17,7 +17,7 @@ export class LostSenders {
   }
 
   addEntry(entry: Entry): void {
-    if ('call' in entry && entry.call.type === 'child' && OUTCOMES.includes(entry.kind))
+    if ('call' in entry && workflowTraitsOf(entry.call).work === 'child' && OUTCOMES.includes(entry.kind))
       this.#ended.add(workflowCallKey(entry.call));
   }
 

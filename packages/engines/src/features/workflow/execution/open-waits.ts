@@ -1,26 +1,29 @@
 /** Follows the sleeps and receives of a run, to recognise the entries that a late signal could have prevented. */
-import { workflowCallKey } from '@quorate/patterns/transactions';
+import { type WorkflowCallId, workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
 import type { Entry } from '../storage/format.ts';
 
 export class OpenWaits {
-  /** The deadlines of the sleeps and of the receives, by call. */
-  readonly #deadlines = {
-    sleep: new Map<string, number | undefined>(),
-    receive: new Map<string, number | undefined>(),
-  };
+  /** The deadlines of the waits, by call. */
+  readonly #sleeps = new Map<string, number | undefined>();
+  readonly #receives = new Map<string, number | undefined>();
 
   add(entry: Entry): void {
-    if (!('call' in entry) || (entry.call.type !== 'sleep' && entry.call.type !== 'receive')) return;
-    const deadlines = this.#deadlines[entry.call.type];
-    if (entry.kind === 'waiting') deadlines.set(workflowCallKey(entry.call), entry.untilMs);
-    else deadlines.delete(workflowCallKey(entry.call));
+    if (!('call' in entry)) return;
+    if (entry.kind === 'waiting') this.#deadlinesOf(entry.call)?.set(workflowCallKey(entry.call), entry.untilMs);
+    else this.#deadlinesOf(entry.call)?.delete(workflowCallKey(entry.call));
   }
 
   /** Returns the deadline of a receive that times out with this entry, or of a sleep that ends beside a receive. */
   deadlinePassedBy(entry: Entry): number | undefined {
     if (!('call' in entry) || entry.kind !== 'done' || entry.message !== undefined) return undefined;
-    const { type } = entry.call;
-    if (type !== 'receive' && !(type === 'sleep' && this.#deadlines.receive.size > 0)) return undefined;
-    return this.#deadlines[type].get(workflowCallKey(entry.call)) ?? entry.atMs;
+    const deadlines = this.#deadlinesOf(entry.call);
+    if (deadlines === undefined || (deadlines === this.#sleeps && this.#receives.size === 0)) return undefined;
+    return deadlines.get(workflowCallKey(entry.call)) ?? entry.atMs;
+  }
+
+  #deadlinesOf(call: WorkflowCallId): Map<string, number | undefined> | undefined {
+    const { work, takesSignal } = workflowTraitsOf(call);
+    if (work !== 'wait') return undefined;
+    return takesSignal ? this.#receives : this.#sleeps;
   }
 }
