@@ -150,7 +150,7 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
   test('prepare keeps the positions of events that were numbered in another order than they were inserted', async () => {
     const { owner, open } = await createSchema();
     await open().prepare();
-    await owner.query(`delete from quorate_migration where version = 10;
+    await owner.query(`delete from quorate_migration where version >= 10;
       alter table quorate_stream_event drop version, drop is_unique,
         add pos bigint, add part smallint, add part_pos bigint, add time_ms bigint default 0;
       insert into quorate_stream (name, head, offsets) values ('late', 5, '{5}');

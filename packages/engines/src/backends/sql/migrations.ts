@@ -1,28 +1,79 @@
-/** The format of the SQL backends' migration lists. */
+/** The format of the SQL backends' migration lists, and the rules for their versions. */
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
-/** One idempotent DDL statement. */
+/** One idempotent statement. `prepare()` may be interrupted after any step, and then repeats it. */
 export interface MigrationStep {
   readonly sql: string;
-  /** The unqualified name of the table, index or sequence that the statement creates. `prepare()` checks for it. */
+  /** What the step provides, such as "index quorate_expiry_until". Errors and progress reports use it. */
+  readonly name?: string;
+  /** The unqualified name of the table, index or sequence that the statement creates. */
   readonly creates?: string;
   /** For a table: a column of its primary key. `prepare()` rejects a table that has lost this key. */
   readonly keyColumn?: string;
+  /**
+   * An SQL condition on the catalog that holds if the step is not needed. `prepare()` checks it at every start. A step
+   * that has neither this nor `creates`, such as a change of rows, is needed until its version is recorded.
+   */
+  readonly isDone?: string;
   /** Replaces `sql` in `shared.migration`, if only `prepare()` can repeat `sql` safely. */
   readonly script?: readonly string[];
+  /** For an index on PostgreSQL: the statement that builds it without blocking writes to `table`. */
+  readonly concurrent?: { readonly table: string; readonly sql: string };
 }
 
 /**
  * One version of the schema. To change the schema, append a migration to the backend's list, and never edit one that
  * has been released. An index or a constraint that a later migration replaces is removed from the earlier one, though.
- *
- * The features that it does not concern must work without it, because the application's role may not be allowed to
- * run DDL. A statement that needs the migration then fails with `not-prepared` and the reason `schema-outdated`.
  */
 export interface Migration {
   /** The position in the list, counting from 1. */
   readonly version: number;
+  /**
+   * Whether processes that know only the previous version can go on writing, so that a deployment can roll forward and
+   * back. Otherwise this becomes the oldest version that may write.
+   */
+  readonly isAdditive?: boolean;
   readonly steps: readonly MigrationStep[];
+}
+
+/** What a database records about its schema. */
+export interface StoredSchema {
+  /** 0 if none is recorded. */
+  readonly version: number;
+  /** A process may write if its list of migrations reaches this version. */
+  readonly oldestWriter: number;
+}
+
+/** What a database records after each of `migrations`. */
+export const recordsOf = (migrations: readonly Migration[]): StoredSchema[] =>
+  migrations.map(({ version }) => ({
+    version,
+    oldestWriter: migrations.slice(0, version).findLast(({ isAdditive }) => !isAdditive)!.version,
+  }));
+
+/** The rows of {@link recordsOf} as an SQL list. */
+export const versionRows = (migrations: readonly Migration[]): string =>
+  recordsOf(migrations)
+    .map(({ version, oldestWriter }) => `(${version}, ${oldestWriter})`)
+    .join(', ');
+
+/**
+ * Interprets the last row of the table of migrations, and refuses a schema that no longer admits this release. A row
+ * without `oldest_writer` admits only its own version.
+ */
+export function admittedSchema(
+  product: string,
+  row: Readonly<Record<string, unknown>> | undefined,
+  migrations: readonly Migration[],
+): StoredSchema {
+  const version = Number(row?.['version'] ?? 0);
+  const oldestWriter = Number(row?.['oldest_writer'] ?? version);
+  if (oldestWriter <= migrations.length) return { version, oldestWriter };
+  throw new EngineError(
+    'unsupported',
+    `${product}: the schema has version ${version} and admits only processes of version ${oldestWriter} or later, but this release of Quorate has version ${migrations.length}: upgrade this process, or restore a backup from before the upgrade`,
+    { outcome: 'not-applied' },
+  );
 }
 
 /** Removes the schema or database from the name of one of Quorate's tables. */

@@ -1,6 +1,5 @@
 /** Quorate's tables. Times are in milliseconds since the Unix epoch. */
-import { creatingSteps, type Migration, type MigrationStep } from '../sql/migrations.ts';
-import { checkNotNewer } from '../support/newer-format.ts';
+import { admittedSchema, creatingSteps, type Migration, type MigrationStep, versionRows } from '../sql/migrations.ts';
 import type { Sql } from './driver/connection.ts';
 
 const table = (name: string, columns: string, options = ''): MigrationStep => ({
@@ -100,11 +99,16 @@ const MIGRATIONS: readonly Migration[] = [
     ],
   },
   { version: 2, steps: [keyedTable('job_term', 'queue text not null, key text not null, primary key (queue, key)')] },
+  // A script that can be rerun cannot add a column, so `quorate_migration` gets a second table.
+  { version: 3, steps: [table('migration_writer', 'version integer primary key, oldest_writer integer not null')] },
 ];
 
 /** `pragma user_version` belongs to the application, so the version has a table. Files of version 1 may lack it. */
 const VERSIONS: Migration = { version: 0, steps: [table('migration', 'version integer primary key')] };
-const RECORD_VERSION = `insert or ignore into quorate_migration (version) values (${MIGRATIONS.length})`;
+const RECORD_VERSION = [
+  `insert or ignore into quorate_migration_writer (version, oldest_writer) values ${versionRows(MIGRATIONS)}`,
+  `insert or ignore into quorate_migration (version) values (${MIGRATIONS.length})`,
+];
 
 /** Version 1 did not index the delayed jobs of unordered keys. The fields are those of `queues/job-record.ts`. */
 const INDEX_IDLE_JOBS = `update quorate_job set turn = 'idle/' || lower(hex(json_extract(record, '$[15]'))) || '/' || json_extract(record, '$[1]')
@@ -128,15 +132,17 @@ export const MIGRATION_SCRIPT: string = [
   INDEX_IDLE_JOBS,
   REMIND_OF_STREAMS,
   ...INDEX_STREAM_KEYS,
-  RECORD_VERSION,
+  ...RECORD_VERSION,
 ]
   .map((sql) => `${sql};\n`)
   .join('');
 
 export function checkedVersion(sql: Sql): number {
-  const version = storedVersion(sql);
-  checkNotNewer('SQLite: the schema', version, MIGRATIONS.length);
-  return version;
+  const [row] = sql.all<{ version: number | null }>('select max(version) as version from quorate_migration');
+  const version = Number(row?.version ?? 0);
+  if (version <= MIGRATIONS.length) return version;
+  const [writer] = sql.all<object>('select oldest_writer from quorate_migration_writer where version = ?', version);
+  return admittedSchema('SQLite', { version, ...writer }, MIGRATIONS).version;
 }
 
 /** Creates what is missing. It writes nothing if the schema is complete. */
@@ -148,10 +154,5 @@ export function migrate(sql: Sql): void {
   if (version < 2) sql.run(INDEX_IDLE_JOBS);
   if (!existing.has('quorate_stream_reminder')) sql.run(REMIND_OF_STREAMS);
   if (!existing.has('quorate_stream_key')) for (const statement of INDEX_STREAM_KEYS) sql.run(statement);
-  if (version < MIGRATIONS.length) sql.run(RECORD_VERSION);
-}
-
-function storedVersion(sql: Sql): number {
-  const [row] = sql.all<{ version: number | null }>('select max(version) as version from quorate_migration');
-  return Number(row?.version ?? 0);
+  if (version < MIGRATIONS.length) for (const statement of RECORD_VERSION) sql.run(statement);
 }

@@ -175,4 +175,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       },
     ],
   },
+  { version: 10, steps: [alteration(tables.migration, 'oldest_writer int', [])] },
 ];

@@ -1,7 +1,6 @@
 /** The schema part of `prepare()`: migrates if that is necessary and allowed. */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { creatingSteps, unqualified } from '../../sql/migrations.ts';
-import { checkNotNewer } from '../../support/newer-format.ts';
+import { admittedSchema, creatingSteps, unqualified } from '../../sql/migrations.ts';
 import type { Query } from '../client.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
 import { isAlreadyDefined, isDuplicateKey, isReadOnly } from '../errors.ts';
@@ -29,7 +28,7 @@ export async function prepareSchema(query: Query, database: string | undefined):
   if (!isUsable) await migrate();
   else {
     try {
-      const isLatest = steps.every(({ creates }) => !creates) && version === migrations.length;
+      const isLatest = steps.every(({ creates }) => !creates) && version >= migrations.length;
       if (!isLatest && (await mayUpgrade(query))) await migrate();
     } catch (error) {
       // The features of the first release work without the upgrade.
@@ -44,10 +43,8 @@ function ignoreExisting(error: unknown): void {
 }
 
 export async function checkedVersion(query: Query, tables: Tables): Promise<number> {
-  const { rows } = await query(`select max(version) as version from ${tables.migration} limit 1`);
-  const version = Number(rows[0]?.['version'] ?? 0);
-  checkNotNewer('MySQL: the schema', version, migrationsFor(tables).length);
-  return version;
+  const { rows } = await query(`select * from ${tables.migration} order by version desc limit 1`);
+  return admittedSchema('MySQL', rows[0], migrationsFor(tables)).version;
 }
 
 /** DDL would commit a transaction that the application has open, and a privileged user could run it on a replica. */

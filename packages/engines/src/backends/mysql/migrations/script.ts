@@ -1,4 +1,5 @@
 /** Turns the migrations into the SQL of `shared.migration`. */
+import { versionRows } from '../../sql/migrations.ts';
 import { NUMBERS } from '../expressions.ts';
 import { CLAIMS, quoteIdentifier, type Tables, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
@@ -6,10 +7,8 @@ import { migrationsFor } from './list.ts';
 export const createDatabase = (database: string): string =>
   `create database if not exists ${quoteIdentifier(database)}`;
 
-export function recordVersions(tables: Tables): string {
-  const rows = migrationsFor(tables).map(({ version }) => `(${version})`);
-  return `insert ignore into ${tables.migration} (version) values ${rows.join(', ')}`;
-}
+export const recordVersions = (tables: Tables): string =>
+  `insert ignore into ${tables.migration} (version, oldest_writer) values ${versionRows(migrationsFor(tables))}`;
 
 export const fillClaims = ({ claim }: Tables, insert: 'insert' | 'insert ignore'): string =>
   `${insert} into ${claim} (place) select i from ${NUMBERS}`;

@@ -1,16 +1,20 @@
 /** The versions of the PostgreSQL schema. {@link Migration} has the rules for adding one. */
 
-import type { Migration } from '../../sql/migrations.ts';
+import type { Migration, MigrationStep } from '../../sql/migrations.ts';
 import { actorSchema } from '../actors.ts';
 import { kvSchema } from '../kv/tables.ts';
-import { batchSchema } from '../queues/batches.ts';
+import { batchedJobsFunction, batchSchema } from '../queues/batches.ts';
 import { intakeFunctions } from '../queues/functions.ts';
 import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { streamFunctions } from '../streams/functions.ts';
 import { sqlAppendFunction } from '../streams/sql-append.ts';
 import { streamPlaceSchema, streamSchema } from '../streams/tables.ts';
-import { index, sequence, table } from './steps.ts';
+import { deletionTriggers } from './functions.ts';
+import { columns, index, sequence, table } from './steps.ts';
+
+export const migrationTable = (tables: Tables): MigrationStep =>
+  table(tables.migration, 'version int primary key,\napplied_at timestamptz not null default now()');
 
 /** Name a new table in `Tables` first. `script.ts` sets the privileges of everything that a step creates. */
 export const migrationsFor = (tables: Tables): readonly Migration[] => [
@@ -88,16 +92,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       index('quorate_outbox_aside', tables.outbox, '(name, key) where why is not null'),
     ],
   },
-  {
-    version: 2,
-    steps: [
-      table(
-        tables.migration,
-        `version int primary key,
-        applied_at timestamptz not null default now()`,
-      ),
-    ],
-  },
+  { version: 2, steps: [migrationTable(tables)] },
   {
     version: 3,
     steps: [
@@ -117,15 +112,18 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 7, steps: [queuePriorityIndex(tables)] },
   { version: 8, steps: [queueListTable(tables)] },
   { version: 9, steps: streamSchema(tables) },
-  {
-    version: 10,
-    steps: [
-      ...queueVersionSchema(tables),
-      ...batchSchema(tables),
-      ...streamPlaceSchema(tables),
-      ...streamFunctions(tables),
-      ...intakeFunctions(tables),
-      sqlAppendFunction(tables),
-    ],
-  },
+  { version: 10, steps: [...queueVersionSchema(tables), ...batchSchema(tables), ...streamPlaceSchema(tables)] },
+  { version: 11, steps: [columns(tables.migration, ['oldest_writer int'])] },
+];
+
+/**
+ * The functions and triggers, which are installed after the last migration. To change one, edit it in place. The
+ * release that does so needs a migration too, even an empty one, so that older processes leave the function alone.
+ */
+export const routinesFor = (tables: Tables): readonly MigrationStep[] => [
+  ...deletionTriggers(tables.queueListDeletion, tables.queueJob, tables.queueList),
+  batchedJobsFunction(tables),
+  ...streamFunctions(tables),
+  ...intakeFunctions(tables),
+  sqlAppendFunction(tables),
 ];

@@ -3,8 +3,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { refuseIncompatible } from '../../sql/compatible-servers.ts';
 import { warnOfLostWrites } from '../../sql/durability-warning.ts';
-import { creatingSteps } from '../../sql/migrations.ts';
-import { checkNotNewer } from '../../support/newer-format.ts';
+import { admittedSchema, creatingSteps } from '../../sql/migrations.ts';
 import type { Query } from '../client.ts';
 import { KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
@@ -56,7 +55,7 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
   const version = await checkedVersion(query, options.schema);
   const latest = migrationsFor(tablesIn(options.schema)).length;
   let state = await inspect(query, options);
-  if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && version === latest))) {
+  if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && version >= latest))) {
     await migrate(query, options.schema).catch(async (error: unknown) => {
       // The catalog does not show every ban on DDL. An event trigger is one example.
       if (state.isUsable && error instanceof EngineError && error.code === 'refused') return;
@@ -117,25 +116,22 @@ async function inspect(query: Query, { schema, needsWaitQueues, warnings }: Prep
   };
 }
 
-export async function checkedVersion(query: Query, schema: string | undefined): Promise<number> {
-  const version = await storedVersion(query, schema);
-  checkNotNewer('PostgreSQL: the schema', version, migrationsFor(tablesIn(schema)).length);
-  return version;
-}
-
 /** 0 if none is recorded, or this role may not read it. A failed query would abort the application's transaction. */
-async function storedVersion(query: Query, schema: string | undefined): Promise<number> {
-  const { migration } = tablesIn(schema);
+export async function checkedVersion(query: Query, schema: string | undefined): Promise<number> {
+  const tables = tablesIn(schema);
+  const { migration } = tables;
   const [table] = await query(`select has_table_privilege(to_regclass($1::text), 'select') as readable`, [migration]);
   if (table?.['readable'] !== true) return 0;
-  const [row] = await query(`select max(version) as version from ${migration}`);
-  return Number(row?.['version'] ?? 0);
+  const [row] = await query(`select * from ${migration} order by version desc limit 1`);
+  return admittedSchema('PostgreSQL', row, migrationsFor(tables)).version;
 }
 
 /** Adds new tables beside the existing ones. In an earlier schema of `search_path`, a new set would hide them. */
 async function migrate(query: Query, schema: string | undefined): Promise<void> {
   const [found] = await query(schemaOf('$1::text'), [tablesIn(schema).lease]);
-  const script = migrationScript((found?.['nspname'] as string | undefined) ?? schema, true);
+  const script = migrationScript((found?.['nspname'] as string | undefined) ?? schema, [
+    'set local client_min_messages = warning;',
+  ]);
   await query(script).catch((error: unknown) => {
     // Above `read committed`, a run that has waited for another conflicts with it. Nothing is left for the next to
     // change.

@@ -1,6 +1,6 @@
 /** The migration step for a function that other programs call. It runs with its owner's rights, so few may call it. */
-import type { MigrationStep } from '../../sql/migrations.ts';
 import { quoteLiteral, type Tables, tablesIn } from '../schema.ts';
+import { type FunctionStep, functionsNamed, homeOf, withoutSpace } from './functions.ts';
 import { WEB_ROLES } from './web-roles.ts';
 
 /** The migration replaces these in the body of a routine. */
@@ -30,13 +30,13 @@ export const utf8 = (text: string): string => `convert_to(${text}, 'UTF8')`;
 export const checkText = (parameter: string, maxBytes: number): string =>
   check(`octet_length(${utf8(parameter)}) between 1 and ${maxBytes}`, `${parameter} must have 1 to ${maxBytes} bytes`);
 
-/** JavaScript would round a larger integer, such as an id. */
+/** JavaScript would round a larger integer, such as an id. The path has no filter, because Knex replaces each `?`. */
 export const checkJson = (parameter: string, maxBytes: number): string =>
   [
     check(`${parameter} is not null`, `${parameter} must not be NULL: pass a JSON value, such as 'null'`),
     check(`octet_length(${parameter}::text) <= ${maxBytes}`, `${parameter} must be at most ${maxBytes} bytes of JSON`),
     check(
-      `not jsonb_path_exists(${parameter}, 'strict $.** ? (@.type() == "number") ? (@.abs() > ${Number.MAX_SAFE_INTEGER})')`,
+      `jsonb_path_match(${parameter}, 'lax $.** > ${Number.MAX_SAFE_INTEGER} || $.** < ${Number.MIN_SAFE_INTEGER}') is not true`,
       `${parameter} has a number beyond ${Number.MAX_SAFE_INTEGER}, which JavaScript would round: pass it as a string`,
     ),
   ].join('\n');
@@ -57,7 +57,7 @@ end if;`;
  * Creates the function beside the tables, unless it is up to date. Grants that were added later stay. A restore without
  * privileges opens every function to `public`, so the function also checks that itself.
  */
-export function routine(tables: Tables, { name, parameters, returns, variables, body }: Routine): MigrationStep {
+export function routine(tables: Tables, { name, parameters, returns, variables, body }: Routine): FunctionStep {
   const signature = `${name}(${parameters.map((each) => each.split(' ')[1]).join(', ')})`;
   const source = `#variable_conflict use_variable
 declare ${variables}
@@ -69,12 +69,19 @@ ${body}
 end`;
   const definition = `create or replace function %s.${name}(${parameters.join(', ')}) returns ${returns}
       language plpgsql security definer set search_path = pg_catalog, pg_temp as %L`;
+  const home = `${homeOf(tables.record)}::regnamespace::text`;
+  const ownName = `${home} || '.${signature}'`;
+  const stored = `replace(replace(${quoteLiteral(source.replaceAll('\n', '\n      '))},
+      '"${PLACEHOLDER}"', ${home}), '${OWN_NAME}', quote_literal(${ownName}))`;
+  const functions = functionsNamed(tables.record.replace(/quorate_record$/, name));
   return {
+    name: `function ${name}`,
+    exists: `exists (select from ${functions})`,
+    isDone: `exists (select from ${functions} and ${withoutSpace('prosrc')} = ${withoutSpace(stored)})`,
     sql: `declare
-    home text := (select relnamespace::regnamespace::text from pg_class where oid = to_regclass(${quoteLiteral(tables.record)}));
-    own_name text := home || '.${signature}';
-    source text := replace(replace(${quoteLiteral(source.replaceAll('\n', '\n      '))},
-      '"${PLACEHOLDER}"', home), '${OWN_NAME}', quote_literal(own_name));
+    home text := ${home};
+    own_name text := ${ownName};
+    source text := ${stored};
     former oid := to_regprocedure(own_name);
   begin
     if not exists (select from pg_proc where oid = former and prosrc = source) then

@@ -1,8 +1,8 @@
 /** Turns the migrations into the SQL of `shared.migration`. */
 
-import { creatingSteps } from '../../sql/migrations.ts';
-import { quoteIdentifier, quoteLiteral, tablesIn } from '../schema.ts';
-import { migrationsFor } from './list.ts';
+import { creatingSteps, type Migration, type MigrationStep, versionRows } from '../../sql/migrations.ts';
+import { quoteIdentifier, quoteLiteral, type Tables, tablesIn } from '../schema.ts';
+import { migrationsFor, migrationTable, routinesFor } from './list.ts';
 import { advanceSequences } from './sequences.ts';
 import { WEB_ROLES } from './web-roles.ts';
 
@@ -10,45 +10,98 @@ import { WEB_ROLES } from './web-roles.ts';
 export const schemaOf = (name: string): string =>
   `select nspname from pg_class join pg_namespace on pg_namespace.oid = relnamespace where pg_class.oid = to_regclass(${name})`;
 
+/** Serialises migrations, because `create … if not exists` fails if two sessions race. */
+export const MIGRATION_LOCK = `hashtextextended('quorate migration', 0)`;
+
+/** Returns one statement that brings any earlier schema, or none, up to date. It is atomic and can be rerun. */
+export function migrationScript(schema: string | undefined, settings: readonly string[] = []): string {
+  const tables = tablesIn(schema);
+  const stepsOf = ({ version, steps }: Migration): string[] => [
+    `-- Version ${version}`,
+    ...steps.map((step) => statementOf(tables, version, step)),
+  ];
+  return migrationBlock(schema, settings, [...migrationsFor(tables).flatMap(stepsOf), ...lastStatements(schema)]);
+}
+
+/** A step without a condition of its own is needed until its version is recorded. */
+export const statementOf = ({ migration }: Tables, version: number, { sql, isDone }: MigrationStep): string =>
+  isDone === undefined
+    ? `if not exists (select from ${migration} where version = ${version}) then\n  ${sql}\n  end if;`
+    : sql;
+
+/** Installs the functions and records the version, which completes a migration. */
+export function lastStatements(schema: string | undefined): string[] {
+  const tables = tablesIn(schema);
+  return [
+    '-- Functions and triggers',
+    ...routinesFor(tables).map(({ sql }) => sql),
+    advanceSequences(ownRelations(schema)),
+    revokeDefaultsOfWebRoles(
+      `c.oid = any (existing) and a.grantee in (table web) and not exists (select from ${tables.migration})`,
+    ),
+    `insert into ${tables.migration} (version, oldest_writer) values ${versionRows(migrationsFor(tables))} on conflict do nothing;`,
+  ];
+}
+
+const ownRelations = (
+  schema: string | undefined,
+): string => `array(select c.oid from pg_class c join pg_namespace n on n.oid = relnamespace
+    where nspname = ${schema === undefined ? 'current_schema()' : quoteLiteral(schema)} and relkind in ('r', 'S') and relname = any (names))`;
+
 /**
- * Returns one statement that brings any earlier schema, or none, up to date. It is atomic and can be rerun.
+ * Returns one statement that runs `steps` under the lock of migrations, and sets the privileges of what they create.
  *
- * An advisory lock serialises concurrent runs, because `create … if not exists` fails if two sessions race.
+ * A statement cannot lift its own `statement_timeout`. That timer fires only once, though, so the block starts again
+ * after it. Any other cancellation ends it.
  *
- * @param isQuiet Suppresses the notices about existing objects, which postgres.js would print.
+ * @param settings Statements that run before the lock is acquired.
  */
-export function migrationScript(schema: string | undefined, isQuiet: boolean = false): string {
+export function migrationBlock(
+  schema: string | undefined,
+  settings: readonly string[],
+  steps: readonly string[],
+): string {
   const tables = tablesIn(schema);
   const migrations = migrationsFor(tables);
   const names = creatingSteps(migrations).map(({ creates }) => quoteLiteral(creates));
-  const ours = `array(select c.oid from pg_class c join pg_namespace n on n.oid = relnamespace
-    where nspname = ${schema === undefined ? 'current_schema()' : quoteLiteral(schema)} and relkind in ('r', 'S') and relname = any (names))`;
   const statements = [
-    ...(isQuiet ? ['set local client_min_messages = warning;'] : []),
-    `perform pg_advisory_xact_lock(hashtextextended('quorate migration', 0));`,
+    ...settings,
+    `perform set_config(name, '0', true) from pg_settings where name = 'transaction_timeout';`,
+    `perform pg_advisory_xact_lock(${MIGRATION_LOCK});`,
     schema === undefined ? warnIfHiding(tables.lease) : createSchema(schema),
-    `existing := ${ours};`,
-    ...migrations.flatMap(({ version, steps }) => [`-- Version ${version}`, ...steps.map(({ sql }) => sql)]),
-    `created := array(select unnest(${ours}) except select unnest(existing));`,
-    revokeDefaultsOfWebRoles(tables.migration),
+    `existing := ${ownRelations(schema)};`,
+    migrationTable(tables).sql,
+    leaveIfNewer(tables.migration, migrations.length),
+    ...steps,
+    `created := array(select unnest(${ownRelations(schema)}) except select unnest(existing));`,
+    revokeDefaultsOfWebRoles(
+      'c.oid = any (created) and (a.grantee in (table web) or a.grantee = 0 and exists (table web))',
+    ),
     copyGrants(tables.record),
-    advanceSequences(ours),
-    `insert into ${tables.migration} (version) values ${migrations.map(({ version }) => `(${version})`).join(', ')} on conflict do nothing;`,
   ];
   let tag = '$quorate$';
   while (schema?.includes(tag)) tag = tag.replace('quorate', 'quorate_');
   return `do ${tag} declare
+  time_limit interval := nullif(current_setting('statement_timeout'), '0');
   names name[] := array[${names.join(', ')}];
   existing oid[];
   created oid[];
   command text;
   numbering record;
   stored bigint;
-begin
+begin loop begin
   ${statements.join('\n  ')}
-end ${tag};
+  return;
+exception when query_canceled then
+  if (clock_timestamp() - statement_timestamp() >= time_limit) is not true then raise; end if;
+  time_limit := null;
+end; end loop; end ${tag};
 `;
 }
+
+/** The schema of a later release has everything that this one needs, and its functions must stay. */
+const leaveIfNewer = (versions: string, latest: number): string =>
+  `if exists (select from ${versions} where version > ${latest}) then return; end if;`;
 
 const warnIfHiding = (table: string): string => `if (${schemaOf(quoteLiteral(table))}) <> current_schema() then
     raise warning 'new tables quorate_* in % hide those that search_path has led to so far', current_schema();
@@ -71,13 +124,12 @@ const GRANTEE = `case a.grantee when 0 then 'public' else a.grantee::regrole::te
  * privileges back once for each table: when it is created, or at its first upgrade from the unversioned schema. Later
  * grants are deliberate and stay. An existing table keeps its grants to `public`, which the application may rely on.
  */
-const revokeDefaultsOfWebRoles = (versions: string): string => `-- Keep the roles of REST gateways out.
+const revokeDefaultsOfWebRoles = (condition: string): string => `-- Keep the roles of REST gateways out.
   for command in with web as (${WEB_ROLES})
     select distinct format('revoke all on %s from %s cascade', c.oid::regclass, ${GRANTEE})
     from pg_class c, pg_default_acl d, aclexplode(defaclacl) a
-    where defaclnamespace in (0, relnamespace) and a.grantee <> relowner and pg_has_role(relowner, 'usage') and (
-      c.oid = any (created) and (a.grantee in (table web) or a.grantee = 0 and exists (table web))
-      or c.oid = any (existing) and a.grantee in (table web) and not exists (select from ${versions}))
+    where defaclnamespace in (0, relnamespace) and a.grantee <> relowner and pg_has_role(relowner, 'usage')
+      and ${condition}
   loop execute command; end loop;`;
 
 /** Without this, an upgrade by the owner would add tables that the application's role cannot use. */

@@ -1,6 +1,23 @@
-/** Builders for idempotent migration steps. The steps run inside one PL/pgSQL block. */
+/** Builders for idempotent migration steps. The steps run inside a PL/pgSQL block. */
 import { firstColumn, type MigrationStep, unqualified } from '../../sql/migrations.ts';
 import { quoteLiteral } from '../schema.ts';
+
+/** An expression for the OID of a table or sequence, which is null if that is missing. */
+export const oidOf = (relation: string): string => `to_regclass(${quoteLiteral(relation)})`;
+
+/** A step that checks the catalog first, because `if not exists` locks a table even if there is nothing to do. */
+const unless = (name: string, isDone: string, sql: string): MigrationStep => ({
+  name,
+  isDone,
+  sql: `if not (${isDone}) then\n    ${sql}\n  end if;`,
+});
+
+/** Runs each statement that the query `statements` returns. The step is done if there are none. */
+const forEach = (name: string, statements: string): MigrationStep => ({
+  name,
+  isDone: `not exists (${statements})`,
+  sql: `for command in ${statements}\n  loop execute command; end loop;`,
+});
 
 interface TableOptions {
   readonly isUnlogged?: boolean;
@@ -13,6 +30,8 @@ export function table(name: string, columns: string, { isUnlogged, fillfactor }:
   const storage = fillfactor === undefined ? '' : ` with (fillfactor = ${fillfactor})`;
   return {
     sql: `create ${isUnlogged ? 'unlogged ' : ''}table if not exists ${name} (\n    ${columns.replace(/\n\s*/g, '\n    ')}\n  )${storage};`,
+    name: `table ${unqualified(name)}`,
+    isDone: `${oidOf(name)} is not null`,
     creates: unqualified(name),
     keyColumn: firstColumn(columns),
   };
@@ -20,61 +39,72 @@ export function table(name: string, columns: string, { isUnlogged, fillfactor }:
 
 export const sequence = (name: string): MigrationStep => ({
   sql: `create sequence if not exists ${name};`,
+  name: `sequence ${unqualified(name)}`,
+  isDone: `${oidOf(name)} is not null`,
   creates: unqualified(name),
 });
 
+/** Makes the migration treat the sequence of the identity column `seq` like the others that it creates. */
+export const identitySequence = (owner: string): MigrationStep => ({
+  ...sequence(`${owner}_seq_seq`),
+  sql: 'null; -- The table has created the sequence of its identity column.',
+});
+
+const hasColumns = (onTable: string, names: readonly string[]): string => `(select count(*) from pg_attribute
+      where attrelid = ${oidOf(onTable)} and attname in (${names.map(quoteLiteral).join(', ')})) = ${names.length}`;
+
 /**
- * Adds columns. It checks the catalog first, because `add column if not exists` locks the table even if they exist.
+ * Adds columns. Without a volatile default, that does not rewrite the table.
  *
- * @param fill A statement that runs once, after they have been added.
+ * @param fill Statements that run in the same transaction, when the first column is added.
  */
-export const columns = (onTable: string, definitions: readonly string[], fill: string): MigrationStep => ({
-  sql: `if not exists (select from pg_attribute
-      where attrelid = to_regclass(${quoteLiteral(onTable)}) and attname = '${firstColumn(definitions[0]!)}') then
-    alter table ${onTable} ${definitions.map((each) => `\n      add column ${each}`).join(',')};
-    ${fill}
-  end if;`,
-});
+export function columns(onTable: string, definitions: readonly string[], fill: string = ''): MigrationStep {
+  const names = definitions.map(firstColumn);
+  const alter = `alter table ${onTable} ${definitions.map((each) => `\n      add column if not exists ${each}`).join(',')};`;
+  return unless(
+    `${names.length === 1 ? 'column' : 'columns'} ${names.join(', ')} of ${unqualified(onTable)}`,
+    hasColumns(onTable, names),
+    fill === ''
+      ? alter
+      : `declare is_new boolean := not ${hasColumns(onTable, names.slice(0, 1))};
+    begin ${alter}
+      if is_new then ${fill} end if;
+    end;`,
+  );
+}
 
-export const droppedIndex = (name: string, onTable: string): MigrationStep => ({
-  sql: `for command in select format('drop index %s', indexrelid::regclass) from pg_index join pg_class on pg_class.oid = indexrelid
-      where indrelid = to_regclass(${quoteLiteral(onTable)}) and relname = '${name}'
-  loop execute command; end loop;`,
-});
+const indexNamed = (name: string, onTable: string): string => `pg_index join pg_class on pg_class.oid = indexrelid
+      where indrelid = ${oidOf(onTable)} and relname = '${name}'`;
 
-export const droppedForeignKeys = (onTable: string): MigrationStep => ({
-  sql: `for command in select format('alter table %s drop constraint %I', conrelid::regclass, conname) from pg_constraint
-      where conrelid = to_regclass(${quoteLiteral(onTable)}) and contype = 'f'
-  loop execute command; end loop;`,
-});
+export const droppedIndex = (name: string, onTable: string): MigrationStep =>
+  forEach(
+    `removal of index ${name}`,
+    `select format('drop index %s', indexrelid::regclass) from ${indexNamed(name, onTable)}`,
+  );
 
-/**
- * After a `delete` or `truncate` of `parent`, deletes the rows of `child` with the same `id`. Unlike a part of
- * the deleting statement, a trigger also sees the rows that were committed after that statement had begun. It takes
- * the schema from its table, so that it stays right if that is renamed.
- */
-export const deletionTrigger = (routine: string, parent: string, child: string): MigrationStep => ({
-  sql: `if not exists (select from pg_trigger where tgrelid = to_regclass(${quoteLiteral(parent)}) and tgname = '${unqualified(routine)}') then
-    create or replace function ${routine}() returns trigger
-      language plpgsql set enable_seqscan = off as 'begin
-        if tg_op = ''TRUNCATE'' then
-          execute format(''delete from %I.${unqualified(child)}'', tg_table_schema);
-        elsif exists (select from deleted) then
-          execute format(''delete from %I.${unqualified(child)} where id = any (array(select id from deleted))'', tg_table_schema);
-        end if;
-        return null;
-      end';
-    create trigger ${unqualified(routine)} after delete on ${parent} referencing old table as deleted
-      execute function ${routine}();
-    create trigger ${unqualified(routine)}_all after truncate on ${parent} execute function ${routine}();
-  end if;`,
-});
+export const droppedForeignKeys = (onTable: string): MigrationStep =>
+  forEach(
+    `removal of the foreign keys of ${unqualified(onTable)}`,
+    `select format('alter table %s drop constraint %I', conrelid::regclass, conname) from pg_constraint
+      where conrelid = ${oidOf(onTable)} and contype = 'f'`,
+  );
 
-/** Checks the catalog first, because `create index if not exists` locks the table even if the index exists. */
-export const index = (name: string, onTable: string, definition: string, isUnique: boolean = false): MigrationStep => ({
-  sql: `if not exists (select from pg_index join pg_class on pg_class.oid = indexrelid
-      where indrelid = to_regclass(${quoteLiteral(onTable)}) and relname = '${name}') then
-    create ${isUnique ? 'unique ' : ''}index if not exists ${name} on ${onTable} ${definition};
-  end if;`,
-  creates: name,
-});
+/** @param definition What follows the trigger's name in `create trigger`. */
+export const trigger = (name: string, onTable: string, definition: string): MigrationStep =>
+  unless(
+    `trigger ${name}`,
+    `exists (select from pg_trigger where tgrelid = ${oidOf(onTable)} and tgname = '${name}' and tgenabled in ('O', 'A'))`,
+    `drop trigger if exists ${name} on ${onTable};\n    create trigger ${name} ${definition};`,
+  );
+
+/** `prepare()` builds it concurrently if the table is large. An interrupted build leaves an invalid index behind. */
+export function index(name: string, onTable: string, definition: string, isUnique: boolean = false): MigrationStep {
+  const create = (how: string): string =>
+    `create ${isUnique ? 'unique ' : ''}index ${how}${name} on ${onTable} ${definition}`;
+  const isDone = `exists (select from ${indexNamed(name, onTable)} and indisvalid)`;
+  return {
+    ...unless(`index ${name}`, isDone, `${droppedIndex(name, onTable).sql}\n    ${create('if not exists ')};`),
+    creates: name,
+    concurrent: { table: onTable, sql: create('concurrently ') },
+  };
+}

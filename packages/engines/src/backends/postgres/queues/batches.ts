@@ -6,6 +6,7 @@
  * to the job's row. From then on the row alone counts, so an id that a batch still lists does no harm.
  */
 import type { MigrationStep } from '../../sql/migrations.ts';
+import { internalFunction } from '../migrations/functions.ts';
 import { table } from '../migrations/steps.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { after, GIVEN, IN_QUEUE, idIn, NOW } from './fragments.ts';
@@ -32,18 +33,19 @@ const markerOf = (queue: string): string => `chr(1) || 'batches ' || (hashtext($
  * has been added. The tables are arguments, so that the function survives a renaming of its schema. Its query is
  * therefore planned each time, and is skipped if the new snapshot equals `seen`, because nothing has committed since.
  */
-const batchedJobsFunction = ({ queueBatchedJobs: name }: Tables): MigrationStep => ({
-  sql: `create or replace function ${name}(batches regclass, queues regclass, queue text, known text[], seen text)
-  returns setof text language plpgsql volatile as $body$ begin
+export const batchedJobsFunction = ({ queueBatchedJobs: name }: Tables): MigrationStep =>
+  internalFunction({
+    name,
+    header: '(batches regclass, queues regclass, queue text, known text[], seen text) returns setof text volatile',
+    body: `begin
     if current_setting('transaction_isolation') not like 'read%' then
       execute format('insert into %s (name) values ($1) on conflict do nothing', queues) using ${markerOf('queue')};
     elsif txid_current_snapshot()::text = seen then
       return;
     end if;
     return query execute format('select unnest(jobs) from %s where queue = $1 and ${BATCH_KEY} <> all ($2)', batches) using queue, known;
-  end $body$;
-  grant execute on function ${name} to public;`,
-});
+  end`,
+  });
 
 export const batchSchema = (tables: Tables): MigrationStep[] => [
   table(
@@ -62,7 +64,6 @@ export const batchSchema = (tables: Tables): MigrationStep[] => [
     alter table ${tables.queueBatch} alter jobs set storage external;
   end if;`,
   },
-  batchedJobsFunction(tables),
 ];
 
 /** A query for the ids that the batches of a queue list. */

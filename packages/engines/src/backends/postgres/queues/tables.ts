@@ -11,9 +11,9 @@
  *
  * `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
  */
-import { type MigrationStep, unqualified } from '../../sql/migrations.ts';
+import type { MigrationStep } from '../../sql/migrations.ts';
 import { VERSION_STEP } from '../../support/queue-stages.ts';
-import { columns, deletionTrigger, droppedForeignKeys, droppedIndex, index, table } from '../migrations/steps.ts';
+import { columns, droppedForeignKeys, droppedIndex, identitySequence, index, table } from '../migrations/steps.ts';
 import type { Tables } from '../schema.ts';
 
 /** The rank of jobs that have crashed twice. It is beyond all priorities, so that they can be claimed separately. */
@@ -45,12 +45,6 @@ export const PHASE = `(case when state >= 'running' then 'open' when state = 'ca
 
 /** A record of the list `term`, in the order of its index. */
 export const TERM_KEY = '(record collate "C")';
-
-/** Makes the migration treat the sequence of an identity column like the others that it creates. */
-const identitySequence = (owner: string): MigrationStep => ({
-  sql: '-- The table has created the sequence of its identity column.',
-  creates: `${unqualified(owner)}_seq_seq`,
-});
 
 export const queueSchema = (tables: Tables): MigrationStep[] => [
   table(
@@ -119,7 +113,7 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
  * Versions, expired jobs, dead letters that keep their slot, the counters of inboxes, the priorities of hints, and the
  * index of runs. The indexes `order` and `holder` replace those that version 4 of the schema used to create.
  */
-export const queueVersionSchema = ({ queueJob, queueList, queueListDeletion, queueHint }: Tables): MigrationStep[] => [
+export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): MigrationStep[] => [
   columns(
     queueJob,
     [
@@ -144,9 +138,8 @@ export const queueVersionSchema = ({ queueJob, queueList, queueListDeletion, que
   index('quorate_queue_job_holder', queueJob, `(key, ${QUEUE_NAME}) where key is not null and ${USES_SLOT}`),
   index('quorate_queue_job_phase', queueJob, `(${QUEUE_NAME}, ${PHASE}, added_at, seq) where terms is not null`),
   index('quorate_queue_list_term', queueList, `(${TERM_KEY}) where list = 'term'`),
-  // A foreign key would run a query for each deleted job and for each inserted record.
+  // A foreign key would run a query for each deleted job and for each inserted record. A trigger replaces it.
   droppedForeignKeys(queueList),
-  deletionTrigger(queueListDeletion, queueJob, queueList),
 ];
 
 /** The journals, inboxes, outputs and terms of jobs. See `journals.ts`. */

@@ -1,23 +1,23 @@
 /** The functions of event streams. Unlike statements, they keep their plans, also behind a pooler. */
 import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES } from '../../../ports/stream-store.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
-import { quoteLiteral, type Tables, tablesIn } from '../schema.ts';
+import { internalFunction } from '../migrations/functions.ts';
+import { type Tables, tablesIn } from '../schema.ts';
 import { eventsIn, NOW_MS, runsIn } from './statements.ts';
 
 /**
  * Each statement is planned once, because planning would cost more than running it. Plans are kept while the tables
- * grow, so they must not scan a table that was empty. A function has its caller's privileges, so every role may
- * call it. It uses the tables beside it, whatever the caller's `search_path`.
+ * grow, so they must not scan a table that was empty. A function uses the tables beside it, whatever the caller's
+ * `search_path`.
  */
-const define = (name: string, signature: string, body: string): MigrationStep => ({
-  sql: `create or replace function ${name}${signature} language plpgsql
-  set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off as $body$
-#variable_conflict use_column
-${body} $body$;
-  grant execute on function ${name} to public;
-  execute (select format('alter function %s set search_path = %s, pg_temp', oid::regprocedure, pronamespace::regnamespace)
-    from pg_proc where oid = to_regproc(${quoteLiteral(name)}));`,
-});
+const define = (name: string, signature: string, body: string): MigrationStep =>
+  internalFunction({
+    name,
+    header: `${signature}
+  set plan_cache_mode = force_generic_plan set enable_seqscan = off set enable_bitmapscan = off set jit = off`,
+    body: `#variable_conflict use_column\n${body}`,
+    hasSearchPath: true,
+  });
 
 export const streamFunctions = (tables: Tables): MigrationStep[] => [
   define(tables.streamAppend, APPEND_SIGNATURE, APPEND),

@@ -11,8 +11,8 @@
  *
  * A `key` row lists as many consecutive `positions` of one hash, and ends at `pos`. With only that one, it has no list.
  */
-import { type MigrationStep, unqualified } from '../../sql/migrations.ts';
-import { columns, index, table } from '../migrations/steps.ts';
+import type { MigrationStep } from '../../sql/migrations.ts';
+import { columns, identitySequence, index, table } from '../migrations/steps.ts';
 import type { Tables } from '../schema.ts';
 
 /** With longer arrays, the server would compress the rows. */
@@ -42,10 +42,7 @@ export const streamSchema = ({ stream, streamEvent, streamRecord }: Tables): Mig
     headers text not null,
     body text not null`,
   ),
-  {
-    sql: '-- The table has created the sequence of its identity column.',
-    creates: `${unqualified(streamEvent)}_seq_seq`,
-  },
+  identitySequence(streamEvent),
   index('quorate_stream_event_append', streamEvent, '(append_id) where append_id is not null', true),
   table(
     streamRecord,
