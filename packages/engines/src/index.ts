@@ -183,7 +183,7 @@ export {
   limitRequests,
   type RateLimitMiddleware,
 } from './integrations/http/rate-limit/limit-requests.ts';
-export type { BackendTls } from './open/access.ts';
+export type { BackendTls, ServerRisks } from './open/access.ts';
 export { type OpenBackendOptions, openBackend } from './open/open-backend.ts';
 export type {
   ActorCommit,
@@ -199,6 +199,7 @@ export type {
   AcquireRequest,
   AcquireResult,
   Backend,
+  BackendUse,
   ConsumeResult,
   Fence,
   Guarantees,

@@ -39,6 +39,16 @@ export interface CommandAccess {
   connectToCluster(address: ClusterAddress): Promise<QuorateClient & { close(): unknown }>;
 }
 
+/** The options that accept a server which its backend would refuse. A URL can have each as a parameter instead. */
+export interface ServerRisks {
+  /** On Redis: `refuse`, `warn` or `accept` a server that evicts keys. Default `refuse`. */
+  readonly eviction?: 'refuse' | 'warn' | 'accept';
+  /** On Redis: `refuse` or `accept` work on a server that would lose it in a crash. Default `refuse`. */
+  readonly persistence?: 'refuse' | 'accept';
+  /** On MySQL: declares that all instances connect to the same member of a multi-primary cluster. Default false. */
+  readonly singleWriter?: boolean;
+}
+
 export interface Access {
   readonly url: URL;
   /** The schema, database or key prefix. */
@@ -47,6 +57,7 @@ export interface Access {
   readonly tls: BackendTls | undefined;
   readonly command: CommandAccess | undefined;
   readonly options: BackendOptions;
+  readonly risks: ServerRisks;
 }
 
 export interface Opened {

@@ -2,9 +2,6 @@
 import { messageOf } from '../runtime/errors/engine-error.ts';
 import type { Module } from './access.ts';
 
-export const destroy = (client: Module): unknown =>
-  client.destroy === undefined ? client.disconnect() : client.destroy();
-
 /**
  * Reconnects when the server has become a replica, or has not responded for `silentMaxMs`. The client's own
  * `socketTimeout` does not detect that, because each write restarts it.
@@ -13,9 +10,7 @@ export function followFailovers(client: Module, silentMaxMs: number): void {
   let unanswered = 0;
   const reconnect = async (): Promise<void> => {
     if (!client.isReady) return;
-    // Versions before 5 must have finished disconnecting.
-    const destroyed = destroy(client);
-    if (destroyed !== undefined) await destroyed;
+    client.destroy();
     await client.connect();
   };
   const silence = setTimeout(() => {

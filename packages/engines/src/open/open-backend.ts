@@ -4,10 +4,10 @@ import { invalid, shown } from '../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions, checkCoordinatorOptions } from '../runtime/options.ts';
 import { processEnv } from '../runtime/process/process-env.ts';
 import { checkAbove, checkKnown, checkName, copyOf, type Names } from '../runtime/validation/arguments.ts';
-import type { BackendTls, CommandAccess, Opened } from './access.ts';
+import type { BackendTls, CommandAccess, Opened, ServerRisks } from './access.ts';
 
 /** Options of {@link openBackend}. */
-export interface OpenBackendOptions extends BackendOptions {
+export interface OpenBackendOptions extends BackendOptions, ServerRisks {
   /** The PostgreSQL schema, MySQL database or key prefix that separates this application from others. */
   readonly prefix?: string | undefined;
   /** Whether to create missing tables, and a missing SQLite file. Default true. */
@@ -20,11 +20,13 @@ export interface OpenBackendOptions extends BackendOptions {
   readonly command?: CommandAccess | undefined;
 }
 
+const RISKS: Names<ServerRisks> = { eviction: true, persistence: true, singleWriter: true };
 const OPTIONS: Names<Omit<OpenBackendOptions, 'command'>> = {
   prefix: true,
   prepare: true,
   timeoutMs: true,
   tls: true,
+  ...RISKS,
   ...BACKEND_OPTIONS,
 };
 
@@ -75,6 +77,7 @@ export async function openBackend<Tx = unknown>(
     const opened = await OPENERS[access.url.protocol]!({
       ...access,
       options: copyOf<BackendOptions>(options, BACKEND_OPTIONS),
+      risks: copyOf<ServerRisks>(options, RISKS),
     });
     shared = owningClient(opened);
     if (prepare) await shared.prepare();

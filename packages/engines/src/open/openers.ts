@@ -23,8 +23,12 @@ function refuseTls({ url, tls }: Access, example: string): void {
     );
 }
 
-/** Ignoring the path would use another application's data, or none. */
-function refusePath({ protocol, pathname }: URL): void {
+/** Ignoring a path or a parameter would use another application's data, or none. */
+function refusePath({ protocol, pathname, search }: URL): void {
+  if (search !== '')
+    throw new OpenError(
+      `the backend URL does not accept parameters after ${protocol}//host: separate applications with the option prefix`,
+    );
   if (pathname.length > 1)
     throw new OpenError(`the backend URL does not accept a path after ${protocol}//host: pass it as the option prefix`);
 }
@@ -96,7 +100,14 @@ async function openRedis({ url: given, prefix, timeoutMs, command, options, ...a
     // A command waits for no work, and stores nothing that eviction could lose.
     if (command === undefined) subscriber = await connect();
     const defaults = subscriber === undefined ? { eviction: 'accept' as const } : { subscriber: subscriber.client };
-    const shared = redis(main.client, { ...options, ...defaults, ...own, ...(prefix !== undefined && { prefix }) });
+    const { singleWriter: _, ...risks } = access.risks;
+    const shared = redis(main.client, {
+      ...options,
+      ...defaults,
+      ...own,
+      ...risks,
+      ...(prefix !== undefined && { prefix }),
+    });
     return { shared, close };
   } catch (error) {
     await close();
@@ -107,7 +118,7 @@ async function openRedis({ url: given, prefix, timeoutMs, command, options, ...a
 async function openMysql(access: Access): Promise<Opened> {
   const { prefix, options } = access;
   const { url, own } = splitParameters(access.url, ['singleWriter', 'query_timeout']);
-  const singleWriter = own['singleWriter'] === 'true';
+  const singleWriter = access.risks.singleWriter ?? own['singleWriter'] === 'true';
   refuseTls(access, 'ssl-ca=FILE');
   expectOneHost(url, 'for MySQL');
   const { mysql } = await import('../backends/mysql/index.ts');

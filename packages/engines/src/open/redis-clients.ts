@@ -1,7 +1,8 @@
 /** Connects to a Redis server, to its whole cluster if it is a cluster node, or to the primary that Sentinels name. */
+import { tooOld } from '../backends/support/driver-versions.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import type { Module } from './access.ts';
-import { destroy, followFailovers } from './node-redis-failover.ts';
+import { followFailovers } from './node-redis-failover.ts';
 import { databaseOf, isSentinel, loginOf, type RedisAccess, sentinelAddressOf } from './redis-address.ts';
 
 const RECONNECT_MS = 500;
@@ -25,8 +26,8 @@ const isNode = (hello: Promise<unknown>): Promise<boolean> =>
 
 export async function withIoredis(library: Module, access: RedisAccess): Promise<Connected> {
   const { url, timeoutMs, tls: given, reconnects } = access;
-  // ioredis before 5.2.5 has only a default export.
-  const Redis = library.Redis ?? library.default;
+  const { Redis } = library;
+  if (Redis === undefined) throw tooOld('ioredis');
   const retryStrategy = (): number | null => (reconnects ? RECONNECT_MS : null);
   const silence = reconnects && { socketTimeout: SILENT_MAX_MS };
   const settings = {
@@ -100,22 +101,24 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
 
 function nodeRedisSentinel(library: Module, access: RedisAccess): Module {
   const { url, timeoutMs } = access;
-  if (library.createSentinel === undefined || url.searchParams.has('keyPrefix'))
-    throw new EngineError('unsupported', 'Sentinel needs ioredis, or version 5 of the redis package and no keyPrefix');
+  if (url.searchParams.has('keyPrefix')) throw new EngineError('unsupported', 'Sentinel with keyPrefix needs ioredis');
   const { sentinels, name, database, login, sentinelLogin } = sentinelAddressOf(url);
   const tls = tlsOf(access);
   const socket = { connectTimeout: timeoutMs, ...(tls && { ...tls, tls: true }) };
-  return library.createSentinel({
+  const client = library.createSentinel({
     name,
     sentinelRootNodes: sentinels,
     nodeClientOptions: { socket, database, ...login },
     sentinelClientOptions: { socket, ...sentinelLogin },
     passthroughClientErrorEvents: true,
   });
+  // Unlike a single connection, this client does not reveal its database.
+  return Object.assign(client, { options: { database } });
 }
 
 export async function withNodeRedis(library: Module, access: RedisAccess): Promise<Connected> {
   const { url: address, timeoutMs, tls, reconnects } = access;
+  if (library.createSentinel === undefined) throw tooOld('redis');
   if (isSentinel(address)) return connected(nodeRedisSentinel(library, access), timeoutMs);
   // node-redis enables TLS according to the URL scheme.
   const url = tls === undefined ? address : new URL(address.href.replace(/^redis:/, 'rediss:'));
@@ -145,7 +148,7 @@ async function connected(client: Module, timeoutMs: number): Promise<Connected> 
   client.on('error', (error: unknown) => {
     said ??= error;
   });
-  const close = (): unknown => destroy(client);
+  const close = (): unknown => client.destroy();
   await inTime(client.connect(), timeoutMs).catch(async (error: unknown) => {
     const reason = said ?? error;
     if (client.isOpen) await close();

@@ -239,6 +239,9 @@ export interface TransactionalStore<Tx> {
   logs(tx: Tx): LogStore;
 }
 
+/** What a feature keeps on the server: `state` must not be evicted, and `work` must also survive a restart. */
+export type BackendUse = 'state' | 'work';
+
 /**
  * The storage behind a `Coordinator`. Implement it to support another database, and test the implementation with
  * `quorate/engines/conformance`. The optional members provide the named capabilities that `Capability` lists.
@@ -298,6 +301,11 @@ export interface Backend<Tx = never> extends DueWork {
    * key is stored, and returns undefined once it has succeeded.
    */
   checkDurable?(): Promise<void> | undefined;
+  /**
+   * Notes that the application has declared a feature, so that `prepare()` rejects if the server cannot hold it. Returns
+   * that error if it is already known. Sends no request.
+   */
+  declareUse?(use: BackendUse): Error | undefined;
   /**
    * On a connection pool: keeps a connection for renewals and commits during `forMs`, even if the application occupies
    * all others. A later call with the same `id` replaces this one, and 0 ends it.

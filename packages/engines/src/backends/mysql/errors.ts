@@ -167,14 +167,19 @@ export function translateError(error: unknown, values: readonly unknown[]): Engi
       `${message}: create the database named in the connection settings, or call prepare() if it is set with { database }`,
       details,
     );
-  if (errno === NO_SUCH_TABLE) return missingTable(message, 'if connections switch databases, set { database }', error);
+  if (errno === NO_SUCH_TABLE)
+    return missingTable(
+      message,
+      'if connections switch databases, set { database }, or the prefix of a backend URL',
+      error,
+    );
   if (errno === UNKNOWN_COLUMN) return missingColumn(message, error);
   if (errno === NO_SUCH_INDEX)
     return new EngineError('refused', `MySQL: ${message}: add the index as defined in shared.migration`, refusal);
   if (errno === NO_DATABASE_SELECTED)
     return new EngineError(
       'refused',
-      `MySQL: ${message} (${errno}): name a database in the connection settings, or set { database }`,
+      `MySQL: ${message} (${errno}): name a database in the connection settings, or set { database }, or the prefix of a backend URL`,
       details,
     );
   const notApplied = { ...details, outcome: 'not-applied' } as const;

@@ -42,6 +42,6 @@ export async function refuseSeveralWriters(query: Query): Promise<void> {
   if (!rows.some((row) => MULTI_PRIMARY.includes(Object.values(row).join()))) return;
   throw new EngineError(
     'refused',
-    'MySQL: every member of this cluster accepts writes (wsrep_on, or group_replication_single_primary_mode = OFF), so guard() would not fence and the work of once() could run twice: connect all instances to the same member, and set { singleWriter: true }',
+    'MySQL: every member of this cluster accepts writes (wsrep_on, or group_replication_single_primary_mode = OFF), so guard() would not fence and the work of once() could run twice: connect all instances to the same member, and set { singleWriter: true }, or ?singleWriter=true in a backend URL',
   );
 }

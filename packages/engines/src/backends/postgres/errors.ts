@@ -174,7 +174,11 @@ export function translateError(error: unknown): EngineError {
   const [state, message] = [sqlStateOf(error), messageOf(error)];
   if (state === undefined) return translateConnectionError(error, message);
   if (state === '42P01' || (state === '3F000' && Object(error).routine === 'get_namespace_oid'))
-    return missingTable(message, 'if connections change their search_path, set { schema }', error);
+    return missingTable(
+      message,
+      'if connections change their search_path, set { schema }, or the prefix of a backend URL',
+      error,
+    );
   if (state === UNDEFINED_COLUMN || (state === '42883' && message.includes('quorate_')))
     return missingColumn(message, error);
   if (isReadOnly(error))

@@ -59,6 +59,8 @@ test.each([
   ['ERR Connection timed out', 'unavailable', 'unknown'],
   ['Socket closed unexpectedly', 'unavailable', 'unknown'],
   ['WRONGTYPE Operation against a key holding the wrong kind of value', 'refused', 'not-applied'],
+  ['All the keys in a pipeline command should belong to the same slot', 'refused', 'not-applied'],
+  ['Connection in subscriber mode, only subscriber commands may be used', 'refused', 'not-applied'],
   ['MOVED 3999 127.0.0.1:6381', 'refused', 'not-applied'],
 ])('the error “%s” is %s', async (message, code, outcome) => {
   const client = clientOf(MEMORY, () => Promise.reject(new Error(message)));
@@ -114,6 +116,7 @@ test('a server that may evict any key is refused, until that is changed or accep
   client.evalSha = async (sha1, options) =>
     options.arguments.length === 0 ? `maxmemory:1000\r\nmaxmemory_policy:${policy}\r\n` : evalSha(sha1, options);
   const shared = redis(client);
+  shared.store('carts');
   const renew = (): Promise<boolean> => shared.backend.leases.renew('x', 1n, 1);
   await expect(shared.prepare()).rejects.toThrow('set its maxmemory-policy to noeviction, not allkeys-lru');
   await expect(renew()).rejects.toMatchObject({ code: 'refused', retryable: false });
@@ -124,7 +127,7 @@ test('a server that may evict any key is refused, until that is changed or accep
 
 test('a server that may evict locks is refused, unless a warning is requested', async () => {
   const client = clientOf('maxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n');
-  await expect(redis(client).prepare()).rejects.toThrow('evicts held locks');
+  await expect(redis(client).lock('x').tryAcquire()).rejects.toThrow('evicts held locks');
   const onWarning = vi.fn();
   await redis(client, { eviction: 'warn', onWarning }).prepare();
   expect(onWarning).toHaveBeenCalledOnce();
@@ -141,33 +144,17 @@ test('every primary of a cluster is checked for eviction, through both clients',
   const ioredis = { isCluster: true, call: async () => MEMORY, nodes: () => nodes };
   const nodeRedis = { ...clientOf(MEMORY), masters: nodes, nodeClient: async (node: object) => node };
   for (const client of [ioredis, nodeRedis])
-    await expect(redis(client).prepare()).rejects.toThrow('node node:1 evicts');
+    await expect(redis(client).lock('x').tryAcquire()).rejects.toThrow('node node:1 evicts');
 });
 
-test('an auto-pipelining ioredis cluster gets each script in its own pipeline', async () => {
-  const outcomes: [unknown, unknown][] = [
-    [null, 1],
-    [new Error('WRONGTYPE'), null],
-    [new Error('ASK 15712 127.0.0.1:6381'), null],
-  ];
-  const cluster = {
-    isCluster: true,
-    options: { enableAutoPipelining: true },
-    call: () => Promise.reject(new Error('All keys in the pipeline should belong to the same slots allocation group')),
-    pipeline: () => ({ call: () => ({ exec: async () => [outcomes.shift()] }) }),
-  };
-  const { leases } = redis(cluster, { eviction: 'accept', persistence: 'accept' }).backend;
-  expect(await leases.renew('x', 1n, 1)).toBe(true);
-  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'refused' });
-  await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+test.each([
+  ['in callback mode', new (class RedisLegacyClient {})(), 'client is in legacy callback mode'],
+  ['of redis 4', { commandOptions() {} }, 'version 5 or later of redis'],
+  ['for a cluster of redis 4', { getSlotMaster() {} }, 'version 5 or later of redis'],
+  ['of ioredis 5 with automatic pipelines', { isCluster: true, options: { enableAutoPipelining: true } }, 'version 6'],
+])('a client %s is refused', (_what, marks, message) => {
+  expect(() => redis(Object.assign(marks, clientOf(MEMORY)))).toThrow(message);
 });
-
-test.each([new (class RedisLegacyClient {})(), { options: { legacyMode: true } }])(
-  'a client with callbacks is refused',
-  (marks) => {
-    expect(() => redis(Object.assign(marks, clientOf(MEMORY)))).toThrow('client is in legacy callback mode');
-  },
-);
 
 test.each([Object.assign(new Error('The client is closed'), { name: 'ClientClosedError' }), new Error('WRONGPASS no')])(
   'the eviction check is repeated if it could not reach the server: %s',
@@ -177,7 +164,7 @@ test.each([Object.assign(new Error('The client is closed'), { name: 'ClientClose
     const shared = redis(client);
     await expect(shared.prepare()).rejects.toThrow(error.message);
     asking.mockRestore();
-    await expect(shared.prepare()).rejects.toThrow('not allkeys-lru');
+    await expect(shared.lock('x').tryAcquire()).rejects.toThrow('not allkeys-lru');
   },
 );
 
@@ -189,16 +176,6 @@ test('a user that may not check the eviction policy gets a warning, and is serve
   expect(warn.mock.calls).toEqual([
     [expect.stringContaining('cannot check the eviction policy'), { code: 'QUORATE_REDIS_EVICTION' }],
   ]);
-});
-
-test('a cluster client of redis 4 is given the key to route by', async () => {
-  const sendCommand = vi.fn(async (_key: string, _onlyReads: boolean, _command: string[]) => 1);
-  await redis({ ...clientOf(MEMORY), getSlotMaster() {}, sendCommand } as RedisClient).backend.leases.renew('x', 1n, 1);
-  expect(sendCommand).toHaveBeenLastCalledWith(
-    '{quorate}:lease:x',
-    false,
-    expect.arrayContaining(['{quorate}:lease:x']),
-  );
 });
 
 test('a command that lands in a MULTI of the application has an unknown outcome', async () => {
@@ -219,20 +196,12 @@ test('a refused certificate is not mistaken for a missing permission to check ev
   const shared = redis(client);
   await expect(shared.prepare()).rejects.toThrow('certificate');
   asked.mockRestore();
-  await expect(shared.prepare()).rejects.toThrow('noeviction');
+  await expect(shared.lock('x').tryAcquire()).rejects.toThrow('noeviction');
 });
 
 test('the Sentinel client of redis is not trusted to keep the order of calls', () => {
   const clients = [clientOf(MEMORY), { ...clientOf(MEMORY), getSentinelNode() {} }];
   expect(clients.map(connectionsOf)).toEqual(['one', 'several']);
-});
-
-test('a client that selects another database raises one warning', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const client = { ...clientOf(MEMORY, async () => 1), status: 'ready', condition: { select: 2 } };
-  const { leases } = redis(client).backend;
-  for (client.condition.select of [2, 2, 3, 4]) await leases.renew('x', 1n, 1);
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('from database 2 to 3'), { code: 'QUORATE_POOL' }]]);
 });
 
 test.each([
@@ -254,14 +223,6 @@ test.each([
 
 test('close accepts a timeout of 0', async () => {
   await expect(redis(clientOf(MEMORY)).close({ timeoutMs: 0 })).resolves.toBeUndefined();
-});
-
-test('a subscriber in callback mode is refused when it is first used', async () => {
-  const subscriber = { async subscribe() {}, options: { legacyMode: true } };
-  await using shared = redis(clientOf(MEMORY), { subscriber });
-  await expect(shared.channel('news')[Symbol.asyncIterator]().next()).rejects.toThrow(
-    'subscriber is in legacy callback mode',
-  );
 });
 
 test.each(['ASK', 'MOVED'])(

@@ -12,9 +12,10 @@ import {
   messageOf,
   shown,
 } from '../../runtime/errors/engine-error.ts';
-import { warningsAbout } from '../support/client-warnings.ts';
+import { tooOld } from '../support/driver-versions.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
 import { ConnectionFaults } from './connection-faults.ts';
+import { type Database, NO_DATABASE, selecting } from './database.ts';
 
 /** A `Redis` or `Cluster` of ioredis. */
 export interface IoredisClient {
@@ -43,6 +44,9 @@ export interface Script {
  */
 export type Run = (script: Script, keys: string[], args?: string[]) => Promise<unknown>;
 
+/** Returns the function that runs the scripts for the lease or record with this name. */
+export type RunFor = (name: string) => Run;
+
 export function scriptOf(text: string): Script {
   return { text, sha1: createHash('sha1').update(text).digest('hex'), selecting: [] };
 }
@@ -55,12 +59,11 @@ export function orderedScriptOf(text: string): Script {
   return { text, sha1: undefined, selecting: [] };
 }
 
-export function runOf(client: RedisClient): Run {
+export function runOf(client: RedisClient, database: Database): Run {
   const sender = senderOf(client);
   const faults = ConnectionFaults.of(client);
-  const noteDatabase = databaseCheck(client);
   const send: Send = (...command) => {
-    noteDatabase();
+    database.expectUnchanged();
     return faults.during(() => sender(...command));
   };
   const failure = (error: unknown, [key]: readonly string[], breaks: number): EngineError => {
@@ -72,7 +75,7 @@ export function runOf(client: RedisClient): Run {
     return mayBeRepeated ? asUnknown(told) : told;
   };
   return async (asked, keys, args = []) => {
-    const script = inDatabaseOf(client, asked);
+    const script = inDatabase(database.pinned, asked);
     const { breaks } = faults;
     try {
       if (script.sha1 !== undefined) return checkedReply(await send('evalsha', script.sha1, keys, args));
@@ -88,34 +91,11 @@ export function runOf(client: RedisClient): Run {
   };
 }
 
-/**
- * Makes a script select the client's database itself. If the `SELECT` of a new connection fails, for example on a busy
- * server, ioredis continues in database 0. A `SELECT` within a script applies only to that script.
- */
-function inDatabaseOf(client: object, script: Script): Script {
-  const { condition, options } = client as { condition?: { select?: unknown }; options?: { db?: unknown } };
-  const database = 'call' in client ? Number(condition?.select ?? options?.db) : 0;
-  if (!(database > 0)) return script;
-  const [known, make] = [script.selecting, script.sha1 === undefined ? orderedScriptOf : scriptOf];
-  // A server with a single database refuses it, consistently for all instances.
-  known[database] ??= make(`redis.pcall('select', '${database}') ${script.text}`);
-  return known[database];
-}
-
-/** Returns a check that warns once if the client has selected another database. Only ioredis exposes this. */
-function databaseCheck(client: object): () => void {
-  let first: number | undefined;
-  let hasWarned = false;
-  return () => {
-    const { status, condition } = client as { status?: string; condition?: { select?: number | string } };
-    if (hasWarned || status !== 'ready') return;
-    const present = Number(condition?.select) || 0;
-    first ??= present;
-    hasWarned = present !== first;
-    if (!hasWarned) return;
-    const what = `the Redis client switched from database ${first} to ${present}, which has separate locks and keys`;
-    warningsAbout(client).emit('QUORATE_POOL', `${what}: pass a dedicated client to redis()`);
-  };
+function inDatabase(database: number | undefined, script: Script): Script {
+  if (database === undefined) return script;
+  const make = script.sha1 === undefined ? orderedScriptOf : scriptOf;
+  script.selecting[database] ??= make(`${selecting(database)} ${script.text}`);
+  return script.selecting[database];
 }
 
 /** Detects a reply from within MULTI. No script returns this word, since values are JSON, digits or base64. */
@@ -167,57 +147,36 @@ export function epochOf(client: RedisClient): ConnectionEpoch {
 
 type Send = (command: 'eval' | 'evalsha', script: string, keys: string[], args: string[]) => Promise<unknown>;
 
-function senderOf(client: RedisClient): Send {
+/** Throws if `client` comes from an old version of either library, or uses callbacks. */
+export function refuseOutdated(client: object): void {
+  if (client.constructor?.name === 'RedisLegacyClient')
+    throw invalid('client is in legacy callback mode: pass the client that legacy() was called on');
+  // Neither library tells its version, so these look for a method that a later one has added.
+  const { isCluster, options } = client as { isCluster?: boolean; options?: { enableAutoPipelining?: boolean } };
+  // Version 5 groups the commands of such a cluster by their first argument, which for a script is not its key.
+  if (isCluster === true && options?.enableAutoPipelining === true && !('xackdel' in client))
+    throw tooOld('ioredis with enableAutoPipelining on a cluster');
+  if (('commandOptions' in client || 'getSlotMaster' in client) && !('withTypeMapping' in client))
+    throw tooOld('redis');
+}
+
+/** Throws unless `client` is supported. */
+export function checkClient(client: RedisClient): void {
   // Functions also have a `call` method, including classes and the client of postgres.js.
   const shape = (typeof client === 'object' ? (client ?? {}) : {}) as Partial<IoredisClient & NodeRedisClient>;
-  const { constructor, options } = shape as { constructor?: { name: string }; options?: { legacyMode?: unknown } };
-  if (constructor?.name === 'RedisLegacyClient' || options?.legacyMode === true)
-    throw invalid(
-      'client is in legacy callback mode: pass the client that legacy() was called on, or one without legacyMode',
-    );
-  // Both clients have `eval`, with different arguments, so test for `call` first.
-  if (typeof shape.call === 'function') {
-    const ioredis = besideAutoPipelines(client as IoredisClient);
-    return (command, script, keys, args) => ioredis.call(command, script, keys.length, ...keys, ...args);
-  }
-  // The cluster client of `redis` 4 sends `eval` to an arbitrary node.
-  if ('getSlotMaster' in shape && !('withTypeMapping' in shape)) {
-    const cluster = client as unknown as NodeRedisCluster;
-    return (command, script, keys, args) =>
-      cluster.sendCommand(keys[0], false, [command, script, String(keys.length), ...keys, ...args]);
-  }
-  if (typeof shape.eval === 'function' && typeof shape.evalSha === 'function')
-    return (command, script, keys, args) =>
-      (client as NodeRedisClient)[command === 'eval' ? 'eval' : 'evalSha'](script, { keys, arguments: args });
+  refuseOutdated(shape);
+  if (typeof shape.call === 'function' || (typeof shape.eval === 'function' && typeof shape.evalSha === 'function'))
+    return;
   const known = 'a Redis or Cluster of ioredis, or a client from createClient() or createCluster() of redis';
   throw invalid(`client must be ${known}, not ${shown(client)}`);
 }
 
-interface NodeRedisCluster {
-  sendCommand(key: string | undefined, onlyReads: boolean, command: string[]): Promise<unknown>;
-}
-
-interface IoredisCluster extends IoredisClient {
-  readonly isCluster: true;
-  readonly options?: { readonly enableAutoPipelining?: boolean };
-  pipeline(): { call(command: string, ...args: (string | number)[]): { exec(): Promise<[unknown, unknown][]> } };
-}
-
-/**
- * Before 5.11, auto-pipelining in a cluster groups commands by their first argument, the script, and refuses a group
- * that spans nodes. An explicit pipeline of one command is routed by its keys.
- */
-function besideAutoPipelines(client: IoredisClient): IoredisClient {
-  const cluster = client as IoredisCluster;
-  if (cluster.isCluster !== true || cluster.options?.enableAutoPipelining !== true) return client;
-  return {
-    async call(command, ...args) {
-      const one = cluster.pipeline().call(command, ...args);
-      const [error, answer] = (await one.exec())[0]!;
-      if (error === null) return answer;
-      throw error;
-    },
-  };
+function senderOf(client: RedisClient): Send {
+  // Both clients have `eval`, with different arguments, so test for `call` first.
+  if ('call' in client)
+    return (command, script, keys, args) => client.call(command, script, keys.length, ...keys, ...args);
+  return (command, script, keys, args) =>
+    client[command === 'eval' ? 'eval' : 'evalSha'](script, { keys, arguments: args });
 }
 
 /**
@@ -246,6 +205,9 @@ const CLUSTER_CHANGED = /non local key|cluster is down|slot not served|rehashing
 const LOST_BY_PROXY =
   /^ERR (?:(?:Connection|Operation) (?:refused|reset|timed out)|Broken pipe|Host is down|No route|Network is unreachable)/;
 
+/** Commands that the client itself refuses to send: their keys are in several slots, or it is a subscriber. */
+const REFUSED_BY_CLIENT = /^All (?:the )?keys in |subscriber mode|in PubSub mode/;
+
 const READ_ONLY =
   "if the master has moved, the client must reconnect: with ioredis, set { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
@@ -268,7 +230,14 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
   // The `commandsQueueMaxLength` of a `redis` client.
   if (message === 'The queue is full')
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, reason: 'overloaded' });
+  if (REFUSED_BY_CLIENT.test(message)) return new EngineError('refused', `the Redis client: ${message}`, details);
   const code = codeOf(error);
+  if (code === NO_DATABASE)
+    return new EngineError(
+      'refused',
+      `Redis: ${message.slice(code.length + 1)}: use a database that the server has, and grant the user +select`,
+      details,
+    );
   if (code === undefined) return new EngineError('unavailable', `Redis: ${message}`, details);
   if (code === 'READONLY')
     return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });

@@ -1,15 +1,6 @@
 import { EventEmitter } from 'node:events';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { ConnectionFaults } from './connection-faults.ts';
-
-test('a client that continues without its database raises a warning', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const client = new EventEmitter().on('error', () => {});
-  ConnectionFaults.of(client);
-  for (const said of ['NOAUTH not at all', 'ERR max number of clients reached', 'NOPERM not this'])
-    client.emit('error', Object.assign(new Error(said), { command: { name: 'select' } }));
-  expect(warn.mock.calls).toEqual([[expect.stringMatching(/is using database 0.*NOPERM/), { code: 'QUORATE_POOL' }]]);
-});
 
 const expired = Object.assign(new Error('expired'), { code: 'CERT_HAS_EXPIRED' });
 

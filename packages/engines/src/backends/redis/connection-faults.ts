@@ -4,10 +4,9 @@
  */
 
 import { errorMonitor } from 'node:events';
-import { asUnknown, EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
+import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { certificateFault } from '../net/certificates.ts';
-import { warningsAbout } from '../support/client-warnings.ts';
 
 interface Listening {
   on?(event: string | symbol, listener: (error: unknown) => void): unknown;
@@ -33,11 +32,6 @@ interface Place {
   readonly port?: number;
 }
 
-function warnOfDatabase(client: object, error: unknown): void {
-  const message = `ioredis could not select its database and is using database 0, which has separate locks and keys: ${messageOf(error)}`;
-  warningsAbout(client).emit('QUORATE_POOL', message);
-}
-
 /**
  * While a slot moves, ioredis sends `ASKING` before a redirected command, and ignores its promise. It closes the
  * connection to a new primary that has no slot yet, and that rejection would end the process. The command is retried.
@@ -55,7 +49,7 @@ function handleAskingRejections(node: Listening): void {
 export class ConnectionFaults {
   readonly #client: Listening;
   readonly #waiting = new Set<(fault: EngineError) => void>();
-  /** With resending disabled, ioredis 5 never settles the commands that a broken connection left unanswered. */
+  /** With resending disabled, ioredis settles the unanswered commands of a broken connection only if it reconnects. */
   readonly #dropsCalls: boolean;
   #fault: EngineError | undefined;
   /** How often a connection of ioredis has broken. It then resends the unanswered commands. */
@@ -120,8 +114,6 @@ export class ConnectionFaults {
   }
 
   #told(error: unknown): void {
-    if (Object(error).command?.name === 'select' && /^(NOPERM|ERR DB index) /.test(messageOf(error)))
-      warnOfDatabase(this.#client, error);
     // A cluster error wraps the error of one of its nodes.
     const { lastNodeError = error } = (error ?? {}) as { readonly lastNodeError?: unknown };
     const { status, isReady, options } = this.#client;

@@ -3,7 +3,7 @@
  *
  * Queues and actor shards have their own hash tags. A proxy routes a script by its first key, and would silently read
  * the other keys on the wrong server. So tags share a script only if their servers have reported the same `run_id`.
- * Redis Cluster refuses a script with several tags, and then each tag gets its own.
+ * Redis Cluster refuses a script with several tags, so there each tag gets its own.
  */
 
 import { LruMap } from '@quorate/patterns/resilience';
@@ -132,8 +132,8 @@ export interface RedisDueOptions {
   readonly prefix: string;
   readonly keys: Keys;
   readonly queues: RedisQueues;
-  /** False if the application does not want `INFO` to be sent. */
-  readonly asksInfo: boolean;
+  /** False on a cluster, and if the application does not want `INFO` to be sent. */
+  readonly mayCombineTags: boolean;
 }
 
 export class RedisDue {
@@ -146,7 +146,7 @@ export class RedisDue {
   constructor(options: RedisDueOptions) {
     this.#options = options;
     this.#parts = partsOf(options.prefix, options.keys);
-    this.#mayCombineTags = options.asksInfo;
+    this.#mayCombineTags = options.mayCombineTags;
   }
 
   answer(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { Warnings } from '../../runtime/warnings.ts';
-import { checkEviction } from './eviction.ts';
+import { evictionRefusal } from './eviction.ts';
 
 test.each([
   ['used_memory:1', 1],
@@ -10,6 +10,6 @@ test.each([
   ['maxmemory_policy:noeviction', 0],
 ])('a server that reports only %s is used with %i warnings', async (said, warnings) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  await checkEviction(async () => `# Memory\r\n${said}\r\n`, ['key'], undefined, new Warnings());
+  await evictionRefusal(async () => `# Memory\r\n${said}\r\n`, ['key'], undefined, new Warnings());
   expect(warn).toHaveBeenCalledTimes(warnings);
 });

@@ -48,22 +48,22 @@ function evictionIn(memory: string): Eviction | undefined {
 }
 
 const UNCHECKED =
-  "Redis: cannot check the eviction policy, because INFO is denied or incomplete, or this user cannot access Quorate's keys: make sure that maxmemory-policy is noeviction, and set { eviction: 'accept' }";
+  "Redis: cannot check the eviction policy, because INFO is denied or incomplete, or this user cannot access Quorate's keys: make sure that maxmemory-policy is noeviction, and set { eviction: 'accept' }, or ?eviction=accept in a backend URL";
 
 /** What to do if the server's `maxmemory-policy` can evict keys. */
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 
-/** Resolves if the server may be used. The check is routed by the first of `keys` that this user may access. */
-export async function checkEviction(
+/** Resolves to undefined if the server may be used. It is routed by the first of `keys` that this user may access. */
+export async function evictionRefusal(
   run: Run,
   keys: readonly string[],
   reaction: OnEviction | undefined,
   warnings: Warnings,
-): Promise<void> {
-  if (reaction === 'accept') return;
+): Promise<EngineError | undefined> {
+  if (reaction === 'accept') return undefined;
   const eviction = await readEviction(run, keys);
   if (eviction === undefined) warnings.emit('QUORATE_REDIS_EVICTION', UNCHECKED);
-  else react(eviction, 'this server', reaction, warnings);
+  return eviction && react(eviction, 'this server', reaction, warnings);
 }
 
 /** The parts of the cluster clients of ioredis and `redis` that reach single nodes. */
@@ -74,14 +74,14 @@ interface ClusterClient {
 }
 
 /** Checks every primary of a cluster, because queues, streams and rate limits are spread over all of them. */
-export async function checkClusterEviction(
+export async function clusterEvictionRefusal(
   env: EngineEnv,
   client: RedisClient,
   reaction: OnEviction | undefined,
   warnings: Warnings,
-): Promise<void> {
+): Promise<EngineError | undefined> {
   const cluster = client as ClusterClient;
-  if (reaction === 'accept' || !isCluster(client)) return;
+  if (reaction === 'accept' || !isCluster(client)) return undefined;
   const replies = new Map<string | undefined, unknown>();
   const asking =
     cluster.masters?.map(async (node) =>
@@ -93,8 +93,10 @@ export async function checkClusterEviction(
   await waitAtMost(env, NODES_MAX_MS, Promise.allSettled(asking ?? []));
   for (const [address, reply] of replies) {
     const eviction = evictionIn(String(reply));
-    if (eviction !== undefined) react(eviction, `the node ${address}`, reaction, warnings);
+    const refusal = eviction && react(eviction, `the node ${address}`, reaction, warnings);
+    if (refusal !== undefined) return refusal;
   }
+  return undefined;
 }
 
 function react(
@@ -102,13 +104,14 @@ function react(
   server: string,
   reaction: OnEviction | undefined,
   warnings: Warnings,
-): void {
-  if (loses === 'nothing') return;
+): EngineError | undefined {
+  if (loses === 'nothing') return undefined;
   const what =
     loses === 'leases'
       ? 'held locks, which others can then acquire, and expiring values, whose keys stay listed until they expire'
       : 'queued jobs, locks, records and logs';
   const message = `Redis: when its memory is full, ${server} evicts ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
-  if (reaction === 'warn') return warnings.emit('QUORATE_REDIS_EVICTION', message);
-  throw new EngineError('refused', `${message}, or accept that with { eviction: 'accept' }`);
+  if (reaction === 'warn') return void warnings.emit('QUORATE_REDIS_EVICTION', message);
+  const advice = "accept that with { eviction: 'accept' }, or ?eviction=accept in a backend URL";
+  return new EngineError('refused', `${message}, or ${advice}`);
 }

@@ -25,13 +25,17 @@ if isMissing or ARGV[1] == 'work' then redis.pcall('set', KEYS[1], verdict) end
 return verdict`);
 
 const UNSAFE =
-  "Redis: this server has neither an append-only file nor a replica, so a crash would lose accepted jobs, events and results: set appendonly to yes, or accept that with { persistence: 'accept' }";
+  "Redis: this server has neither an append-only file nor a replica, so a crash would lose accepted jobs, events and results: set appendonly to yes, or accept that with { persistence: 'accept' }, or ?persistence=accept in a backend URL";
 
-/** Rejects if `use` is `work` and the server is unsafe. Resolves if the server does not tell. */
-export async function checkPersistence(run: Run, prefix: string, use: 'work' | 'other'): Promise<void> {
+/** Resolves to undefined if the server is safe for work, or does not tell. */
+export async function persistenceRefusal(
+  run: Run,
+  prefix: string,
+  use: 'work' | 'other',
+): Promise<EngineError | undefined> {
   const keys = ['persistence', 'last', 'queues', 'streams'].map((name) => `{${prefix}}:${name}`);
   const verdict = await run(CHECK, keys, [use]).catch((error: unknown) => {
     if (use === 'work' && isTransient(error)) throw error;
   });
-  if (use === 'work' && String(verdict) === 'missing') throw new EngineError('refused', UNSAFE);
+  return String(verdict) === 'missing' ? new EngineError('refused', UNSAFE) : undefined;
 }

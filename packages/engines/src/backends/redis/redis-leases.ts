@@ -4,7 +4,7 @@ import { allHeld } from '../../ports/all-held.ts';
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { Awaited } from '../support/contended-leases.ts';
 import { type ReleaseSubscription, TURN_MISSED_MS, TURN_MS } from '../support/release-subscription.ts';
-import { type Run, scriptOf } from './client.ts';
+import { type RunFor, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 
 /**
@@ -110,7 +110,7 @@ const whole = (ms: number): string => String(Math.ceil(ms));
 
 export class RedisLeases implements LeaseStore {
   readonly maxConcurrentAcquires = 256;
-  readonly #run: Run;
+  readonly #runFor: RunFor;
   readonly #keys: Keys;
   readonly #hadWaiters = new Awaited();
   /** Attempts that have been refused and are waiting. */
@@ -118,8 +118,8 @@ export class RedisLeases implements LeaseStore {
   readonly #turns: ReleaseSubscription | undefined;
   readonly released?: NonNullable<LeaseStore['released']>;
 
-  constructor(run: Run, keys: Keys, turns?: ReleaseSubscription) {
-    this.#run = run;
+  constructor(runFor: RunFor, keys: Keys, turns?: ReleaseSubscription) {
+    this.#runFor = runFor;
     this.#keys = keys;
     this.#turns = turns;
     if (turns !== undefined) this.released = (_name, signal, attempt) => turns.of(attempt!, signal);
@@ -130,7 +130,7 @@ export class RedisLeases implements LeaseStore {
     const willNotify = this.#turns !== undefined;
     const willHear = waits && this.#turns?.isLive === true;
     const mode = waits ? (willNotify ? 'told' : 'asks') : '';
-    const answer = await this.#run(ACQUIRE, keys, [attempt, whole(ttlMs), mode, isNewWork ? '' : '1']);
+    const answer = await this.#runFor(name)(ACQUIRE, keys, [attempt, whole(ttlMs), mode, isNewWork ? '' : '1']);
     const [token, leftMs, holder, joined] = Array.isArray(answer) ? answer : [answer];
     if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
     this.#standing.set(attempt, waits && token === null);
@@ -142,13 +142,13 @@ export class RedisLeases implements LeaseStore {
   }
 
   async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    return Number(await this.#run(RENEW, [this.#keys.lease(name)], [String(token), whole(ttlMs)])) === 1;
+    return Number(await this.#runFor(name)(RENEW, [this.#keys.lease(name)], [String(token), whole(ttlMs)])) === 1;
   }
 
   async release(name: string, attempt: string): Promise<boolean> {
     this.#standing.set(attempt, false);
     const keys = [this.#keys.lease(name), this.#keys.waiting(name), this.#keys.last];
-    const released = Number(await this.#run(RELEASE, keys, [attempt, this.#keys.turns]));
+    const released = Number(await this.#runFor(name)(RELEASE, keys, [attempt, this.#keys.turns]));
     this.#hadWaiters.set(name, released === 2);
     return released > 0;
   }
@@ -158,7 +158,7 @@ export class RedisLeases implements LeaseStore {
   }
 
   async holder(name: string): Promise<bigint | undefined> {
-    return BigInt(String(await this.#run(HOLDER, [this.#keys.lease(name)]))) || undefined;
+    return BigInt(String(await this.#runFor(name)(HOLDER, [this.#keys.lease(name)]))) || undefined;
   }
 
   held(prefix: string): Promise<readonly HeldLease[]> {
@@ -168,7 +168,7 @@ export class RedisLeases implements LeaseStore {
   async heldPart(prefix: string, from: string = '0'): Promise<{ held: HeldLease[]; next: string | undefined }> {
     const keys = [this.#keys.lease(''), this.#keys.last];
     const pattern = prefix.replace(/[\\*?[\]]/g, '\\$&');
-    const [next, ...found] = ((await this.#run(HELD, keys, [from, pattern])) as unknown[]).map(String);
+    const [next, ...found] = ((await this.#runFor(prefix)(HELD, keys, [from, pattern])) as unknown[]).map(String);
     const held: HeldLease[] = [];
     for (let i = 0; i < found.length; i += 3) {
       const token = BigInt(found[i + 1]!);

@@ -7,7 +7,7 @@ import type { Fence, KeyPage, LogStore, RecordStore, StoredRecord } from '../../
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
 import { CONTINUING_PREFIXES, SMALL_BYTES } from '../support/new-work.ts';
-import { isOutOfMemory, type Run, scriptOf } from './client.ts';
+import { isOutOfMemory, type Run, type RunFor, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { NEXT_TOKEN } from './redis-leases.ts';
 import { fromText, toText } from './stored-bytes.ts';
@@ -55,6 +55,7 @@ const IS_CONTINUING = CONTINUING_PREFIXES.map((prefix) => `string.find(ARGV[2], 
 const PUT = scriptOf(`${NEXT_TOKEN}${SWEEP}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
 if id == ARGV[4] then return {1, present} end
+if present ~= '0' and redis.call('hexists', KEYS[4], ARGV[2]) == 0 then present = '0' end
 if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
 if ${LOST} then return {-1, present} end
 if present ~= ARGV[3] then return {0, present} end
@@ -110,12 +111,16 @@ redis.call('zrem', KEYS[3], ARGV[1])
 redis.call('zrem', KEYS[4], ARGV[1])
 return redis.call('hdel', KEYS[1], ARGV[1])`);
 
-/** KEYS: revisions, values. ARGV: keys. Returns for each its revision and value, or an empty list. */
+/**
+ * KEYS: revisions, values. ARGV: keys. Returns for each its revision and value, or an empty list. A record is missing
+ * if the server has evicted either hash.
+ */
 const GET = scriptOf(`
 local found = {}
 for at, key in ipairs(ARGV) do
   local revision = redis.call('hget', KEYS[1], key)
-  found[at] = revision and {string.match(revision, '^%d+'), redis.call('hget', KEYS[2], key)} or {}
+  local value = revision and redis.call('hget', KEYS[2], key)
+  found[at] = value and {string.match(revision, '^%d+'), value} or {}
 end
 return found`);
 
@@ -170,12 +175,12 @@ type DrawId = () => string;
 
 export class RedisRecords implements RecordStore {
   readonly isVolatile = true;
-  readonly #run: Run;
+  readonly #runFor: RunFor;
   readonly #keys: Keys;
   readonly #drawId: DrawId;
 
-  constructor(run: Run, keys: Keys, drawId: DrawId) {
-    this.#run = run;
+  constructor(runFor: RunFor, keys: Keys, drawId: DrawId) {
+    this.#runFor = runFor;
     this.#keys = keys;
     this.#drawId = drawId;
   }
@@ -186,7 +191,7 @@ export class RedisRecords implements RecordStore {
 
   async getEach(keys: readonly string[]): Promise<(StoredRecord | undefined)[]> {
     const { revisions, values } = this.#keys;
-    const found = (await this.#run(GET, [revisions, values], [...keys])) as unknown[][];
+    const found = (await this.#runFor(keys[0] ?? '')(GET, [revisions, values], [...keys])) as unknown[][];
     return found.map(([revision, value]) =>
       revision === undefined ? undefined : { value: fromText(String(value)), revision: BigInt(String(revision)) },
     );
@@ -204,19 +209,19 @@ export class RedisRecords implements RecordStore {
     const keys = [lease(under?.name ?? ''), last, revisions, values, index, removal(id), ends];
     const args = [tokenOf(under), key, String(ifRevision), id, value === undefined ? '' : toText(value)];
     if (typeof expiry === 'number') args.push(String(expiry));
-    const [result, revision] = (await this.#run(PUT, keys, args)) as [unknown, unknown];
+    const [result, revision] = (await this.#runFor(key)(PUT, keys, args)) as [unknown, unknown];
     checkHeld(result, under);
     return putResult(Number(result) === 1, BigInt(String(revision)), expiry);
   }
 
   async expire(key: string, afterMs: number): Promise<void> {
     const { revisions, values, index, expiry } = this.#keys;
-    await this.#run(EXPIRE, [revisions, values, index, expiry], [key, String(afterMs)]);
+    await this.#runFor(key)(EXPIRE, [revisions, values, index, expiry], [key, String(afterMs)]);
   }
 
   async removeIfOver(key: string): Promise<boolean> {
     const { revisions, values, index, expiry } = this.#keys;
-    return Number(await this.#run(REMOVE_IF_OVER, [revisions, values, index, expiry], [key])) === 1;
+    return Number(await this.#runFor(key)(REMOVE_IF_OVER, [revisions, values, index, expiry], [key])) === 1;
   }
 
   async list(prefix: string, page?: KeyPage): Promise<readonly { key: string; revision: bigint }[]> {
@@ -224,7 +229,7 @@ export class RedisRecords implements RecordStore {
     const listed: { key: string; revision: bigint }[] = [];
     const limit = Math.min(PAGE, page?.limit ?? PAGE);
     for (let from = `[${page?.from ?? prefix}`; ; from = `(${listed.at(-1)!.key}`) {
-      const found = (await this.#run(LIST, [revisions, index], [prefix, from, String(limit)])) as unknown[];
+      const found = (await this.#runFor(prefix)(LIST, [revisions, index], [prefix, from, String(limit)])) as unknown[];
       for (let at = 0; at < found.length; at += 2)
         listed.push({ key: String(found[at]), revision: BigInt(String(found[at + 1])) });
       if (found.length < 2 * limit || listed.length >= (page?.limit ?? Number.POSITIVE_INFINITY)) return listed;
@@ -232,7 +237,7 @@ export class RedisRecords implements RecordStore {
   }
 
   async firstKey(from: string): Promise<string | undefined> {
-    return ((await this.#run(FIRST, [this.#keys.index], [from])) as unknown[]).map(String)[0];
+    return ((await this.#runFor(from)(FIRST, [this.#keys.index], [from])) as unknown[]).map(String)[0];
   }
 }
 

@@ -1,14 +1,21 @@
 import type { Json } from '@quorate/patterns/crdt';
 import { type CloseOptions, Coordinator } from '../../coordinator.ts';
 import type { ActorStore } from '../../ports/actor-store.ts';
-import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import type {
+  Backend,
+  BackendUse,
+  Guarantees,
+  LeaseStore,
+  LogStore,
+  RateLimitStore,
+  RecordStore,
+} from '../../ports/backend.ts';
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
-import { Precondition } from '../../runtime/async/precondition.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
@@ -17,18 +24,19 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { ShardRouter } from '../queue-shards/shard-router.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
-import { epochOf, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
+import { checkClient, epochOf, isCluster, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
+import { Database } from './database.ts';
 import { RedisDue } from './due.ts';
-import { checkClusterEviction, checkEviction, type OnEviction } from './eviction.ts';
+import type { OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
-import { checkPersistence } from './persistence.ts';
 import { RedisQueues } from './queues/queues.ts';
 import { RedisShards } from './queues/shards.ts';
 import { RedisActors } from './redis-actors.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
 import { RedisLogs, RedisRecords, withSweepWhenFull } from './redis-store.ts';
+import { ServerChecks } from './server-checks.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
 import { RedisStreams } from './streams/streams.ts';
 import { type RedisSubscriber, turnsOn } from './subscriber.ts';
@@ -49,8 +57,8 @@ export interface RedisOptions extends BackendOptions {
    */
   readonly prefix?: string;
   /**
-   * What to do if the server's `maxmemory-policy` can evict keys: `refuse`, `warn` or `accept`. Checked once, before
-   * the first call. Default `refuse`.
+   * What to do if the server's `maxmemory-policy` can evict keys: `refuse`, `warn` or `accept`. Caches and
+   * channels are never refused. Default `refuse`.
    */
   readonly eviction?: OnEviction;
   /**
@@ -65,6 +73,9 @@ export interface RedisOptions extends BackendOptions {
    */
   readonly subscriber?: RedisSubscriber;
 }
+
+/** The leases and records of caches begin with this. Whatever is evicted of them is loaded again. */
+const CACHE_NAMES = 'cache/';
 
 /** Returns the server's time in milliseconds. KEYS: any key, which selects the node in a cluster. */
 const NOW = scriptOf(`
@@ -89,8 +100,7 @@ export class RedisBackend implements Backend {
   readonly queues: QueueStore;
   readonly streams: StreamStore;
   readonly actors: ActorStore;
-  readonly #usable: Precondition;
-  readonly #durable: Precondition;
+  readonly #checks: ServerChecks;
   readonly #asksInfo: boolean;
   readonly #run: Run;
   readonly #shards: ShardRouter;
@@ -108,35 +118,48 @@ export class RedisBackend implements Backend {
     const keys = keysIn(prefix);
     const warnings = new Warnings(options);
     routeWarnings(options, client, subscriber);
-    const ask = runOf(client);
-    this.#usable = new Precondition(async () => {
-      // A user that only shares data may have access to the keys of stores alone.
-      await checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction, warnings);
-      await checkClusterEviction(env, client, eviction, warnings);
-      if (persistence === 'refuse') await checkPersistence(ask, prefix, 'other');
-    });
-    const run: Run = this.#usable.before(ask);
-    this.#durable = new Precondition(async () => {
-      if (persistence === 'refuse') await checkPersistence(run, prefix, 'work');
-    });
+    checkClient(client);
+    const database = new Database(client, subscriber);
+    const ask = runOf(client, database);
+    const checks = new ServerChecks({ env, warnings, client, database, run: ask, prefix, eviction, persistence });
+    const run: Run = checks.keepsKeys.before(ask);
+    const runEvictable: Run = checks.inspected.before(ask);
+    this.#checks = checks;
     this.#asksInfo = eviction !== 'accept';
-    this.#run = run;
+    this.#run = runEvictable;
     this.#keys = keys;
     const draw = (): string => randomId(env);
     const write = withSweepWhenFull(run, keys);
-    this.leases = new RedisLeases(write, keys, subscriber && turnsOn(subscriber, keys.turns));
-    this.records = new RedisRecords(write, keys, draw);
+    const writeEvictable = withSweepWhenFull(runEvictable, keys);
+    const writeFor = (name: string): Run => (name.startsWith(CACHE_NAMES) ? writeEvictable : write);
+    this.leases = new RedisLeases(writeFor, keys, subscriber && turnsOn(subscriber, keys.turns));
+    this.records = new RedisRecords(writeFor, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.actors = new RedisActors(run, prefix);
     this.meters = new RedisMeters(write, keys);
     const queues = new RedisQueues(env, run, prefix, subscriber);
     this.streams = new RedisStreams(env, run, prefix, subscriber);
-    queues.add = this.#durable.before(queues.add.bind(queues));
-    this.streams.append = this.#durable.before(this.streams.append.bind(this.streams));
-    const due = new RedisDue({ run, prefix, keys, queues, asksInfo: this.#asksInfo });
+    queues.add = checks.keepsWork.before(queues.add.bind(queues));
+    queues.exchange = checks.keepsWork.before(queues.exchange.bind(queues));
+    this.streams.append = checks.keepsWork.before(this.streams.append.bind(this.streams));
+    // An ioredis cluster would refuse a script with several tags together with the rest of its automatic pipeline.
+    const due = new RedisDue({ run, prefix, keys, queues, mayCombineTags: this.#asksInfo && !isCluster(client) });
     this.#shards = new ShardRouter(env, new RedisShards({ run, prefix, queues, due, subscriber }));
     this.queues = this.#shards.queues;
-    this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);
+    const publishing: Run = async (...request) => {
+      database.expectKnownScope();
+      return ask(...request);
+    };
+    this.sharing = new RedisSharing({
+      env,
+      warnings,
+      run: checks.keepsKeys.before(publishing),
+      runEvictable: checks.inspected.before(publishing),
+      prefix,
+      channelScope: database.channelScope,
+      subscriber,
+      epoch: epochOf(client),
+    });
   }
 
   due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
@@ -148,12 +171,18 @@ export class RedisBackend implements Backend {
   }
 
   checkDurable(): Promise<void> | undefined {
-    return this.#durable.isMet ? undefined : this.#durable.before(async () => {})();
+    const { keepsWork } = this.#checks;
+    return keepsWork.isMet ? undefined : keepsWork.before(async () => {})();
   }
 
-  /** Checks the server. Rejects if its eviction policy is refused, or a proxy ignores hash tags. */
+  declareUse(use: BackendUse): EngineError | undefined {
+    this.#checks.declare(use);
+    return this.#checks.refusalOf(use);
+  }
+
+  /** Checks the server. Rejects if it cannot hold a feature that has been declared, or a proxy ignores hash tags. */
   async prepare(): Promise<void> {
-    await this.#usable.check();
+    await this.#checks.prepare();
     if (this.#asksInfo) await checkOneServer(this.#run, this.#keys);
   }
 }
@@ -172,6 +201,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
     name: string,
     options?: { readonly type?: K | undefined },
   ): SharedTypes<T>[K] {
+    this.backend.declareUse?.('state');
     return this.#sharing.store(name, options);
   }
 
@@ -182,6 +212,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
 
   /** Returns the members of a room across all processes. */
   presence<T = Json>(room: string): SharedPresence<T> {
+    this.backend.declareUse?.('state');
     return this.#sharing.presence(room);
   }
 

@@ -5,6 +5,7 @@ import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.t
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { warningsAbout } from '../support/client-warnings.ts';
 import { ReleaseSubscription, type Subscribe } from '../support/release-subscription.ts';
+import { refuseOutdated } from './client.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 
 /** A connection from `duplicate()` of ioredis. */
@@ -44,11 +45,6 @@ export function listenBy(
   channel: string,
   receive: (message: string) => void,
 ): Promise<unknown> {
-  // Checked only here, so that a program that never subscribes keeps working.
-  if (Object(subscriber).options?.legacyMode === true)
-    return Promise.reject(
-      invalid('subscriber is in legacy callback mode: pass its v4 property, or a client without legacyMode'),
-    );
   if ((subscriber as { isOpen?: unknown }).isOpen === false) {
     warningsAbout(subscriber).once(
       'QUORATE_SUBSCRIBER',
@@ -89,8 +85,8 @@ function whenReconnected(client: Connecting): Promise<void> {
 }
 
 /**
- * Subscribes with ioredis. From 5.8 to 5.11, a subscription during the handshake fails the client's own `INFO` and
- * drops all its commands.
+ * Subscribes with ioredis, after its handshake. An earlier subscription can fail the client's own `INFO`, which drops
+ * all its commands.
  */
 export function subscribeWith(subscriber: IoredisSubscriber, channel: string): Promise<unknown> {
   const subscribe = (): Promise<unknown> => ConnectionFaults.of(subscriber).during(() => subscriber.subscribe(channel));
@@ -125,6 +121,7 @@ function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
     throw invalid(`subscriber must be a client from duplicate(), not ${shown(subscriber)}`);
+  refuseOutdated(subscriber);
   const client = typeof call === 'function' ? (subscriber as IoredisSubscriber) : undefined;
   return (receive) => {
     const { receivers } = stateOf(subscriber, SubscriberState);

@@ -1,12 +1,11 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../../ports/sharing.ts';
-import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
+import { withTimeout } from '../../../runtime/async/time.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { checkFrom } from '../../../runtime/validation/arguments.ts';
-import type { Warnings } from '../../../runtime/warnings.ts';
-import type { ConnectionEpoch, Run } from '../client.ts';
+import type { Run } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { RedisChannel } from './channel.ts';
 import { Feeds } from './feeds.ts';
@@ -30,23 +29,24 @@ const STORES = {
 /** A short timeout, because nothing is lost if the unsubscription fails. */
 const UNSUBSCRIBE_MS = 1000;
 
+export interface RedisSharingOptions extends Pick<StoreParts, 'env' | 'warnings' | 'run' | 'epoch'> {
+  /** Also runs scripts on a server that evicts keys. */
+  readonly runEvictable: Run;
+  readonly prefix: string;
+  readonly channelScope: string;
+  readonly subscriber: RedisSubscriber | undefined;
+}
+
 /** Shared data, presence and pub/sub with the API of `startNode({ core: false })`, stored in Redis. */
 export class RedisSharing implements Sharing {
-  readonly #prefix: string;
+  readonly #keysOf: (kind: string, name: string) => StoreKeys;
   readonly #feeds: Feeds;
   readonly #presences: RedisPresences;
   readonly #publisher: Publisher;
   readonly #parts: StoreParts;
 
-  constructor(
-    env: EngineEnv,
-    run: Run,
-    prefix: string,
-    subscriber: RedisSubscriber | undefined,
-    epoch: ConnectionEpoch,
-    warnings: Warnings,
-  ) {
-    this.#prefix = prefix;
+  constructor({ env, warnings, run, runEvictable, prefix, channelScope, subscriber, epoch }: RedisSharingOptions) {
+    this.#keysOf = (kind, name) => new StoreKeys(prefix, channelScope, kind, name);
     this.#feeds = new Feeds(subscriber);
     this.#parts = {
       env,
@@ -57,8 +57,8 @@ export class RedisSharing implements Sharing {
       order: new KeyOrder(),
       epoch,
     };
-    this.#presences = new RedisPresences(this.#parts, new StoreKeys(prefix, 'room', ''));
-    this.#publisher = new Publisher(this.#parts);
+    this.#presences = new RedisPresences(this.#parts, this.#keysOf('room', ''));
+    this.#publisher = new Publisher({ ...this.#parts, run: runEvictable });
   }
 
   store<K extends keyof SharedTypes = 'register', T = Json>(
@@ -76,7 +76,7 @@ export class RedisSharing implements Sharing {
           `store "${name}": ${option} is not supported on Redis, where type is the only option: configure replication in Redis`,
         );
     const checked = wellFormedKey(name, 'the name of a store');
-    const storeKeys = new StoreKeys(this.#prefix, type, checked);
+    const storeKeys = this.#keysOf(type, checked);
     return new Made(checked, storeKeys, this.#parts) as unknown as SharedTypes<T>[K];
   }
 
@@ -90,7 +90,7 @@ export class RedisSharing implements Sharing {
 
   channel<T = Json>(name: string): SharedChannel<T> {
     const checked = wellFormedKey(name, 'the name of a channel');
-    return new RedisChannel(checked, new StoreKeys(this.#prefix, 'channel', checked), this.#feeds, this.#publisher);
+    return new RedisChannel(checked, this.#keysOf('channel', checked), this.#feeds, this.#publisher);
   }
 
   async close(timeoutMs: number = 10_000): Promise<void> {

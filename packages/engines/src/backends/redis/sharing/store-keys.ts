@@ -18,11 +18,12 @@ export class StoreKeys {
   readonly #prefix: string;
   readonly #name: string;
 
-  constructor(prefix: string, kind: string, name: string) {
+  /** @param channelScope See `Database.channelScope`. */
+  constructor(prefix: string, channelScope: string, kind: string, name: string) {
     this.#prefix = prefix;
     // The length marks the end of the name, whatever it contains.
     this.#name = `${kind}:${name.length}:${name}`;
-    this.channel = `${prefix}:changes:${this.#name}`;
+    this.channel = `${prefix}:changes:${channelScope}${this.#name}`;
   }
 
   of(key: string): KeyLocation {
