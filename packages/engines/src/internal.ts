@@ -40,6 +40,7 @@ export {
 export { decideRetry } from './runtime/errors/retry-decision.ts';
 export { fingerprintOf } from './runtime/fingerprint.ts';
 export type { HandlerRun, Handlers, HandlerWrapper, Invoke } from './runtime/handlers/handlers.ts';
+export { guardedListener } from './runtime/handlers/listeners.ts';
 export { awaitOutcome, checkOutcome } from './runtime/handlers/outcome.ts';
 export { withTimeouts } from './runtime/intercept.ts';
 export { processEnv } from './runtime/process/process-env.ts';

@@ -1,5 +1,6 @@
 import type { Coordinator } from '@quorate/engines';
 import { attach, checkAbove, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { callListener } from '@quorate/env/async';
 import type { AnyActor } from '../api/definition.ts';
 import { checkGroup } from '../api/options.ts';
 import { decodeRecord } from '../host/rows.ts';
@@ -151,7 +152,7 @@ async function deleteRows(group: StoredGroup, prefix: string, onProgress?: (dele
   let deleted = 0;
   for await (const keys of group.keys(prefix, DELETE_CHUNK_KEYS)) {
     deleted += (await group.execute(stepsToDelete(keys))).filter(({ action }) => action === 'delete').length;
-    onProgress?.(deleted);
+    callListener(() => onProgress?.(deleted));
   }
   return deleted;
 }

@@ -1,6 +1,8 @@
 /** Reports problems that no caller would otherwise see. Every warning of this package goes through this class. */
+import { callListener } from '@quorate/env/async';
 import { withoutControls } from '@quorate/patterns/base';
 import { type ErrorDetails, errorDetailsOf, formatErrorDetails } from './errors/error-details.ts';
+import { withoutAsyncContext } from './process/async-context.ts';
 import { stateOf } from './process/shared-state.ts';
 
 /** The category of a {@link Warning}. More values may be added. */
@@ -79,12 +81,11 @@ export class Warnings {
         ...(errorDetails && { detail: formatErrorDetails(errorDetails, withoutControls) }),
       });
     if (options.logger === undefined && options.onWarning === undefined) return toProcess();
-    try {
-      options.logger?.warn({ ...fields }, message);
-      Promise.resolve(options.onWarning?.({ ...fields, message })).catch(toProcess);
-    } catch {
-      toProcess();
-    }
+    // The current context may be that of a request which has nothing to do with the warning.
+    withoutAsyncContext(() => {
+      callListener(() => options.logger?.warn({ ...fields }, message), toProcess);
+      callListener(() => options.onWarning?.({ ...fields, message }), toProcess);
+    });
   }
 
   /**

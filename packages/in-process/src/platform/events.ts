@@ -1,6 +1,8 @@
+import { callListener } from '@quorate/env/async';
+
 /**
  * A listener for events such as a retry or an opening circuit. If it throws, the call continues and the error becomes
- * an unhandled rejection.
+ * a warning of the process.
  */
 export type OnEvent<E> = (event: E) => void;
 
@@ -11,12 +13,6 @@ export function channelOf<E>(
   if (onEvent === undefined) return undefined;
   return {
     hasSubscribers: true,
-    publish(event) {
-      try {
-        onEvent(event);
-      } catch (error) {
-        void Promise.reject(error);
-      }
-    },
+    publish: (event) => callListener(() => onEvent(event)),
   };
 }

@@ -1,5 +1,11 @@
 import type { Coordinator, Instance, Instances } from '@quorate/engines';
-import { type Context, pingRegistry, type StopOptions, sleepUnlessAborted } from '@quorate/engines/internal';
+import {
+  type Context,
+  guardedListener,
+  pingRegistry,
+  type StopOptions,
+  sleepUnlessAborted,
+} from '@quorate/engines/internal';
 import { instanceFromValue, instanceStatus } from '@quorate/patterns/discovery';
 import type { MeshSettings } from '../options.ts';
 import { LastKnown } from './last-known.ts';
@@ -20,7 +26,7 @@ export class ServiceWatch implements Disposable {
   readonly service: string;
   readonly #context: Context<unknown>;
   readonly #settings: MeshSettings;
-  readonly #onChange: ServiceWatchOptions['onChange'];
+  readonly #onChange: (instances: readonly ListedInstance[]) => void;
   readonly #known: LastKnown;
   readonly #closing = new AbortController();
   /** Aborts when `#known` has changes that have not been published. */
@@ -52,7 +58,7 @@ export class ServiceWatch implements Disposable {
     this.service = service;
     this.#context = context;
     this.#settings = settings;
-    this.#onChange = onChange;
+    this.#onChange = guardedListener(context.warnings, `onChange of service ${service}`, onChange);
     this.#known = new LastKnown(settings.retainMs);
   }
 
@@ -104,11 +110,6 @@ export class ServiceWatch implements Disposable {
   #publish(): void {
     this.#changed = new AbortController();
     this.#instances = Object.freeze(this.#known.instances);
-    try {
-      this.#onChange?.(this.#instances);
-    } catch (error) {
-      // As in `shared.instances()`, a listener's exception becomes an unhandled rejection, and watching continues.
-      void Promise.reject(error);
-    }
+    this.#onChange(this.#instances);
   }
 }

@@ -1,4 +1,5 @@
-import { hintFor } from '@quorate/patterns/base';
+import { callListener } from '@quorate/env/async';
+import { hintFor, isPlain } from '@quorate/patterns/base';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
 import { describeValue, invalidArgument } from '../arguments.ts';
@@ -64,9 +65,9 @@ export class Settings<T extends object> implements AsyncDisposable {
       throw invalidArgument(`settings: onChange must be a function, not ${describeValue(onChange)}`);
     this.name = nameText(name);
     this.#client = client;
-    this.#defaults = { ...defaults };
+    this.#defaults = frozenCopy({ ...defaults });
     this.#onChange = onChange;
-    this.#values = Object.freeze({ ...defaults });
+    this.#values = this.#defaults;
   }
 
   /**
@@ -180,14 +181,16 @@ export class Settings<T extends object> implements AsyncDisposable {
     for (const [setting, { value }] of this.#known) if (value !== undefined) values[setting] = value;
     const before = this.#values as Readonly<Record<string, unknown>>;
     if (Object.keys(values).every((setting) => written(values[setting]) === written(before[setting]))) return;
-    this.#values = Object.freeze(values) as Readonly<T>;
-    try {
-      this.#onChange?.(this.#values);
-    } catch (error) {
-      // Report the application's error as an unhandled rejection, and keep following changes.
-      void Promise.reject(error);
-    }
+    this.#values = frozenCopy(values) as Readonly<T>;
+    callListener(() => this.#onChange?.(this.#values));
   }
+}
+
+/** No reader can then change a setting for the next. */
+function frozenCopy<V>(value: V): V {
+  if (Array.isArray(value)) return Object.freeze(value.map(frozenCopy)) as V;
+  if (!isPlain(value)) return value;
+  return Object.freeze(Object.fromEntries(Object.entries(value).map(([name, part]) => [name, frozenCopy(part)]))) as V;
 }
 
 function expectObject(what: string, value: object): void {

@@ -1,7 +1,8 @@
 /** The validated options of a cache, and the timings that all its parts share. */
-import { fieldOf, reasonOf } from '@quorate/patterns/base';
+import { fieldOf } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { guardedListener } from '../../runtime/handlers/listeners.ts';
 import { boundOption, checkAbove, checkFrom, checkName } from '../../runtime/validation/arguments.ts';
 import type { CacheOptions } from './options.ts';
 
@@ -48,13 +49,10 @@ function reporterFor(
     const message = `the backend refused a request of cache ${name}, so each instance loads values for itself: ${error.message}`;
     warnings.once('QUORATE_CACHE', message, { key: `cache refused ${name}` });
   };
-  const listener = onError ?? warnOfRefusal;
+  const listener =
+    onError === undefined ? warnOfRefusal : guardedListener(warnings, `onError of cache ${name}`, onError);
   return (key, error) => {
     if (closing.aborted && [error, fieldOf(error, 'cause')].includes(closing.reason)) return;
-    // The application's listener may be async.
-    const notify = async (): Promise<unknown> => listener(key, error);
-    notify().catch((thrown: unknown) =>
-      warnings.emit('QUORATE_CACHE', `the onError callback of a cache failed: ${reasonOf(thrown)}`, thrown),
-    );
+    listener(key, error);
   };
 }

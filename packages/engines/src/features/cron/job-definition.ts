@@ -1,8 +1,8 @@
-import { reasonOf } from '@quorate/patterns/base';
 import { backoff, type Delay } from '../../runtime/async/retry.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { boundOption, checkFrom, clampDuration } from '../../runtime/validation/arguments.ts';
+import { guardedDelay } from '../../runtime/handlers/listeners.ts';
+import { boundOption } from '../../runtime/validation/arguments.ts';
 import { Lock } from '../lock/lock.ts';
 import type { Calendar } from './calendar.ts';
 import { JobGroup } from './job-group.ts';
@@ -40,15 +40,13 @@ export class JobDefinition<Tx> {
     this.store = new JobStore(context, name, timeoutMs, records);
     this.reporter = new JobReporter(context, name, boundOption(options, 'onError'));
     const defaultDelayMs = backoff(context.env, { baseMs: 10_000, capMs: 600_000, jitter: { kind: 'none' } });
-    this.retryDelayMs = (failures, error) => {
-      try {
-        return clampDuration(checkFrom('its result', (options.retryDelayMs ?? defaultDelayMs)(failures, error), 0));
-      } catch (problem) {
-        const message = `retryDelayMs of job ${name} failed, so the default delay is used: ${reasonOf(problem)}`;
-        context.warnings.once('QUORATE_JOB', message, { key: `delay ${name}`, error: problem });
-        return defaultDelayMs(failures);
-      }
-    };
+    this.retryDelayMs = guardedDelay(
+      context.warnings,
+      'QUORATE_JOB',
+      `job ${name}`,
+      options.retryDelayMs,
+      defaultDelayMs,
+    );
     this.requestDelayMs = backoff(context.env, { baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
   }
 

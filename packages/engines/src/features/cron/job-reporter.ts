@@ -1,5 +1,6 @@
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { guardedListener } from '../../runtime/handlers/listeners.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { watchForStall } from '../../runtime/tracing/stalls.ts';
 import { type JobRun, toJobRun } from './history.ts';
@@ -20,16 +21,15 @@ export class JobReporter {
   constructor(context: Context<unknown>, name: string, onError: ((error: unknown, run?: JobRun) => void) | undefined) {
     this.#context = context;
     this.#name = name;
-    this.#onError = onError ?? this.#warnOfFailure;
+    this.#onError =
+      onError === undefined
+        ? this.#warnOfFailure
+        : guardedListener(context.warnings, `onError of job ${name}`, onError);
   }
 
   /** Calls `onError`. Never throws: if that fails, even asynchronously, its error becomes a warning. */
   error(error: unknown, run?: StoredRun): void {
-    try {
-      Promise.resolve(this.#onError(error, run && toJobRun(run))).catch(this.#warnOfFailure);
-    } catch (thrown) {
-      this.#warnOfFailure(thrown);
-    }
+    this.#onError(error, run && toJobRun(run));
   }
 
   /** Traces one attempt. `isInterrupted` is called if it rejects, since an aborted handler may throw any error. */

@@ -216,7 +216,7 @@ describe('a job', () => {
         'undefined',
         'an object that cannot be shown',
       ]);
-      expect(warnings).toEqual(Array(3).fill('job x failed: Error: no chat'));
+      expect(warnings).toEqual(Array(3).fill('onError of job x failed: no chat'));
     }));
 
   test('does not abort the signal of a handler that has returned', () =>

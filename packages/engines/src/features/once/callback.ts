@@ -1,12 +1,12 @@
 /** The callback of one `once()` call: how far it got, and what that means for the caller. */
 import { fieldOf } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
-import { isQuorateError } from '../../runtime/errors/classify.ts';
+import { isCallbackFailure, isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
+import { awaitCodec } from '../../runtime/values/await-codec.ts';
 import { serialise } from '../../runtime/values/format.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
-import { isCodecFailure } from '../../runtime/values/values.ts';
 import type { Completion } from './store-result.ts';
 
 /** Stored in place of a result that cannot be stored. It is not valid JSON, so no result can equal it. */
@@ -28,10 +28,15 @@ export class Callback<Tx, T> {
 
   /** Rejects only if the callback fails. A result that cannot be stored still counts as completed work. */
   run(tx: Tx): Promise<Completion> {
-    const run = async (): Promise<Completion> => ({
-      reply: this.serialise(await awaitOutcome(this.#context.env, 'the callback of once()', await this.#fn(tx))),
-      fallback: UNSTORABLE,
-    });
+    const run = async (): Promise<Completion> => {
+      const result = await awaitOutcome(this.#context.env, 'the callback of once()', await this.#fn(tx));
+      try {
+        const reply = awaitCodec(this.#context, () => this.#replyOf(result));
+        return { reply: typeof reply === 'string' ? reply : await reply, fallback: UNSTORABLE };
+      } catch (error) {
+        return { reply: this.#unstorable(error), fallback: UNSTORABLE };
+      }
+    };
     this.completion = run();
     return this.completion;
   }
@@ -65,14 +70,22 @@ export class Callback<Tx, T> {
 
   /** Returns the reply to store for a result. */
   serialise(result: unknown): string {
+    try {
+      return this.#replyOf(result);
+    } catch (error) {
+      return this.#unstorable(error);
+    }
+  }
+
+  #replyOf(result: unknown): string {
     if (result === undefined) return '';
     const what = `the result of ${this.#key}`;
-    try {
-      return this.#context.values.seal(serialise(what, result, { maxBytes: RECORD_MAX_BYTES, dropsMethods: true }));
-    } catch (error) {
-      this.#serialisationError = error as EngineError;
-      return UNSTORABLE;
-    }
+    return this.#context.values.seal(serialise(what, result, { maxBytes: RECORD_MAX_BYTES, dropsMethods: true }));
+  }
+
+  #unstorable(error: unknown): string {
+    this.#serialisationError = error as EngineError;
+    return UNSTORABLE;
   }
 
   #decode(reply: string): unknown {
@@ -80,7 +93,7 @@ export class Callback<Tx, T> {
       return reply === '' ? undefined : this.#context.values.decode(reply);
     } catch (cause) {
       // The work has been done, although this caller cannot read its result.
-      throw isCodecFailure(cause) ? notStored(cause) : cause;
+      throw isCallbackFailure(cause) ? notStored(cause) : cause;
     }
   }
 }

@@ -2,12 +2,12 @@ import { Instant, OwnContext, reasonOf } from '@quorate/patterns/base';
 import type { OutboxRelayInput } from '@quorate/patterns/transactions';
 import type { NumberedMessage } from '../../ports/outbox-store.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
-import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { isCallbackFailure, isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { isCodecFailure, type Values } from '../../runtime/values/values.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import type { Delivery } from './delivery.ts';
 import type { RelayConfig } from './relay-config.ts';
 import type { RelayWarnings } from './relay-warnings.ts';
@@ -126,7 +126,7 @@ function bodyOf(values: Values, text: string): unknown {
   try {
     return values.decode(text);
   } catch (error) {
-    if (isCodecFailure(error)) throw error;
+    if (isCallbackFailure(error)) throw error;
     throw invalid('the message body is not valid JSON: fix the row, then call redrive()');
   }
 }

@@ -1,11 +1,10 @@
-import { reasonOf } from '@quorate/patterns/base';
 import type { OutboxRelay, OutboxRelayOptions } from '@quorate/patterns/transactions';
 import type { NumberedMessage, OutboxStore } from '../../ports/outbox-store.ts';
 import { Notifier } from '../../runtime/async/notifier.ts';
 import { backoffSeconds } from '../../runtime/async/retry.ts';
 import type { Context } from '../../runtime/context.ts';
+import { guardedDelay } from '../../runtime/handlers/listeners.ts';
 import type { Deliver } from './delivery.ts';
-import type { RelayWarnings } from './relay-warnings.ts';
 
 /** The arguments of one `relay()` call. */
 export interface RelayConfig<Tx, M = never> {
@@ -38,31 +37,23 @@ const KEYS_PER_READ = 1000;
 
 type KernelOptions = NonNullable<ConstructorParameters<typeof OutboxRelay<NumberedMessage>>[0]>;
 
-export function kernelOptionsOf<Tx>(
-  { context, store, sendMs, options }: RelayConfig<Tx>,
-  warnings: RelayWarnings,
-): KernelOptions {
+export function kernelOptionsOf<Tx>({ context, name, store, sendMs, options }: RelayConfig<Tx>): KernelOptions {
   const { attemptsMax = ATTEMPTS_MAX, delayMs: customDelayMs } = options;
   const defaultDelayMs = (attempt: number): number => backoffSeconds(context.env, attempt, DELAY_MAX_MS);
-  // A faulty function of the application must not stop deliveries. A negative delay means no delay.
-  const checkedDelayMs = (attempt: number): number => {
-    let why = 'it must return a number';
-    try {
-      const ms = customDelayMs!(attempt);
-      if (ms >= Number.NEGATIVE_INFINITY) return Math.min(Math.max(ms, 0), Number.MAX_SAFE_INTEGER);
-    } catch (error) {
-      why = reasonOf(error);
-    }
-    warnings.invalidDelay(why);
-    return defaultDelayMs(attempt);
-  };
+  // A negative delay means no delay.
+  const custom =
+    customDelayMs &&
+    ((attempt: number): number => {
+      const delayMs = customDelayMs(attempt);
+      return Math.max(delayMs, 0);
+    });
   return {
     ...options,
     sendMs,
     readMs: 3 * STORE_TIMEOUT_MS,
     timesSends: false,
     attemptsMax,
-    delayMs: customDelayMs === undefined ? defaultDelayMs : checkedDelayMs,
+    delayMs: guardedDelay(context.warnings, 'QUORATE_OUTBOX', `outbox ${name}`, custom, defaultDelayMs),
     aheadMax: BUFFERED_MAX,
     aheadSize: BUFFERED_SIZE,
     acknowledges: 'each',

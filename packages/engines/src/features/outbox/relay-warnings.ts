@@ -78,10 +78,6 @@ export class RelayWarnings {
     );
   }
 
-  invalidDelay(why: string): void {
-    this.#warn(`retryDelayMs of outbox ${this.#outbox} failed, so the default delay is used: ${why}`);
-  }
-
   requestSucceeded(kind: string): void {
     this.#stall?.since.delete(kind);
     if (this.#stall?.since.size === 0) this.#stall = undefined;

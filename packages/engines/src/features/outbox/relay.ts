@@ -62,7 +62,7 @@ export class Relay<Tx, M> {
       this.#settle = { resolve, reject };
     });
     this.#warnings = new RelayWarnings(config.context, config.name);
-    this.#kernel = new OutboxRelay(kernelOptionsOf(config, this.#warnings));
+    this.#kernel = new OutboxRelay(kernelOptionsOf(config));
     this.#store = new RelayStore(config, lease, this.#warnings, {
       isRunning: () => this.#isRunning,
       stale: () => this.#drain('restart'),

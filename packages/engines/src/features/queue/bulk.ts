@@ -1,4 +1,5 @@
 /** Changes to many jobs. Each request is atomic and bounded, so they can be interrupted and repeated. */
+import { callListener } from '@quorate/env/async';
 import type { FinishedJobState, QueueCounts, QueueJobState } from '../../ports/queue-store.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -153,7 +154,7 @@ export class BulkChange {
 
   #report(count: number): void {
     this.#done += count;
-    this.#onProgress?.(Math.min(this.#done, this.#total), this.#total);
+    callListener(() => this.#onProgress?.(Math.min(this.#done, this.#total), this.#total));
   }
 
   async #request<T>(send: () => Promise<T>): Promise<T> {

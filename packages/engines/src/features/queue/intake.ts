@@ -3,6 +3,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import { INTAKE_PREFIX, type IntakeRequest } from '../../ports/queue-intake.ts';
 import type { NewQueueJob, QueueOutcome } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
+import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { HeldJob } from './attempt.ts';
 import { type Companion, companionQueueOf } from './companions.ts';
@@ -25,6 +26,12 @@ export function intakeCompanion(
     return { kind: 'fail', error: values.encodeText(reasonOf(error)) };
   };
 
+  const retry = (attempt: number, error: unknown): QueueOutcome => {
+    if (isCallbackFailure(error))
+      warnings.once('QUORATE_QUEUE', `queue ${queue} keeps retrying a job from SQL: ${reasonOf(error)}`, { error });
+    return { kind: 'retry', error: values.encodeText(reasonOf(error)), delayMs: RETRY_MS * Math.min(attempt, 60) };
+  };
+
   const move = async ({ job: { id: ownId, data, key, attempt } }: HeldJob): Promise<QueueOutcome> => {
     let job: NewQueueJob;
     try {
@@ -32,7 +39,7 @@ export function intakeCompanion(
       const runAt = runAtMs === null ? undefined : new Date(runAtMs);
       job = newJob(env, values.encode('payload', payload, VALUE_MAX_BYTES), { id, key, runAt }, queue);
     } catch (error) {
-      return reject(ownId, error);
+      return isCallbackFailure(error) ? retry(attempt, error) : reject(ownId, error);
     }
     try {
       // A repeat must not bring back a job that has been cancelled meanwhile.
@@ -42,7 +49,7 @@ export function intakeCompanion(
       const isStopping = error instanceof EngineError && error.reason === 'job-stopping';
       if (isStopping) return { kind: 'release', delayMs: RETRY_MS };
       if (error instanceof EngineError && error.reason === 'too-large') return reject(ownId, error);
-      return { kind: 'retry', error: values.encodeText(reasonOf(error)), delayMs: RETRY_MS * Math.min(attempt, 60) };
+      return retry(attempt, error);
     }
   };
 

@@ -1,4 +1,5 @@
 /** Validates payloads with a schema of any library that implements Standard Schema, such as Zod, Valibot or ArkType. */
+import { reasonOf } from '@quorate/patterns/base';
 import { expectSynchronous } from '../../ports/sync-transactions.ts';
 import { EngineError, invalid, shown, truncate } from '../../runtime/errors/engine-error.ts';
 
@@ -45,7 +46,13 @@ export async function validated(
   what: string,
   owner: Owner = 'queue',
 ): Promise<unknown> {
-  return outputOf(await schema['~standard'].validate(payload), what, owner);
+  let result: QueueSchemaResult<unknown>;
+  try {
+    result = await schema['~standard'].validate(payload);
+  } catch (cause) {
+    throw schemaFailure(what, owner, cause);
+  }
+  return outputOf(result, what, owner);
 }
 
 /** Like `validated`, inside a synchronous transaction. Refuses a schema that validates asynchronously. */
@@ -55,8 +62,19 @@ export function validateSynchronously(
   what: string,
   owner: Owner = 'queue',
 ): void {
-  const result = expectSynchronous(`the ${owner}'s schema`, schema['~standard'].validate(payload));
-  outputOf(result as QueueSchemaResult<unknown>, what, owner);
+  let result: unknown;
+  try {
+    result = schema['~standard'].validate(payload);
+  } catch (cause) {
+    throw schemaFailure(what, owner, cause);
+  }
+  outputOf(expectSynchronous(`the ${owner}'s schema`, result) as QueueSchemaResult<unknown>, what, owner);
+}
+
+/** A schema rejects a value by returning issues. An exception may come from a service that it has asked. */
+function schemaFailure(what: string, owner: Owner, cause: unknown): EngineError {
+  const message = `the ${owner}'s schema failed while it checked ${what}: ${reasonOf(cause)}`;
+  return new EngineError('refused', message, { reason: 'schema-failed', cause });
 }
 
 function outputOf(result: QueueSchemaResult<unknown>, what: string, owner: Owner): unknown {

@@ -8,10 +8,12 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove } from '../../runtime/validation/arguments.ts';
+import { EncodedValue } from '../../runtime/values/codec.ts';
 import { isSameValue } from '../../runtime/values/compare.ts';
+import { forReader } from '../../runtime/values/shared-copy.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { notify, pollChanges, untilClosed } from './polling.ts';
+import { pollChanges, untilClosed } from './polling.ts';
 import { checkService, heartbeatsOf, registeredIn, valuesOf } from './registration.ts';
 
 /** Options of `shared.instances()`. */
@@ -63,7 +65,7 @@ export class Instances<V> implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #records: RecordStore;
   readonly #values: Values;
-  readonly #onChange: InstancesOptions<V>['onChange'];
+  readonly #onChange: (all: readonly Instance<V>[]) => void;
   readonly #pollMs: number;
   readonly #closing = new AbortController();
   readonly #seen = new Map<string, Seen<V>>();
@@ -104,16 +106,21 @@ export class Instances<V> implements AsyncDisposable {
     this.#env = context.env;
     this.#values = context.values;
     this.#records = withTimeouts(context.env, context.backend.records);
-    this.#onChange = untilClosed(boundOption(options, 'onChange'), this.#closing.signal, context.shutdown.closing);
+    this.#onChange = untilClosed(
+      context,
+      `onChange of service ${service}`,
+      boundOption(options, 'onChange'),
+      this.#closing.signal,
+    );
     this.#pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
     this.#registry.watch(service, 0, ({ kind }) => {
       if (kind === 'events') this.#hasNews = true;
     });
   }
 
-  /** The current instances, sorted by id. Each change produces a new array. */
+  /** The current instances, sorted by id and frozen. Each change produces a new array. */
   get all(): readonly Instance<V>[] {
-    return this.#all;
+    return forReader(this.#all);
   }
 
   /** Stops watching for changes. Idempotent. */
@@ -142,7 +149,9 @@ export class Instances<V> implements AsyncDisposable {
       const before = this.#seen.get(id);
       if (before?.state === 'hidden' && (before.heartbeat !== (alive.get(id) ?? 0n) || before.revision !== revision))
         this.#seen.delete(id);
-      if (this.#seen.get(id)?.revision !== revision) changed.push(values + id);
+      // The codec may have failed only for a moment.
+      const isUnread = this.#values.hasCodec && before?.instance.value instanceof EncodedValue;
+      if (isUnread || this.#seen.get(id)?.revision !== revision) changed.push(values + id);
     }
     const stored = await readRecords(this.#records, changed);
     for (const [id, revision] of found) {
@@ -216,6 +225,8 @@ export class Instances<V> implements AsyncDisposable {
     const { value, ttlMs } = registered;
     const before = this.#seen.get(id);
     const isSame = before !== undefined && isSameValue(before.instance.value, value);
+    // Reading the same record again is no sign of life.
+    if (isSame && before.revision === revision) return;
     const instance = isSame ? before.instance : { id, value };
     this.#seen.set(id, { instance, revision, ttlMs, heartbeat: before?.heartbeat ?? -1n });
     if (isSame && before.ttlMs === ttlMs) return this.#step('renew', id, now);
@@ -239,7 +250,7 @@ export class Instances<V> implements AsyncDisposable {
     const all = this.#registry.catalog.instancesOf(this.service).map(({ id }) => this.#seen.get(id)!.instance);
     // An instance expired and came back before any listener was notified.
     if (all.length === this.#all.length && all.every((instance, i) => instance === this.#all[i])) return;
-    this.#all = Object.freeze(all);
-    notify(this.#onChange, this.#all);
+    this.#all = all;
+    this.#onChange(this.all);
   }
 }

@@ -1,8 +1,9 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { inThisAsyncContext } from '../../runtime/process/async-context.ts';
+import { guardedListener } from '../../runtime/handlers/listeners.ts';
 import { outsideAll } from '../lock/scopes.ts';
 
 /**
@@ -11,7 +12,7 @@ import { outsideAll } from '../lock/scopes.ts';
  * failed poll is simply repeated.
  */
 export async function pollChanges<Tx>(
-  { backend, env, shutdown }: Pick<Context<Tx>, 'backend' | 'env' | 'shutdown'>,
+  { backend, env, shutdown, warnings }: Pick<Context<Tx>, 'backend' | 'env' | 'shutdown' | 'warnings'>,
   prefix: string,
   pollMs: number,
   signal: AbortSignal,
@@ -41,29 +42,24 @@ export async function pollChanges<Tx>(
     hint = new AbortController();
     await poll(ending.signal).catch((error: unknown) => {
       if (!(error instanceof EngineError)) throw error;
+      if (isCallbackFailure(error))
+        warnings.once('QUORATE_SETTINGS', `${prefix} has changed, but cannot be read: ${error.message}`, { error });
     });
   }
   ending.abort();
   for (const each of [signal, shutdown.closing]) offAbort(each, end);
 }
 
-/** Calls a listener of the application. Its exception becomes an unhandled rejection, and polling continues. */
-export function notify<T>(listener: ((value: T) => void) | undefined, value: T): void {
-  try {
-    listener?.(value);
-  } catch (error) {
-    void Promise.reject(error);
-  }
-}
-
 /**
- * Mutes a listener once one of `closing` has aborted, since a poll may still be in flight then. It keeps the current
- * async context, because a request's write may be the first to see the changes of others.
+ * Guards a listener, and mutes it once `signal` has aborted or the coordinator is closing, since a poll may still be in
+ * flight then.
  */
 export function untilClosed<T>(
+  { warnings, shutdown }: Pick<Context<unknown>, 'warnings' | 'shutdown'>,
+  what: string,
   listener: ((change: T) => void) | undefined,
-  ...closing: readonly AbortSignal[]
+  signal: AbortSignal,
 ): (change: T) => void {
-  const call = inThisAsyncContext((change: T) => outsideAll(() => listener?.(change)));
-  return (change) => (closing.some(({ aborted }) => aborted) ? undefined : call(change));
+  const call = outsideAll(() => guardedListener(warnings, what, listener));
+  return (change) => (signal.aborted || shutdown.closing.aborted ? undefined : call(change));
 }

@@ -4,6 +4,7 @@ import type { RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { retry } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
@@ -295,7 +296,7 @@ export class Registration<V> implements AsyncDisposable {
         await sleepUnlessAborted(env, written === undefined ? 0 : heartbeatMs, ...ends(), this.#change.signal);
       } catch (error) {
         if (isLost(error) && term.signal.aborted) break;
-        if (!(isLost(error) || (error instanceof EngineError && error.retryable))) throw error;
+        if (!(isLost(error) || isTransient(error))) throw error;
         // The lost response may have been the one that reported a deletion.
         written = undefined;
         await sleepUnlessAborted(env, RETRY_MS, ...ends());

@@ -145,7 +145,8 @@ describe('settings', () => {
     simulated(async (_env, { shared }) => {
       const settings = await shared.settings('shop', { days: ['mon'], staff: ['ann'], size: 1 });
       await settings.set({ staff: ['ben'] });
-      for (const list of [settings.values.days, settings.values.staff]) list.push('more');
+      for (const list of [settings.values.days, settings.values.staff])
+        expect(() => list.push('more')).toThrow(TypeError);
       await settings.set({ size: 2 });
       expect(settings.values).toEqual({ days: ['mon'], staff: ['ben'], size: 2 });
     }));

@@ -9,12 +9,13 @@ import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import { ACCEPTED, deserialise, serialise, storedCopy } from '../../runtime/values/format.ts';
 import { kindOf as tagOf } from '../../runtime/values/kinds.ts';
+import { forReader } from '../../runtime/values/shared-copy.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { notify, pollChanges, untilClosed } from './polling.ts';
+import { pollChanges, untilClosed } from './polling.ts';
 
 /** Options of `shared.settings()`. */
 export interface SettingsOptions<T> extends StopOptions {
@@ -47,7 +48,7 @@ export class Settings<T extends object> implements AsyncDisposable {
   readonly #warnings: Warnings;
   readonly #format: Values;
   readonly #defaults: T;
-  readonly #onChange: SettingsOptions<T>['onChange'];
+  readonly #onChange: (values: Readonly<T>) => void;
   readonly #closing = new AbortController();
   #changed: Changed = {};
   #revision = 0n;
@@ -82,16 +83,26 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.#warnings = context.warnings;
     this.#format = context.values;
     this.#records = withTimeouts(context.env, context.backend.records);
-    this.#defaults = copyOf({ ...defaults });
-    this.#onChange = untilClosed(boundOption(options, 'onChange'), this.#closing.signal, context.shutdown.closing);
-    this.#values = Object.freeze(copyOf(this.#defaults));
+    const copies = Object.entries(defaults).map(([setting, value]) => [
+      setting,
+      copyOf(`the default of ${setting}`, value),
+    ]);
+    this.#defaults = Object.fromEntries(copies);
+    this.#onChange = untilClosed(
+      context,
+      `onChange of settings ${name}`,
+      boundOption(options, 'onChange'),
+      this.#closing.signal,
+    );
+    this.#values = this.#defaults;
   }
 
   /**
-   * The current values. Each change produces a new object. A stored value of another type than its default is ignored.
+   * The current values, which are frozen. Each change produces a new object. A stored value of another type than its
+   * default is ignored.
    */
   get values(): Readonly<T> {
-    return this.#values;
+    return forReader(this.#values);
   }
 
   /**
@@ -166,10 +177,10 @@ export class Settings<T extends object> implements AsyncDisposable {
       const value = Object.hasOwn(changed, setting) ? changed[setting] : undefined;
       return [setting, value !== undefined && hasTypeOf(value, defaultValue) ? value : defaultValue];
     });
-    const values = copyOf(Object.fromEntries(entries) as T);
+    const values = Object.fromEntries(entries) as T;
     if (toJsonText(values) === toJsonText(this.#values)) return;
-    this.#values = Object.freeze(values);
-    notify(this.#onChange, this.#values);
+    this.#values = values;
+    this.#onChange(this.values);
   }
 
   /** Validates a value, and returns it as other instances will read it. */
@@ -181,7 +192,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     if (value === undefined) return undefined;
     if (!hasTypeOf(value, defaultValue))
       throw invalid(`${setting} must be ${kindOf(defaultValue)}, like its default, not ${shown(value)}`);
-    const read = storedCopy(setting, value, { maxBytes: RECORD_MAX_BYTES });
+    const read = copyOf(setting, value);
     if (!hasTypeOf(read, defaultValue))
       throw invalid(`${setting} cannot be ${shown(value)}: other instances would read ${shown(read)}`);
     if (Number.isNaN(read)) throw invalid(`${setting} must be a number, not NaN`);
@@ -201,12 +212,7 @@ function changedIn(warnings: Warnings, name: string, text: string): Changed {
   }
 }
 
-/** Copies arrays and plain objects, so that modifying `values` changes neither a default nor the next write. */
-function copyOf<V>(value: V): V {
-  if (Array.isArray(value)) return value.map(copyOf) as V;
-  if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value as object).map(([name, part]) => [name, copyOf(part)])) as V;
-}
+const copyOf = (what: string, value: unknown): unknown => storedCopy(what, value, { maxBytes: RECORD_MAX_BYTES });
 
 function checkObject(what: string, value: unknown): void {
   if (!isObject(value)) throw invalid(`${what} must be an object with a value for each setting, not ${shown(value)}`);

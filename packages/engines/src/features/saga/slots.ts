@@ -4,6 +4,7 @@
  */
 import { OwnContext } from '@quorate/patterns/base';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { Lock } from '../lock/lock.ts';
@@ -164,7 +165,7 @@ export class SagaSlots<Tx, I, R> {
   #onResumeError(slot: number, id: string, error: unknown): void {
     const { reporter } = this.#definition;
     // After these errors, a later scan finds the saga again.
-    if (error instanceof EngineError && (error.retryable || ['lease-lost', 'closed'].includes(error.code))) return;
+    if (isTransient(error) || (error instanceof EngineError && ['lease-lost', 'closed'].includes(error.code))) return;
     if (error instanceof UnknownStepsError) reporter.unknownSteps(error);
     else reporter.cannotContinue(id, error);
     // This includes a missing privilege, which the slot's next holder may have.

@@ -1,6 +1,7 @@
 /** Chooses the version of a run whose starter does not have the workflow's code. */
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../ports/queue-store.ts';
+import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { checkSize } from '../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
 import { MissingVersions } from './missing-versions.ts';
@@ -10,6 +11,8 @@ import { type RunData, storedLimits } from './storage/format.ts';
 /** The version of such a run until it is claimed. Its job has no version, so any worker may claim it. */
 export const ANY_VERSION = 0;
 
+const CODEC_RETRY_MS = 5000;
+
 /** The version of this worker, unless another that is running has a newer one. Never rejects. */
 export async function newestVersion({ context, name, version, functions }: Definition): Promise<number> {
   const running = await context.state(MissingVersions).versionsOf(name);
@@ -18,7 +21,7 @@ export async function newestVersion({ context, name, version, functions }: Defin
 
 /** Rewrites the payload as a start with the code would have stored it, and releases the run to that version. */
 export async function assignVersion(definition: Definition, data: RunData): Promise<QueueOutcome> {
-  const { values } = definition.context;
+  const { values, warnings } = definition.context;
   const version = await newestVersion(definition);
   try {
     // An input that cannot be decoded stays as it is.
@@ -27,6 +30,11 @@ export async function assignVersion(definition: Definition, data: RunData): Prom
     const restart = { data: text, journalFrom: 0, inboxFrom: 0, signals: { count: 0, sizeBytes: 0 } };
     return { kind: 'release', delayMs: 0, version, follows: { journal: 0 }, restart };
   } catch (error) {
+    if (isCallbackFailure(error)) {
+      const message = `workflow ${definition.name} cannot encode an input, and keeps trying: ${reasonOf(error)}`;
+      warnings.once('QUORATE_WORKFLOW', message, { error });
+      return { kind: 'release', delayMs: CODEC_RETRY_MS };
+    }
     return { kind: 'fail', error: values.encodeText(reasonOf(error)) };
   }
 }

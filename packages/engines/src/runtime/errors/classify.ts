@@ -3,10 +3,15 @@
  * `retryable`, which each backend sets when it translates its driver's errors.
  */
 import { fieldOf } from '@quorate/patterns/base';
-import { EngineError, type EngineErrorReason, isInstance, nameOf } from './engine-error.ts';
+import { EngineError, type EngineErrorReason, isCallbackReason, isInstance, nameOf } from './engine-error.ts';
 
-/** Whether the same request may succeed later. */
-export const isTransient = (error: unknown): error is EngineError => isInstance(EngineError, error) && error.retryable;
+/** Whether the application's codec or schema has failed. The work must be retried, or the failure reported. */
+export const isCallbackFailure = (error: unknown): error is EngineError =>
+  isInstance(EngineError, error) && isCallbackReason(error.reason);
+
+/** Whether the same request to the backend may succeed later. */
+export const isTransient = (error: unknown): error is EngineError =>
+  isInstance(EngineError, error) && error.retryable && !isCallbackReason(error.reason);
 
 /** Whether the backend was unreachable or did not respond. */
 export const isOutage = (error: unknown): error is EngineError =>
@@ -60,7 +65,10 @@ export function isDenied(error: unknown, bytes: number = 0): boolean {
 
 /** Whether a write of `bytes` was refused because of its size, or presumably so. */
 export const isTooLarge = (error: unknown, bytes: number): error is EngineError =>
-  error instanceof EngineError && error.code === 'refused' && !isDenied(error, bytes);
+  error instanceof EngineError &&
+  error.code === 'refused' &&
+  !isCallbackReason(error.reason) &&
+  !isDenied(error, bytes);
 
 /** How long a caller whose work is done waits for such a denial to end. */
 export const DENIED_MS = 5000;

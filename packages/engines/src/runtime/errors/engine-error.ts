@@ -62,6 +62,7 @@ export type EngineErrorCode =
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
  * - `schema-mismatch`: a payload does not match the schema of its queue or stream. The `cause` lists the issues.
+ * - `schema-failed`: a schema has thrown instead of returning issues. The `cause` is its exception.
  * - `unencodable`, `undecodable`: the `codec` has failed, or is missing for a value that was stored with one.
  * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
  */
@@ -95,6 +96,7 @@ export type EngineErrorReason =
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'
+  | 'schema-failed'
   | 'unencodable'
   | 'undecodable'
   | 'call-cycle'
@@ -106,6 +108,10 @@ export type EngineErrorReason =
   | 'connection-closed';
 
 const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-progress', 'rate-limited'];
+
+/** The application's codec or schema has failed. That says nothing about the value, so the same call may succeed. */
+export const isCallbackReason = (reason: unknown): boolean =>
+  reason === 'unencodable' || reason === 'undecodable' || reason === 'schema-failed';
 
 /**
  * The error of every coordinator call. Branch on `code` and `reason`, never on the message.
@@ -133,8 +139,8 @@ export class EngineError extends BrandedError {
   readonly retryAfterMs: number | undefined;
 
   /**
-   * By default, `retryable` is true for `unavailable`, `timed-out`, `in-progress` and `rate-limited`. `outcome`
-   * defaults to `unknown` for a retryable error and to `not-applied` otherwise.
+   * By default, `retryable` is true for `unavailable`, `timed-out`, `in-progress` and `rate-limited`, and `outcome`
+   * is then `unknown`. Otherwise `outcome` is `not-applied`, and only the failure of a codec or schema is retryable.
    */
   constructor(
     code: EngineErrorCode,
@@ -150,8 +156,9 @@ export class EngineError extends BrandedError {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.code = code;
     this.reason = details.reason;
-    this.retryable = details.retryable ?? RETRYABLE.includes(code);
-    this.outcome = details.outcome ?? (this.retryable ? 'unknown' : 'not-applied');
+    const isTransient = details.retryable ?? RETRYABLE.includes(code);
+    this.retryable = details.retryable ?? (isTransient || isCallbackReason(details.reason));
+    this.outcome = details.outcome ?? (isTransient ? 'unknown' : 'not-applied');
     this.retryAfterMs = details.retryAfterMs;
   }
 }

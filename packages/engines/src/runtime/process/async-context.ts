@@ -11,8 +11,18 @@ function capture(): AsyncResource | undefined {
   return resource;
 }
 
-/** Node.js offers no empty context. That of this module's loading precedes every request. */
-const empty = /* @__PURE__ */ capture();
+/**
+ * Node.js has no call that leaves every context, and this module may be imported during a request. A resource keeps its
+ * context under symbols, next to its numeric ids, so one without those properties has none.
+ */
+function withoutContext(resource: AsyncResource | undefined): AsyncResource | undefined {
+  const properties = (resource ?? {}) as Record<symbol, unknown>;
+  for (const key of Object.getOwnPropertySymbols(properties))
+    if (typeof properties[key] === 'object') properties[key] = undefined;
+  return resource;
+}
+
+const empty = /* @__PURE__ */ withoutContext(/* @__PURE__ */ capture());
 
 /** Calls `fn` synchronously, without an async context. */
 export function withoutAsyncContext<A extends unknown[], T>(fn: (...args: A) => T, ...args: A): T {

@@ -41,7 +41,7 @@ describe('a value that cannot be decoded fails only', () => {
     await expect(queue.result(bad!)).rejects.toMatchObject({ reason: 'undecodable' });
   });
 
-  test('its own run, which is stuck', async () => {
+  test('its own run, which is stuck after an hour of retries', async () => {
     await using box = sandbox({ ioMaxMs: 0 });
     const shared = box.instance({ ...QUIET, codec: forgetful });
     const workflow = shared.workflow('w', async (wf, input: string) => input + (await wf.receive<string>('more')));
@@ -53,6 +53,7 @@ describe('a value that cannot be decoded fails only', () => {
     workflow.work();
     await box.advance(5000);
     expect(await workflow.result('good')).toBe('ab');
+    await box.advance(2 * 3_600_000);
     expect(await workflow.get('input')).toMatchObject({ state: 'stuck', input: ENCODED });
     expect(await workflow.get('signal')).toMatchObject({ state: 'stuck', signals: [{ value: ENCODED }] });
   });

@@ -1,14 +1,14 @@
 /**
  * Transforms every stored value of the application, usually to encrypt it. Both functions are synchronous, and `encode`
- * may return another text each time. Names, ids and keys are not encoded.
+ * may return another text each time. They run without an async context. Names, ids and keys are not encoded.
  *
  * @example
  * postgres(pool, { codec: { encode: (text) => encrypt(text), decode: (text) => decrypt(text) } });
  */
 export interface Codec {
-  /** Returns the text to store. If it throws, the value is refused. */
+  /** Returns the text to store. If it throws, the call that stores the value rejects, and can be retried. */
   encode(text: string): string;
-  /** Returns the text that `encode` received. If it throws, only the job, run or event with this value fails. */
+  /** Returns the text that `encode` received. If it throws, the job, run or event with this value is retried. */
   decode(text: string): string;
 }
 

@@ -1,7 +1,9 @@
 /** Converts the application's values to the text that a backend stores, and back. Get it from `context.values`. */
 import { reasonOf } from '@quorate/patterns/base';
+import { isCallbackFailure } from '../errors/classify.ts';
 import { EngineError, invalid, shown, truncate } from '../errors/engine-error.ts';
 import type { ErrorDetails } from '../errors/error-details.ts';
+import { withoutAsyncContext } from '../process/async-context.ts';
 import { type Codec, ENCODED_TEXT, EncodedValue } from './codec.ts';
 import {
   ACCEPTED,
@@ -48,18 +50,28 @@ export class Values {
   }
 
   /**
-   * Like `encode`, for the result of work that must not run again. It never throws. If the result cannot be stored, the
-   * text records why, and `decode` throws that with the outcome `applied`.
+   * Like `encode`, for the result of work that must not run again. If the result cannot be stored, the text records
+   * why, and `decode` throws that with the outcome `applied`. It throws only if the codec fails.
    */
   encodeResult(what: string, value: unknown, maxBytes: number): string | undefined {
     try {
       return value === undefined ? undefined : this.encode(what, value, maxBytes, true);
     } catch (error) {
-      const reason = (error as EngineError).reason === 'too-large' ? 'too-large' : undefined;
-      // The message may quote the value's keys, or an error of the application.
-      const message = this.encodeText(truncate((error as EngineError).message, REFUSAL_MAX_LENGTH));
-      return refusedResult(message, reason);
+      if (isCallbackFailure(error)) throw error;
+      return this.encodeRefusal(error as EngineError);
     }
+  }
+
+  /** Returns the text to store in place of a result. Never throws. */
+  encodeRefusal({ reason, message }: EngineError): string {
+    // The message may quote the value's keys, or an error of the application.
+    const text = this.encodeText(truncate(message, REFUSAL_MAX_LENGTH));
+    return refusedResult(text, reason === 'too-large' ? reason : undefined);
+  }
+
+  /** Encodes a stored value again, so that a copy of it does not depend on an earlier key. Throws like `decode`. */
+  reseal(text: string): string {
+    return this.#codec === undefined ? text : this.seal(this.unseal(text));
   }
 
   /** Returns a stored value. Throws `refused` with the reason `undecodable` if the codec is missing or fails. */
@@ -122,9 +134,15 @@ export class Values {
 
   /** Applies the codec, if there is one, to a result of `serialise`. */
   seal(text: string): string {
-    if (this.#codec === undefined) return text;
+    const codec = this.#codec;
+    if (codec === undefined) return text;
     try {
-      return envelopeText({ encodedValue: checkText('encode', this.#codec.encode(text)) });
+      return envelopeText({
+        encodedValue: checkText(
+          'encode',
+          withoutAsyncContext(() => codec.encode(text)),
+        ),
+      });
     } catch (cause) {
       const message = `the codec failed to encode a value: ${reasonOf(cause)}`;
       throw new EngineError('refused', message, { reason: 'unencodable', outcome: 'not-applied', cause });
@@ -158,10 +176,16 @@ export class Values {
   }
 
   #decoded<T>(encoded: string, parse: (text: string) => T): T {
-    if (this.#codec === undefined)
+    const codec = this.#codec;
+    if (codec === undefined)
       throw undecodable('a stored value is encoded: pass the codec that stored it to the backend function');
     try {
-      return parse(checkText('decode', this.#codec.decode(encoded)));
+      return parse(
+        checkText(
+          'decode',
+          withoutAsyncContext(() => codec.decode(encoded)),
+        ),
+      );
     } catch (cause) {
       // A parser's message would quote the decoded text.
       if (cause instanceof SyntaxError) throw undecodable('the codec did not return the text that it had encoded');
@@ -179,9 +203,6 @@ export const WITHOUT_CODEC: Values = new Values();
 
 const undecodable = (message: string, cause?: unknown): EngineError =>
   new EngineError('refused', message, { reason: 'undecodable', cause });
-
-export const isCodecFailure = (error: unknown): error is EngineError =>
-  error instanceof EngineError && (error.reason === 'undecodable' || error.reason === 'unencodable');
 
 function checkedJson(text: string): string {
   JSON.parse(text);

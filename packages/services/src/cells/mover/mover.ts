@@ -3,7 +3,7 @@
  * runs its plan. If it loses the control plane, it starts over, because giving up could leave a tenant paused.
  */
 import { EngineError, type LockHandle } from '@quorate/engines';
-import { checkFunction, messageOf, randomId, sleepUnlessAborted } from '@quorate/engines/internal';
+import { checkFunction, guardedListener, messageOf, randomId, sleepUnlessAborted } from '@quorate/engines/internal';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { CellTable, keyOf, type MigrationSnapshot } from '@quorate/patterns/cells';
 import { cellNamed, type Layout } from '../control/layout.ts';
@@ -32,6 +32,7 @@ export class Mover {
   readonly #store: LayoutStore;
   readonly #settings: MoverSettings;
   readonly #options: MoveOptions;
+  readonly #onProgress: (progress: MoveProgress) => void;
   readonly #cancel = new AbortController();
   readonly #results = new Map<number, CellMoveResult>();
   /** The moves with greater numbers were started after this call first held the lock. */
@@ -45,6 +46,7 @@ export class Mover {
     this.#store = store;
     this.#settings = settings;
     this.#options = options;
+    this.#onProgress = guardedListener(shared.context.warnings, 'onProgress', options.onProgress?.bind(options));
   }
 
   async run(plan: Plan): Promise<readonly CellMoveResult[]> {
@@ -139,11 +141,7 @@ export class Mover {
 
   #report(progress: MoveProgress): void {
     if (progress.kind === 'ended') this.#results.set(progress.result.id, progress.result);
-    try {
-      this.#options.onProgress?.(progress);
-    } catch (error) {
-      this.#shared.context.warnings.once('QUORATE_CELLS', `onProgress failed: ${messageOf(error)}`, { error });
-    }
+    this.#onProgress(progress);
   }
 
   /** The moves of this call that did not succeed. */

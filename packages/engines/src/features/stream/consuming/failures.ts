@@ -5,7 +5,7 @@ import { isOutage } from '../../../runtime/errors/classify.ts';
 import { truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
-import { checkFrom, clampDuration } from '../../../runtime/validation/arguments.ts';
+import { guardedDelay } from '../../../runtime/handlers/listeners.ts';
 import { deadLetter } from '../groups.ts';
 import type { ConsumeSettings } from '../options.ts';
 import type { Log } from '../storage/log.ts';
@@ -110,12 +110,13 @@ export class Failures<Tx> {
 
   #retryDelayMs(failures: number, error: unknown): number {
     const { log, settings } = this.#config;
-    try {
-      return clampDuration(checkFrom('its result', settings.retryDelayMs(failures, error), 0));
-    } catch (problem) {
-      const message = `retryDelayMs of ${this.#subject} failed, so the default delay is used: ${reasonOf(problem)}`;
-      log.context.warnings.once('QUORATE_STREAM', message, { key: `delay ${this.#subject}` });
-      return settings.defaultDelayMs(failures);
-    }
+    const { retryDelayMs, defaultDelayMs } = settings;
+    return guardedDelay(
+      log.context.warnings,
+      'QUORATE_STREAM',
+      this.#subject,
+      retryDelayMs,
+      defaultDelayMs,
+    )(failures, error);
   }
 }

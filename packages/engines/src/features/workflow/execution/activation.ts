@@ -12,12 +12,11 @@ import {
   workflowCallKey,
 } from '@quorate/patterns/transactions';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
-import { isTooLarge, LARGE_BYTES } from '../../../runtime/errors/classify.ts';
+import { isCallbackFailure, isTooLarge, LARGE_BYTES } from '../../../runtime/errors/classify.ts';
 import { EngineError, isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
-import { isCodecFailure } from '../../../runtime/values/values.ts';
 import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
 import type { Definition } from '../options.ts';
 import { OutputWriter } from '../output/writer.ts';
@@ -25,7 +24,7 @@ import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children, checkChild, KeyDeadlock, type ParentRun } from './children.ts';
-import { finishedOutcome, reportDefect, stuckOutcome, warnOfLeftovers } from './endings.ts';
+import { callbackOutcome, finishedOutcome, reportDefect, stuckOutcome, warnOfLeftovers } from './endings.ts';
 import { checkParent, earlyRelease, Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
 import {
   cancellationOf,
@@ -175,8 +174,10 @@ export class Activation implements StepRun, ParentRun {
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
       // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
       if (this.#claim.interruption === 'cancelled') return RELEASE;
+      if (isCallbackFailure(error))
+        return { ...callbackOutcome(this, this.#claim.job, error), follows: this.journal?.follows };
       const isHandedBack = this.#failure?.error === error || context.shutdown.closing.aborted;
-      const isLasting = isTooLarge(error, LARGE_BYTES) || isCodecFailure(error) || error instanceof KeyDeadlock;
+      const isLasting = isTooLarge(error, LARGE_BYTES) || error instanceof KeyDeadlock;
       if (isLasting || !(isHandedBack || isEngineError(error)))
         return this.#stuck({ why: reasonOf(error), error: errorDetailsOf(error) });
       return this.#claim.interruption === 'lost' ? undefined : RELEASE;

@@ -1,7 +1,8 @@
 /** Turns the end of a run into the outcome of its job, and reports it in warnings and traces. */
 import { reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall } from '@quorate/patterns/transactions';
-import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
+import { backoffSeconds } from '../../../runtime/async/retry.ts';
 import { invalid, truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
@@ -14,6 +15,9 @@ const END = new Operation('workflow.end');
 const STUCK = new Operation('workflow.stuck');
 
 const ERROR_MAX_LENGTH = 2000;
+/** With delays of up to five minutes, a codec or schema may fail for about an hour. */
+const CALLBACK_ATTEMPTS_MAX = 20;
+const CALLBACK_DELAY_MAX_MS = 300_000;
 
 type Run = Pick<ClaimedRun, 'definition' | 'id'>;
 
@@ -42,6 +46,17 @@ export function stuckOutcome({ definition: { context, name }, id }: Run, defect:
   context.warnings.emit('QUORATE_WORKFLOW', message, defect.error);
   if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id })(invalid(message));
   return { kind: 'fail', error: context.values.encodeText(text) };
+}
+
+/** Retries a run whose codec or schema has failed. If that lasts, the run is stuck, so that an operator sees it. */
+export function callbackOutcome(run: Run, { attempt, crashes }: ClaimedQueueJob, error: unknown): QueueOutcome {
+  const { context, name } = run.definition;
+  const [failures, why] = [attempt - crashes, truncate(reasonOf(error), ERROR_MAX_LENGTH)];
+  if (failures >= CALLBACK_ATTEMPTS_MAX) return stuckOutcome(run, { why, error: errorDetailsOf(error) });
+  const message = `run ${run.id} of workflow ${name} will be retried: ${why}`;
+  context.warnings.once('QUORATE_WORKFLOW', message, { key: `callback ${name} ${why}`, error });
+  const delayMs = backoffSeconds(context.env, failures, CALLBACK_DELAY_MAX_MS);
+  return { kind: 'retry', error: context.values.encodeText(why), delayMs };
 }
 
 /** Reports what the function of a finished run has not awaited. Before its end, it still might have. */

@@ -1,6 +1,7 @@
 /** Decides what the kernel sees of the inbox, and keeps count of what a restart must carry over or remember. */
 import { reasonOf } from '@quorate/patterns/base';
 import type { WorkflowCallId, WorkflowMessage } from '@quorate/patterns/transactions';
+import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { byteLength } from '../../../runtime/values/size.ts';
@@ -113,6 +114,7 @@ export class Messages {
     try {
       return { ...signal, value: storable(what, await validated(schema, signal.value, what, 'workflow')) };
     } catch (error) {
+      if (isCallbackFailure(error)) throw error;
       const message = `run ${data.id} of workflow ${definition.name} will not receive a signal: ${reasonOf(error)}`;
       definition.context.warnings.once('QUORATE_WORKFLOW', message, {
         key: `signal ${definition.name} ${signal.name}`,

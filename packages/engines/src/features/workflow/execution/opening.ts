@@ -1,4 +1,5 @@
 /** Starts the function of a run: with the output of its schema, its deadline, and its way of replying. */
+import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
 import { validated } from '../../queue/schema.ts';
 import { deadlineError } from '../deadline.ts';
@@ -26,6 +27,7 @@ export async function startFunction(
     try {
       output = storable('the input', await validated(schema, storable('the input', input), 'the input', 'workflow'));
     } catch (error) {
+      if (isCallbackFailure(error)) throw error;
       return void host.refuse('the input', error).catch(() => {});
     }
     if (!isSameValue(output, input)) await journal.append({ kind: 'begun', atMs: host.nowMs(), value: output });

@@ -6,7 +6,7 @@ import { isBackendDown, isPermanent, isQuorateError, requestedDelayMs } from '..
 import { isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
-import { checkFrom, clampDuration } from '../../../runtime/validation/arguments.ts';
+import { guardedDelay } from '../../../runtime/handlers/listeners.ts';
 import type { Definition } from '../options.ts';
 import type { StepRequest, Task } from './function-host.ts';
 
@@ -89,12 +89,7 @@ function deferralMs(failed: FailedAttempt, thrown: unknown): number {
 function delayMs({ definition, task, request: { call, attempt } }: FailedAttempt, error: unknown): number {
   const { context, name, attempts } = definition;
   const retryDelayMs = task.attempts?.retryDelayMs ?? attempts.retryDelayMs;
-  try {
-    if (retryDelayMs !== undefined) return clampDuration(checkFrom('its result', retryDelayMs(attempt, error), 0));
-  } catch (problem) {
-    const what = `${describeWorkflowCall(call)} of workflow ${name}`;
-    const message = `retryDelayMs of ${what} failed, so the default delay is used: ${reasonOf(problem)}`;
-    context.warnings.once('QUORATE_WORKFLOW', message, { key: `delay ${what}` });
-  }
-  return backoff(context.env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } })(attempt);
+  const defaultDelayMs = backoff(context.env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } });
+  const owner = `${describeWorkflowCall(call)} of workflow ${name}`;
+  return guardedDelay(context.warnings, 'QUORATE_WORKFLOW', owner, retryDelayMs, defaultDelayMs)(attempt, error);
 }

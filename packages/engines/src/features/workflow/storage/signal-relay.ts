@@ -63,7 +63,7 @@ export async function relayCommitted(
     const signals = jobs
       .toSorted((a, b) => some.indexOf(a.id) - some.indexOf(b.id))
       .flatMap((job) => {
-        const message = (context.values.inspect(job.data) as Partial<RelayedSignal> | null)?.message;
+        const message = (context.values.decode(job.data) as Partial<RelayedSignal> | null)?.message;
         return message === undefined ? [] : relayed(message, job);
       })
       .filter(({ atMs }) => atMs <= untilMs);

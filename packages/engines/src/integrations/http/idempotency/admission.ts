@@ -92,7 +92,7 @@ async function admitWithKey<Tx>(
   }
   if (layers.some((outer) => claimsSameKey(outer, layer))) return undefined;
   try {
-    const claim = withCodec(shared.context.values, await claimName(shared, name, request, options));
+    const claim = withCodec(shared.context, await claimName(shared, name, request, options));
     if (typeof claim === 'string') return { response: await replay(replayOf(claim), request, name) };
     layers.push(layer);
     return {

@@ -1,15 +1,20 @@
 /** Applies the coordinator's codec to stored responses. */
 import type { Claim } from '../../../../features/once/claims.ts';
-import type { Values } from '../../../../runtime/values/values.ts';
+import type { Context } from '../../../../runtime/context.ts';
+import { awaitCodec } from '../../../../runtime/values/await-codec.ts';
 
 /** Takes a stored response or a claim. Throws if the response cannot be decoded. */
-export function withCodec<C extends Claim>(values: Values, found: string | C): string | C {
+export function withCodec<C extends Claim>(
+  context: Pick<Context<unknown>, 'env' | 'shutdown' | 'values'>,
+  found: string | C,
+): string | C {
+  const { values } = context;
   if (typeof found === 'string') return values.unseal(found);
   if (!values.hasCodec) return found;
   const keep: Claim['keep'] = async (reply, instead) => {
     let sealed: string;
     try {
-      sealed = values.seal(reply);
+      sealed = await awaitCodec(context, () => values.seal(reply));
     } catch (error) {
       // The handler has run, so the key must not become free. The fallback contains no data of the application.
       await (instead === undefined ? found.drop(error) : found.keep(instead));
