@@ -256,7 +256,7 @@ export interface WorkSettings
   readonly backsOff: boolean;
   /** Undefined unless the application has set it. `defaults` applies then. */
   readonly keepMs: number | undefined;
-  readonly defaults: Pick<QueueRetention, 'keepMs' | 'keepIdsMs'>;
+  readonly defaults: Pick<QueueRetention, 'keepMs' | 'keepIdsMs'> & { readonly sweeper?: Sweeper };
   /** The versions of the jobs that the worker claims, besides the jobs without one. */
   readonly versions?: readonly number[] | undefined;
   /** As in a `QueueClaimRequest`. */
@@ -327,4 +327,14 @@ export function checkInteger(what: string, value: number, min: number, max: numb
 export function checkState<State extends QueueJobState>(state: State, allowed: readonly State[]): State {
   if (allowed.includes(state)) return state;
   throw invalid(`state must be one of ${allowed.join(', ')}, not ${shown(state)}`);
+}
+
+/** Deletes old completed and cancelled jobs in place of the store, because some of them must outlast `keepMs`. */
+export interface Sweeper {
+  /** Whether the store must leave those jobs alone. */
+  readonly isActive: boolean;
+  /** The monotonic time at which `sweep` has work. */
+  readonly dueAt: number;
+  /** Called before each maintenance. It does a bounded amount of work, and never rejects. */
+  sweep(keepMs: number): Promise<void>;
 }

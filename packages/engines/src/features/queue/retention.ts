@@ -58,10 +58,12 @@ export class Retention {
     this.#largeMax = Math.min(...[settings.keepMax ?? 0, settings.keepDeadMax ?? 0].filter(isLarge));
   }
 
-  /** When to maintain the queue again even if no job is old, because `refresh` has failed or a count was put off. */
+  /** When to maintain the queue again even if no job is old, because work has failed or was put off. */
   get retryAt(): number {
     const isCountOwed = this.#uncounted > 0 && Number.isFinite(this.#largeMax);
-    return Math.min(this.#hasFailed ? this.#checkedAt + RECHECK_MS : Infinity, isCountOwed ? this.#countAt : Infinity);
+    const sweepAt = (this.#keepMs === undefined ? undefined : this.#settings.defaults.sweeper?.dueAt) ?? Infinity;
+    const refreshAt = this.#hasFailed ? this.#checkedAt + RECHECK_MS : Infinity;
+    return Math.min(refreshAt, isCountOwed ? this.#countAt : Infinity, sweepAt);
   }
 
   get #countAt(): number {
@@ -78,6 +80,8 @@ export class Retention {
    * @param isLast Whether the worker is stopping, so that nothing may be put off.
    */
   async enforce(maintain: (retention: QueueRetention) => Promise<boolean>, isLast: boolean): Promise<boolean> {
+    const { sweeper } = this.#settings.defaults;
+    if (sweeper !== undefined && this.#keepMs !== undefined) await sweeper.sweep(this.#keepMs);
     const now = this.#context.env.clock.monotonic();
     const { current } = this;
     if (!isLast && now < this.#countAt && this.#uncounted < COUNTED_FRACTION * this.#largeMax) {
@@ -96,7 +100,7 @@ export class Retention {
 
   get current(): QueueRetention {
     const { defaults, keepDeadMs, keepMax, keepDeadMax } = this.#settings;
-    const keepMs = this.#keepMs ?? FOREVER_MS;
+    const keepMs = defaults.sweeper?.isActive === true ? FOREVER_MS : (this.#keepMs ?? FOREVER_MS);
     const idsMs = this.#settings.keepMs === undefined ? defaults.keepIdsMs : undefined;
     const keepIdsMs = idsMs && Math.max(keepMs, idsMs);
     return { keepMs, keepIdsMs, keepDeadMs, keepMax, keepDeadMax };

@@ -129,3 +129,19 @@ test('a worker whose journal is no longer the stored one does not report a reque
     echo.work();
     expect(await echo.request('e', 'ask', 'hello')).toBe('hello');
   }));
+
+test('callers that wait for replies share their reads', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    const quotes = shared.workflow('quotes', async (wf) => {
+      await wf.sleep('supplier', 30_000);
+      for (let count = 0; count < 100; count++) await (await wf.request('price')).reply(count);
+    });
+    quotes.work();
+    await quotes.start('q');
+    const getEach = backend.records.getEach!.bind(backend.records);
+    const reads = vi.spyOn(backend.records, 'getEach').mockImplementation((keys) => pass(2).then(() => getEach(keys)));
+    const replies = Promise.all(Array.from({ length: 100 }, () => quotes.request('q', 'price')));
+    await pass(20_000);
+    expect(reads.mock.calls.flat(2).length).toBeGreaterThan(5 * reads.mock.calls.length);
+    expect(new Set(await replies).size).toBe(100);
+  }));

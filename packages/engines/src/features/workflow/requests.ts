@@ -15,8 +15,8 @@ import type { RunStore } from './storage/run-store.ts';
 
 const REQUEST = new Operation('workflow.request');
 
-/** Each caller reads by itself. So on a busy workflow, announcements cause no more reads than polling would. */
-const GAP_MAX_MS = 500;
+/** An announcement must wake all callers together, so that they share their reads. */
+const GAP_MAX_MS = 10;
 const SKIPPING_FRACTION = 0.01;
 /** Most replies come sooner, so their callers never read the run. */
 const WATCH_AFTER_MS = 50;
@@ -141,7 +141,7 @@ export class Request {
 
   async #read(replyTo: string): Promise<Reply | undefined> {
     const { store } = this.#target;
-    const found = await store.call(() => this.#replies.get(this.#jobId, replyTo, this.#target.reading));
+    const found = await store.request(() => this.#replies.get(this.#jobId, replyTo, this.#target.reading));
     // Nobody can ask for it again. If this fails, it expires.
     if (found !== undefined && this.#options.dedupeKey === undefined) store.call(found.remove).catch(() => {});
     return found?.reply;

@@ -38,7 +38,7 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
   }
   if (job === undefined || !(stateOf(job) === 'terminated' || job.state === 'running')) return false;
   const ended = { ...job, state: 'cancelled' } as const;
-  await store.send(() => store.tellParent(ended));
+  await Promise.all([store.send(() => store.tellParent(ended)), store.timers.remove(job)]);
   const unread = new UnreadSignals();
   const children = await readJournal(store, job, unread);
   for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE)

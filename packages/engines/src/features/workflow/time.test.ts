@@ -124,3 +124,21 @@ test('a deadline cancels a run or a child that still waits for its key', () =>
     await pass(60_000);
     expect(await waits.result('patient')).toBe(true);
   }));
+
+test('a run leaves no timer behind, however it ends and however often it is started', () =>
+  simulated(async ({ shared, backend, pass }) => {
+    const waits = shared.workflow('waits', (wf) => wf.receive('go'));
+    const timers = async (): Promise<number> => {
+      const { isPaused: _, ...counts } = await backend.queues!.counts('quorate/deadlines/waits', 100);
+      return Object.values(counts).reduce((sum, count) => sum + count);
+    };
+    waits.work();
+    for (const id of ['completed', 'cancelled', 'terminated', 'completed'])
+      await waits.start(id, undefined, { key: 'k', deadlineMs: 86_400_000 });
+    expect(await timers()).toBe(3);
+    await waits.cancel('cancelled');
+    await waits.terminate('terminated');
+    await waits.signal('completed', 'go');
+    await pass(1000);
+    expect(await timers()).toBe(0);
+  }));

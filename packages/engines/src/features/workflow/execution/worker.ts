@@ -11,6 +11,7 @@ import type { QueueWorker } from '../../queue/worker.ts';
 import { ANY_VERSION, assignVersion } from '../any-version.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
 import { Backfills } from '../finding/backfill.ts';
+import { RunSweeper } from '../finding/sweeper.ts';
 import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, type RunData } from '../storage/format.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
@@ -87,7 +88,9 @@ function runWorker(
     const run = definition.functions.get(data.version);
     // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
     if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };
-    return new Activation(state, claim, data).run(run);
+    const outcome = await new Activation(state, claim, data).run(run);
+    if (outcome?.kind === 'complete' && data.deadline !== undefined) await store.timers.remove(claim.job);
+    return outcome;
   };
 
   const receive = (id: string, data: RelayedSignal | RelayedStart): Promise<void> =>
@@ -97,7 +100,11 @@ function runWorker(
     store.jobQueue.workOn(
       execute,
       { concurrentMax, ttlMs, pollMs, keepMs, runMaxMs: Number.MAX_SAFE_INTEGER },
-      { defaults: { keepMs: KEEP_MS }, versions: [...definition.functions.keys()], keyQueue: store.signalQueue.name },
+      {
+        defaults: { keepMs: KEEP_MS, sweeper: new RunSweeper(store) },
+        versions: [...definition.functions.keys()],
+        keyQueue: store.signalQueue.name,
+      },
     ),
   ];
   if (store.acceptsTransactions)

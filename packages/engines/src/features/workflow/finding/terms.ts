@@ -20,8 +20,10 @@ function nameTerm(kind: string, name: string): string {
 export const ANY_RUN = 'all';
 export const keyTerm = (key: string): string => nameTerm('key', key);
 export const tagTerm = (tag: string): string => nameTerm('tag', tag);
+/** The term of a child's parent starts with this. */
+export const PARENT_PREFIX = 'parent:';
 export const parentTerm = (workflow: string, id: string): string =>
-  `parent:${fingerprintOf([`${workflow}/${id}`]).slice(0, 32)}`;
+  PARENT_PREFIX + fingerprintOf([`${workflow}/${id}`]).slice(0, 32);
 
 /** The term of an id starts with that of each of its prefixes. */
 export const idTerm = (id: string): string => `id:${escaped(id).slice(0, KEPT_LENGTH)}`;

@@ -1,9 +1,13 @@
 /** The stored timers of runs that have a key and a deadline. `deadline-timers.ts` handles them. */
-import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { Batcher } from '@quorate/env/async';
+import type { NewQueueJob, QueueStore } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
-import { companionQueueOf } from '../../queue/companions.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { Companions, companionQueueOf } from '../../queue/companions.ts';
 import { newJob } from '../../queue/new-jobs.ts';
+import { Queue } from '../../queue/queue.ts';
 import type { RunData } from './format.ts';
+import { BATCH } from './records.ts';
 
 export const DEADLINE_QUEUE_PREFIX = 'quorate/deadlines/';
 
@@ -13,14 +17,68 @@ export interface Timer {
   readonly atMs: number;
 }
 
+type Run = Pick<NewQueueJob, 'id' | 'key' | 'data'>;
+
+/** What the timers need of the store of the runs. */
+interface Store {
+  readonly context: Context<unknown>;
+  readonly workflow: string;
+  readonly timeoutMs: number;
+  readonly port: QueueStore<unknown>;
+  request<T>(send: () => Promise<T>): Promise<T>;
+}
+
 export const deadlineQueueOf = (workflow: string): string => companionQueueOf(DEADLINE_QUEUE_PREFIX, workflow);
 
-/** Returns a timer for each of the new runs that has a key and a deadline. */
-export function deadlineTimersOf({ env }: Context<unknown>, runs: readonly NewQueueJob[]): NewQueueJob[] {
-  return runs.flatMap(({ id, key, data }) => {
-    const deadline = key === undefined ? undefined : (JSON.parse(data) as RunData).deadline;
-    if (deadline === undefined) return [];
-    const timer: Timer = { jobId: id, atMs: deadline.atMs };
-    return { ...newJob(env, JSON.stringify(timer), {}), runAtMs: deadline.atMs };
-  });
+export class DeadlineTimers {
+  readonly #store: Store;
+  readonly #queue: Queue<unknown, unknown, unknown>;
+  readonly #removals: Batcher<string, void>;
+
+  constructor(store: Store) {
+    const { context, workflow, timeoutMs, port } = store;
+    const name = deadlineQueueOf(workflow);
+    this.#store = store;
+    this.#queue = new Queue(context, name, { timeoutMs });
+    const send = async (ids: readonly string[]): Promise<undefined[]> => {
+      const distinct = [...new Set(ids)];
+      if ((await store.request(() => port.cancel(name, distinct))) > 0)
+        await store.request(async () => port.delete?.(name, distinct));
+      return ids.map(() => undefined);
+    };
+    this.#removals = new Batcher({ ...BATCH, concurrentMax: 2, send });
+  }
+
+  /** Adds the timers of those runs that need one. */
+  async add(runs: readonly Run[], tx?: unknown): Promise<void> {
+    const timers = runs.flatMap((run) => this.#timerOf(run) ?? []);
+    if (timers.length === 0) return;
+    await this.#queue.addJobs(timers, tx);
+    this.#store.context.state(Companions).wake(this.#queue.name);
+  }
+
+  addWithin(tx: unknown, run: Run): void {
+    const timer = this.#timerOf(run);
+    if (timer !== undefined) this.#queue.addJobsWithin(tx, [timer]);
+  }
+
+  /**
+   * Never rejects. A timer that stays ends at its time, without effect.
+   *
+   * @param stored The payload of another run that has the id. Its timer stays.
+   */
+  async remove(run: Run, stored?: string): Promise<void> {
+    const id = this.#timerOf(run)?.id;
+    if (id === undefined || (stored !== undefined && id === this.#timerOf({ ...run, data: stored })?.id)) return;
+    await this.#removals.add(id).catch(() => {});
+  }
+
+  #timerOf({ id: jobId, key, data }: Run): NewQueueJob | undefined {
+    if (key === undefined) return undefined;
+    const { deadline, token } = JSON.parse(data) as RunData;
+    if (deadline === undefined) return undefined;
+    const timer: Timer = { jobId, atMs: deadline.atMs };
+    const id = fingerprintOf([`${jobId} ${token} ${deadline.atMs}`]).slice(0, 24);
+    return { ...newJob(this.#store.context.env, JSON.stringify(timer), {}), id, isNamed: true, runAtMs: deadline.atMs };
+  }
 }

@@ -2,14 +2,20 @@
  * The replies to requests. Each is a record of its own, so that a caller reads it without the journal, which a restart
  * may have cleared by then.
  */
+import { Batcher } from '@quorate/env/async';
+import type { StoredRecord } from '../../../ports/record-store.ts';
+import { readRecords } from '../../../runtime/async/read-records.ts';
+import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { messageKey, type Outcome, type Signal } from './format.ts';
-import { packItem, unpackItem } from './records.ts';
+import { BATCH, packItem, unpackItem } from './records.ts';
 
 /** How long a reply is kept. Without a `dedupeKey`, its caller deletes it sooner. */
 const REPLY_KEEP_MS = 7 * 86_400_000;
+const REPLIES_PER_READ = 100;
 
 /** `unanswered` means that the run has received the request, and has restarted without replying. */
 export type Reply = Outcome | { readonly kind: 'unanswered' };
@@ -25,9 +31,16 @@ export class Replies {
   readonly #context: Context<unknown>;
   /** By key, the callers in this process. */
   readonly #listeners = new Map<string, Set<() => void>>();
+  readonly #reads: Batcher<string, StoredRecord | undefined>;
 
   constructor(context: Context<unknown>) {
     this.#context = context;
+    const send = async (keys: readonly string[]): Promise<(StoredRecord | undefined)[]> => {
+      const read = () => readRecords(context.backend.records, keys);
+      const found = await withTimeout(context.env, REQUEST_TIMEOUT_MS, 'reading replies', read);
+      return keys.map((key) => found.get(key));
+    };
+    this.#reads = new Batcher({ defer: BATCH.defer, itemsMax: REPLIES_PER_READ, concurrentMax: 1, send });
   }
 
   /** Stores a reply, unless the request has one. */
@@ -40,7 +53,7 @@ export class Replies {
     for (const listener of this.#listeners.get(key) ?? []) listener();
   }
 
-  /** Returns a reply, and a function that deletes it. */
+  /** Returns a reply, and a function that deletes it. Concurrent calls share their requests. */
   async get(
     jobId: string,
     replyTo: string,
@@ -48,7 +61,7 @@ export class Replies {
   ): Promise<{ reply: Reply; remove(): Promise<unknown> } | undefined> {
     const { backend, values } = this.#context;
     const key = prefixOf(jobId) + replyTo;
-    const record = await backend.records.get(key);
+    const record = await this.#reads.add(key);
     if (record === undefined) return undefined;
     const reply = unpackItem(values, JSON.parse(new TextDecoder().decode(record.value)) as Outcome, reading);
     return { reply, remove: () => backend.records.put(key, undefined, record.revision) };

@@ -21,10 +21,9 @@ import { randomId } from '../../../runtime/random-id.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
-import { Companions } from '../../queue/companions.ts';
 import { Queue } from '../../queue/queue.ts';
 import { syncStoresOf } from '../../transactions/sync-stores.ts';
-import { deadlineQueueOf, deadlineTimersOf } from './deadline-jobs.ts';
+import { DeadlineTimers } from './deadline-jobs.ts';
 import {
   type Cancellation,
   DEFAULT_LIMITS,
@@ -57,7 +56,7 @@ const JOBS_PER_READ = 100;
 const BATCHED_VALUE_MAX_BYTES = 2 ** 16;
 const SEND_ATTEMPTS = 3;
 const STORES_MAX = 1000;
-const GAP_PER_REQUEST_MS = 0.05;
+const GAP_PER_REQUEST_MS = 0.25;
 
 export type Port = QueueStore<unknown> & JournalStore<unknown>;
 
@@ -109,7 +108,7 @@ export class RunStore {
   readonly receipts: Receipts = new Receipts((id, from) => this.records(id, 'inbox', from));
   /** Calls its listeners when a run may have replied to a request. */
   readonly replyHints: Announcements;
-  readonly #deadlineQueue: Queue<unknown, unknown, unknown>;
+  readonly timers: DeadlineTimers;
   readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
   readonly #reads: Batcher<JournalRead, Records>;
   readonly #payloads: Batcher<string, string | undefined>;
@@ -123,7 +122,7 @@ export class RunStore {
     this.queue = queueOf(workflow);
     this.jobQueue = new Queue(context, this.queue, { timeoutMs });
     this.signalQueue = new Queue(context, signalQueueOf(workflow), { timeoutMs });
-    this.#deadlineQueue = new Queue(context, deadlineQueueOf(workflow), { timeoutMs });
+    this.timers = new DeadlineTimers(this);
     this.replyHints = new Announcements(context, {
       open: (signal) => this.port.announceReply && this.port.outputs?.(this.queue, signal),
       gapPerListenerMs: GAP_PER_REQUEST_MS,
@@ -147,26 +146,34 @@ export class RunStore {
 
   /** Adds the runs that do not exist. */
   async start(jobs: readonly NewQueueJob[], tx?: unknown): Promise<Start[]> {
-    const timers = deadlineTimersOf(this.context, jobs);
-    if (timers.length > 0) {
-      await this.#deadlineQueue.addJobs(timers, tx);
-      this.context.state(Companions).wake(this.#deadlineQueue.name);
-    }
+    // Without a transaction, the timers go first, so that a crash leaves no run without its timer.
+    if (tx === undefined) await this.timers.add(jobs);
     const added = await this.jobQueue.addJobs(jobs, tx);
-    const read = (id: string): Promise<string | undefined> =>
-      tx === undefined ? this.send(() => this.#payloads.add(id), true) : this.port.payloadWithin!(tx, this.queue, id);
-    return Promise.all(
-      jobs.map(async (job, index) =>
-        added[index] === undefined ? this.#startOf(job, await read(job.id)) : { isNew: true, isAdded: true },
+    const startOf = async (job: NewQueueJob): Promise<Start> => {
+      if (tx !== undefined) return this.#startOf(job, await this.port.payloadWithin!(tx, this.queue, job.id));
+      const stored = await this.send(() => this.#payloads.add(job.id), true);
+      if (stored !== undefined) await this.timers.remove(job, stored);
+      return this.#startOf(job, stored);
+    };
+    const starts = await Promise.all(
+      jobs.map(
+        async (job, at): Promise<Start> => (added[at] === undefined ? startOf(job) : { isNew: true, isAdded: true }),
       ),
     );
+    if (tx !== undefined)
+      await this.timers.add(
+        jobs.filter((_, at) => starts[at]!.isNew),
+        tx,
+      );
+    return starts;
   }
 
   /** Like `start`, in a synchronous transaction. */
   startWithin(tx: unknown, job: NewQueueJob): Start {
-    for (const timer of deadlineTimersOf(this.context, [job])) this.#deadlineQueue.addJobsWithin(tx, [timer]);
     this.jobQueue.addJobsWithin(tx, [job]);
-    return this.#startOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
+    const start = this.#startOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
+    if (start.isNew) this.timers.addWithin(tx, job);
+    return start;
   }
 
   /** The token shows whose run it is, even if an earlier attempt of the same call has added it. */
@@ -257,7 +264,7 @@ export class RunStore {
     const hasEnded = await this.endUnclaimed({ id, result });
     const job = hasEnded || posted === 'ended' ? await this.job(id) : undefined;
     if (job?.state !== 'cancelled' || job.startedAtMs !== undefined || job.result === undefined) return posted;
-    await this.tellParent(job);
+    await Promise.all([this.tellParent(job), this.timers.remove(job)]);
     await this.reportUnread(job, new UnreadSignals());
     return 'stored';
   }

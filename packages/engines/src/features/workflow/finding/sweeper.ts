@@ -1,0 +1,98 @@
+/**
+ * Deletes the old runs of a workflow that has children among its runs. The store would delete them by their age alone,
+ * but a redrive of a parent continues its children, and must not start them from the beginning.
+ */
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { Sweeper } from '../../queue/options.ts';
+import { jobIdOf, type RunData } from '../storage/format.ts';
+import { type RunStore, RunStores } from '../storage/run-store.ts';
+import { queryOf } from './filter.ts';
+import { withValues } from './large-jobs.ts';
+import { groupsOf } from './queries.ts';
+import { PARENT_PREFIX } from './terms.ts';
+
+const FINISHED = ['completed', 'failed', 'cancelled', 'terminated'] as const;
+/** The pause after a pass is at least this fraction of `keepMs`, and this multiple of the time that the pass took. */
+const PAUSE = { fraction: 0.01, multiple: 10, minMs: 1000 };
+const RETRY_MS = 10_000;
+
+export class RunSweeper implements Sweeper {
+  isActive = true;
+  readonly #store: RunStore;
+  #nextAt: number = Number.NEGATIVE_INFINITY;
+  /** When the workflow was last found to have no children. */
+  #childlessAt: number = Number.NEGATIVE_INFINITY;
+  #pass: AsyncGenerator<void> | undefined;
+
+  constructor(store: RunStore) {
+    this.#store = store;
+  }
+
+  get dueAt(): number {
+    return this.isActive ? this.#nextAt : Number.POSITIVE_INFINITY;
+  }
+
+  async sweep(keepMs: number): Promise<void> {
+    const { clock } = this.#store.context.env;
+    // A child that was added since then is too young to be deleted.
+    this.isActive = clock.monotonic() >= this.#childlessAt + keepMs / 2;
+    if (clock.monotonic() < this.dueAt) return;
+    try {
+      this.#pass ??= this.#deleteOld(keepMs);
+      if (!(await this.#pass.next()).done) return;
+    } catch {
+      // The worker reports a backend that fails.
+      this.#nextAt = clock.monotonic() + RETRY_MS;
+    }
+    this.#pass = undefined;
+  }
+
+  /** Yields after each group of runs. */
+  async *#deleteOld(keepMs: number): AsyncGenerator<void> {
+    const store = this.#store;
+    const { context, port, queue } = store;
+    const startedAt = context.env.clock.monotonic();
+    if ((await store.request(() => port.search(queue, { prefix: PARENT_PREFIX }, 1))).length === 0) {
+      this.#childlessAt = startedAt;
+      this.isActive = false;
+      return;
+    }
+    await context.serverClock.refresh();
+    const untilMs = Math.max(0, Math.floor(context.serverClock.now() - keepMs));
+    for (const state of FINISHED)
+      for await (const group of groupsOf(store, queryOf({ state, until: new Date(untilMs) }))) {
+        const old = group.filter(({ finishedAtMs }) => finishedAtMs! <= untilMs);
+        const needed = await neededChildren(store, old);
+        const ids = old.filter((job) => !needed.has(job)).map(({ id }) => id);
+        const jobState = state === 'completed' ? state : 'cancelled';
+        if (ids.length > 0) await store.request(async () => port.delete?.(queue, ids, jobState));
+        yield;
+      }
+    const now = context.env.clock.monotonic();
+    this.#nextAt = now + Math.ceil(Math.max(PAUSE.minMs, PAUSE.fraction * keepMs, PAUSE.multiple * (now - startedAt)));
+  }
+}
+
+/** Returns the jobs that a redrive of their parent may need. */
+async function neededChildren({ context }: RunStore, jobs: readonly StoredQueueJob[]): Promise<Set<StoredQueueJob>> {
+  const children = jobs.flatMap((job) => {
+    const { parent } = JSON.parse(job.data) as RunData;
+    return parent === undefined ? [] : { job, ...parent, parentId: jobIdOf(parent.workflow, parent.id) };
+  });
+  const needed = new Set<StoredQueueJob>();
+  for (const [workflow, group] of Map.groupBy(children, (child) => child.workflow)) {
+    const store = context.state(RunStores).of(workflow);
+    const byParent = Map.groupBy(group, ({ parentId }) => parentId);
+    const parents = await store.request(() => store.port.get(store.queue, [...byParent.keys()], 0));
+    for await (const parent of withValues(store, parents)) {
+      const { restart } = JSON.parse(parent.data) as RunData;
+      for (const { job, epoch = 0 } of byParent.get(parent.id)!) {
+        // Otherwise a later run has taken the parent's id, or a restart has dropped the call.
+        const isCurrent = parent.addedAtMs <= job.addedAtMs && epoch >= (restart?.epoch ?? 0);
+        // A rewind takes such a result from the parent's journal, or starts another child.
+        if (isCurrent && !(parent.state === 'completed' && job.state === 'completed')) needed.add(job);
+      }
+    }
+  }
+  return needed;
+}
