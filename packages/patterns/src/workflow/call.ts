@@ -13,8 +13,15 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compen
   untilMs?: number | undefined;
   failures: number;
   deferredMs: number;
-  /** False while the function has no use for the outcome, as after a lost race. */
-  isAwaited: boolean;
+  /** The turn of the function in which it was made, and the last in which its promise was awaited or passed on. */
+  readonly turn: number;
+  usedInTurn: number | undefined;
+  /** True while the function is known to have no use for the outcome, as after a lost race. */
+  hasLost: boolean;
+  /** True while it may belong to an async function that has lost a race. */
+  isPaused: boolean;
+  /** Whether it is a sleep that limits the time of async functions. */
+  isDeadline: boolean;
   isAnnounced?: boolean;
   /** When a limit first refused the coming attempt. */
   blockedAtMs?: number | undefined;
@@ -32,9 +39,17 @@ export const isWait = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work
 export const isChild = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work === 'child';
 export const takesSignal = (id: WorkflowCallId): boolean => workflowTraitsOf(id).takesSignal;
 
-export const newCall = <E>(id: WorkflowCallId, sequence: number, call: Partial<WorkflowCall> = {}): Call<E> => ({
+export const isAwaited = <E>({ hasLost, isPaused }: Call<E>): boolean => !hasLost && !isPaused;
+
+export const newCall = <E>(
+  id: WorkflowCallId,
+  sequence: number,
+  turn: number,
+  call: Partial<WorkflowCall> = {},
+): Call<E> => ({
   id,
   sequence,
+  turn,
   waitMs: call.waitMs,
   endMs: call.endMs,
   workflow: call.workflow,
@@ -44,7 +59,10 @@ export const newCall = <E>(id: WorkflowCallId, sequence: number, call: Partial<W
   untilMs: undefined,
   failures: 0,
   deferredMs: 0,
-  isAwaited: true,
+  usedInTurn: undefined,
+  hasLost: false,
+  isPaused: false,
+  isDeadline: false,
 });
 
 /** Whether an aborted run must undo the call. */

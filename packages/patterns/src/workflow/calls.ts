@@ -1,13 +1,26 @@
 /** The calls of a run: their phases, what each needs from the driver, and the order of their compensations. */
-import type { Agenda } from './agenda.ts';
-import { type Call, isChild, isWait, needsUndo, newCall } from './call.ts';
+import type { Agenda, AgendaEvent } from './agenda.ts';
+import { type Call, isAwaited, isChild, isWait, needsUndo, newCall } from './call.ts';
 import { workflowTraitsOf } from './call-types.ts';
 import type { WorkflowEffect } from './effects.ts';
-import { type WorkflowCall, type WorkflowCallId, workflowCallKey } from './journal.ts';
+import {
+  describeWorkflowCall,
+  type WorkflowCall,
+  type WorkflowCallEntry,
+  type WorkflowCallId,
+  workflowCallKey,
+} from './journal.ts';
+
+/** The number of calls that a description lists. */
+const SHOWN_MAX = 5;
 
 export class Calls<E> {
   /** The calls that are not over, in their order, by key. */
   readonly open: Map<string, Call<E>> = new Map();
+  /** The number of calls so far. */
+  count = 0;
+  /** Rises between any two turns of the function. */
+  turn = 0;
   /** The number of calls on which the driver is working. */
   busy = 0;
   /** The number of children among the open calls. */
@@ -22,7 +35,6 @@ export class Calls<E> {
   /** The calls that remain to be compensated. The last goes first. */
   readonly #toUndo: Call<E>[] = [];
   #compensation: Call<E> | undefined;
-  #count = 0;
 
   constructor(agenda: Agenda<E>) {
     this.#agenda = agenda;
@@ -30,8 +42,16 @@ export class Calls<E> {
 
   /** Whether no open call can make the function continue: at most, there are waits that nothing awaits. */
   get areIdle(): boolean {
-    for (const { id, isAwaited } of this.open.values()) if (isAwaited || !isWait(id)) return false;
+    for (const call of this.open.values()) if (isAwaited(call) || !isWait(call.id)) return false;
     return true;
+  }
+
+  /** Lists the latest calls that are open and not cancelled. */
+  describePending(): string {
+    const pending = [...this.open.values()].filter(({ cancellation }) => cancellation === undefined);
+    const names = pending.slice(-SHOWN_MAX).map(({ id }) => describeWorkflowCall(id));
+    if (pending.length > SHOWN_MAX) names.push(`${pending.length - SHOWN_MAX} more`);
+    return names.join(', ');
   }
 
   nextId({ type, name }: WorkflowCall): WorkflowCallId {
@@ -45,7 +65,7 @@ export class Calls<E> {
   }
 
   add(id: WorkflowCallId, options?: WorkflowCall): Call<E> {
-    const call = newCall<E>(id, this.#count++, options);
+    const call = newCall<E>(id, this.count++, this.turn, options);
     this.open.set(workflowCallKey(id), call);
     if (isChild(id)) this.children++;
     if (call.compensates === true) this.#toUndo.push(call);
@@ -82,11 +102,6 @@ export class Calls<E> {
     else this.#toStop.delete(call);
   }
 
-  /** Notes that a wait is getting its outcome before it has begun. */
-  skipStart(call: Call<E>): void {
-    this.#toStart.delete(call);
-  }
-
   /** Returns the compensation that is in progress, or else begins the next. */
   nextCompensation(): Call<E> | undefined {
     if (this.#compensation?.phase === 'over') {
@@ -115,9 +130,34 @@ export class Calls<E> {
    */
   stop(nowMs: number, hasReturned: boolean): WorkflowEffect<E>[] {
     if (this.#toStop.size === 0) return [];
-    const effects = [...this.#toStop].flatMap((call) => this.#stop(call, nowMs, hasReturned && !call.isAwaited) ?? []);
+    const effects = [...this.#toStop].flatMap((call) => this.#stop(call, nowMs, hasReturned && call.hasLost) ?? []);
     this.#toStop.clear();
     return effects;
+  }
+
+  /** Returns the effect that records an event, if it needs one. */
+  effectOf(event: AgendaEvent<E>, atMs: number): WorkflowEffect<E> | undefined {
+    if (event.kind === 'attempt')
+      return event.entry === undefined ? { kind: 'commit', call: event.id } : this.#record(event.entry);
+    const call = event.call.id;
+    if (event.kind === 'timer') {
+      if (isWait(call)) return { kind: 'record', entry: { kind: 'done', call, atMs } };
+      this.move(event.call, 'new');
+      return undefined;
+    }
+    // A wait can get its outcome before it has begun.
+    this.#toStart.delete(event.call);
+    const { message, position } = event.letter;
+    const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
+    const replyTo = message.kind === 'signal' ? message.replyTo : undefined;
+    const entry = { ...outcome, call, atMs, message: position, ...(replyTo !== undefined && { replyTo }) };
+    const isAbandoned = entry.kind === 'failed' && event.call.cancellation !== undefined;
+    return this.#record(isAbandoned ? { ...entry, kind: 'abandoned' } : entry);
+  }
+
+  #record(entry: WorkflowCallEntry<E>): WorkflowEffect<E> {
+    const isConcurrent = entry.kind === 'failed' && this.open.size > 1;
+    return { kind: 'record', entry: isConcurrent ? { ...entry, isConcurrent } : entry };
   }
 
   #start(call: Call<E>, nowMs: number): WorkflowEffect<E> {

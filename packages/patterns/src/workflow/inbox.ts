@@ -26,6 +26,19 @@ const topicOf = (id: WorkflowCallId): string => (takesSignal(id) ? `signal ${id.
 const addressOf = <E>({ message }: Letter<E>): string =>
   topicOf(message.kind === 'result' ? message.call : { type: 'receive', name: message.name });
 
+/** The latest turn's receive gets a signal, because earlier ones may have lost a race. */
+function receiverAmong<E>(receivers: Iterable<Call<E>>): Call<E> {
+  return Iterator.from(receivers).reduce((earlier, later) =>
+    later.turn > earlier.turn && !areUsedTogether(earlier, later) ? later : earlier,
+  );
+}
+
+/** Such receives are a batch of one part of the function, so they keep their order. */
+const areUsedTogether = <E>(earlier: Call<E>, later: Call<E>): boolean =>
+  later.usedInTurn === undefined
+    ? (earlier.usedInTurn ?? Number.POSITIVE_INFINITY) >= later.turn
+    : earlier.usedInTurn === later.usedInTurn;
+
 export class WorkflowInbox<E> {
   /** The first request to cancel the run. */
   cancellation: Letter<E, 'cancel'> | undefined;
@@ -99,9 +112,9 @@ export class WorkflowInbox<E> {
     this.#change(addressOf(letter), ({ letters }) => letters.delete(letter));
   }
 
-  /** Returns the oldest call that is listening for the {@link next} message. */
+  /** Returns the call that gets the {@link next} message. */
   addresseeOf(letter: Letter<E>): Call<E> {
-    return this.#topics.get(addressOf(letter))!.receivers.first!;
+    return receiverAmong(this.#topics.get(addressOf(letter))!.receivers);
   }
 
   /** Consumes the {@link next} message, and returns its addressee. */
@@ -123,9 +136,10 @@ export class WorkflowInbox<E> {
     return this.#topics.get(topicOf({ type: 'receive', name }))?.letters.first;
   }
 
-  /** Returns the call that would get the next signal with this name. */
-  receiverOf(name: string): Call<E> | undefined {
-    return this.#topics.get(topicOf({ type: 'receive', name }))?.receivers.first;
+  /** Whether a signal with this name has arrived, and no receive is listening for it. */
+  hasUnwanted(name: string): boolean {
+    const topic = this.#topics.get(topicOf({ type: 'receive', name }));
+    return topic !== undefined && topic.receivers.first === undefined;
   }
 
   #change(name: string, change: (topic: Topic<E>) => void): void {

@@ -92,6 +92,8 @@ export type WorkflowEntry<E = unknown> =
   | WorkflowRedrive
   /** Precedes all other entries, if the function depends on the time of its start, or on a `value` of the driver. */
   | { readonly kind: 'begun'; readonly atMs: number; readonly value?: unknown }
+  /** The function has taken the changed code behind `patched(name)`. It precedes all entries of that code. */
+  | { readonly kind: 'patched'; readonly name: string; readonly atMs: number }
   /** The function has thrown, and the run is stuck instead of being compensated. It only informs a redrive. */
   | { readonly kind: 'paused'; readonly error: E; readonly atMs: number }
   /** With `cancelling` a cancellation takes effect. With `aborted` the function has ended, and will be compensated. */

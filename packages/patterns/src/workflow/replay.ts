@@ -16,8 +16,8 @@
  * The driver must write entries in the order in which it gets them, and must be the journal's only writer.
  */
 import { assert } from '../base/index.ts';
-import { Agenda, type AgendaEvent } from './agenda.ts';
-import { type Call, isChild, isWait } from './call.ts';
+import { Agenda } from './agenda.ts';
+import { type Call, isChild, isWait, takesSignal } from './call.ts';
 import { workflowTraitsOf } from './call-types.ts';
 import { Calls } from './calls.ts';
 import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
@@ -32,11 +32,9 @@ import {
   type WorkflowOutcome,
   workflowCallKey,
 } from './journal.ts';
-
-/** The number of pending calls that the description of a mismatch lists. */
-const SHOWN_MAX = 5;
-/** Cancelled code that has caught this many rejections, one after the other, gets no more. */
-const REJECTIONS_MAX = 10_000;
+import { Patches } from './patches.ts';
+import { describeLoser, UnseenRaces } from './races.ts';
+import { Rejections } from './rejections.ts';
 
 /** The entries at which the function can continue. */
 const TIMED: readonly string[] = ['done', 'failed', 'abandoned', 'cancelling', 'cancelled'];
@@ -50,17 +48,19 @@ const FOREIGN_AWAIT = 'awaits something that is not a workflow call';
 export class WorkflowReplay<E = unknown> {
   /** Set this if others act on the result before the run has finished. A return then always gets an entry. */
   recordsReturn = false;
+  /** If set, the run is stuck with this advice where a receive would get a signal ahead of an earlier one. */
+  orderAdvice: string | undefined;
+  /** Whether the function has seen all entries that were written before it was started. */
+  hasCaughtUp = false;
   #entries: WorkflowEntry<E>[] = [];
   /** The index of the next of those entries to apply, and the number that have been applied in all. */
   #index = 0;
   #applied = 0;
   readonly #agenda = new Agenda<E>();
   readonly #calls = new Calls<E>(this.#agenda);
-  /** Calls that were cancelled before they were made. They have no entries. */
-  #rejections: WorkflowEffect<E>[] = [];
-  /** The rest of the current round of those. The last goes first. */
-  #round: WorkflowEffect<E>[] = [];
-  #rejectionRounds = 0;
+  readonly #rejections = new Rejections<E>();
+  readonly #races = new UnseenRaces<E>(this.#calls);
+  readonly #patches = new Patches();
   /** When the last step ended. The function cannot have got past that step before a cancellation that is older. */
   #steppedAtMs: number = Number.NEGATIVE_INFINITY;
   /** How the function has ended, and why that is a defect. */
@@ -129,14 +129,24 @@ export class WorkflowReplay<E = unknown> {
     return this.#calls.get(id) !== undefined;
   }
 
-  /** Whether a receive has begun to wait for the signal `name`, and would take it before a new one. */
-  isReceiving(name: string): boolean {
-    return this.#agenda.inbox.receiverOf(name)?.phase === 'waiting';
+  /** Whether the run takes the code behind a patch. It does unless the journal shows that it has gone on without. */
+  patched(name: string): boolean {
+    const isLater = (entry: WorkflowEntry<E>): boolean =>
+      'call' in entry ? !this.#calls.wasMade(entry.call) : entry.kind === 'returned' || entry.kind === 'aborted';
+    return this.#patches.get(name) ?? this.#patches.decide(name, !this.#entries.slice(this.#index).some(isLater));
+  }
+
+  /** Whether the run has taken the code behind a patch, at any place in its journal. */
+  hasPatch(name: string): boolean {
+    return this.#patches.get(name) === true;
   }
 
   /** Adds durable entries: first those of earlier activations, then each one as it is written. */
   recorded(entries: readonly WorkflowEntry<E>[]): void {
-    for (const entry of entries) this.#entries.push(entry);
+    for (const entry of entries) {
+      this.#entries.push(entry);
+      this.#patches.add(entry);
+    }
   }
 
   /** Adds the next messages of the inbox, if any. It had no others at `asOfMs`. */
@@ -189,7 +199,7 @@ export class WorkflowReplay<E = unknown> {
     if (this.#isFrozen) return id;
     const isOver = this.#end !== undefined || (this.#cancelled !== undefined && !isFirstFormat);
     if (isCleanup !== true && (isOver || isCancelled === true))
-      this.#rejections.push({ kind: 'reject', call: id, error: this.#cancelled?.error });
+      this.#rejections.add({ kind: 'reject', call: id, error: this.#cancelled?.error });
     else this.#calls.add(id, call);
     return id;
   }
@@ -204,8 +214,20 @@ export class WorkflowReplay<E = unknown> {
   setAwaited(id: WorkflowCallId, isAwaited: boolean): void {
     const call = this.#calls.get(id);
     if (call === undefined) return;
-    call.isAwaited = isAwaited;
+    call.hasLost = !isAwaited;
     this.#calls.review(call);
+  }
+
+  /**
+   * Reports that the function awaits the promise of a call, or passes it on.
+   *
+   * @param isAlone Whether it has passed it to a combinator in which there is no other call.
+   */
+  used(id: WorkflowCallId, isAlone: boolean): void {
+    const call = this.#calls.get(id);
+    if (call === undefined) return;
+    call.usedInTurn = this.#calls.turn;
+    call.isDeadline = isAlone && isWait(id) && !takesSignal(id);
   }
 
   /**
@@ -217,6 +239,7 @@ export class WorkflowReplay<E = unknown> {
     if (this.#end !== undefined) return;
     this.#end = outcome;
     this.#endDefect = defect;
+    if (outcome.kind === 'done') this.#races.returned();
     this.#cancelAll();
   }
 
@@ -233,15 +256,17 @@ export class WorkflowReplay<E = unknown> {
    */
   next(nowMs: number): WorkflowProgress<E> {
     assert(Number.isFinite(nowMs), 'nowMs must be a finite number');
-    let effects = this.#takeRejections();
+    this.#calls.turn++;
+    this.#races.review();
+    let effects = this.#isFrozen ? [] : this.#rejections.take();
     while (effects.length === 0 && this.isReplaying && this.#stuck === undefined) effects = this.#apply(this.#shift());
     if (effects.length === 0 && this.#stuck === undefined) effects = this.#decide(nowMs);
-    return effects.length > 0 ? { kind: 'effects', effects } : this.#rest();
+    return effects.length > 0 ? { kind: 'effects', effects } : this.#rest(nowMs);
   }
 
   #shift(): WorkflowEntry<E> {
     const entry = this.#entries[this.#index++]!;
-    if (entry.kind !== 'begun') this.#applied++;
+    if (entry.kind !== 'begun' && entry.kind !== 'patched') this.#applied++;
     this.#timeMs ??= startOf(entry);
     if (TIMED.includes(entry.kind)) this.#timeMs = Math.max(this.#timeMs, entry.atMs);
     if (!this.isReplaying) {
@@ -249,15 +274,6 @@ export class WorkflowReplay<E = unknown> {
       this.#index = 0;
     }
     return entry;
-  }
-
-  #takeRejections(): WorkflowEffect<E>[] {
-    if (this.#isFrozen) return [];
-    if (this.#round.length === 0 && this.#rejections.length > 0) {
-      if (++this.#rejectionRounds <= REJECTIONS_MAX) this.#round = this.#rejections.reverse();
-      this.#rejections = [];
-    }
-    return this.#round.splice(-1);
   }
 
   #cancelAll(includesCleanup = false): void {
@@ -274,10 +290,11 @@ export class WorkflowReplay<E = unknown> {
   }
 
   #apply(entry: WorkflowEntry<E>): WorkflowEffect<E>[] {
-    if (this.#cancelled === undefined && this.#end === undefined) this.#rejectionRounds = 0;
+    if (this.#cancelled === undefined && this.#end === undefined) this.#rejections.reset();
     if ('call' in entry) return this.#applyToCall(entry);
     switch (entry.kind) {
       case 'begun':
+      case 'patched':
       case 'paused':
         return [];
       case 'cancelling':
@@ -366,6 +383,7 @@ export class WorkflowReplay<E = unknown> {
     // Work that has succeeded in spite of its cancellation returns its result, which the function may need to undo it.
     const isRejected = cancellation !== undefined && (entry.kind === 'failed' || isWait(id));
     if (entry.kind === 'abandoned' || isRejected) return [{ kind: 'reject', call: id, error: cancellation?.error }];
+    this.#races.delivered(call);
     return [{ kind: 'deliver', call: id, outcome: entry }];
   }
 
@@ -376,11 +394,9 @@ export class WorkflowReplay<E = unknown> {
   }
 
   #mismatch(recorded: string): [] {
-    const pending = [...this.#calls.open.values()].filter(({ cancellation }) => cancellation === undefined);
-    const names = pending.slice(-SHOWN_MAX).map(({ id }) => describeWorkflowCall(id));
-    if (pending.length > SHOWN_MAX) names.push(`${pending.length - SHOWN_MAX} more`);
+    const pending = this.#calls.describePending();
     let code = this.#cancelled === undefined ? FOREIGN_AWAIT : 'has been cancelled';
-    if (names.length > 0) code = `is at ${names.join(', ')}`;
+    if (pending !== '') code = `is at ${pending}`;
     else if (this.#end !== undefined) code = this.#end.kind === 'done' ? 'has returned' : 'has thrown';
     const why = `the journal does not match the code: entry ${this.#applied} is ${recorded}, but the function ${code}`;
     this.#stuck = this.#defect ?? { why, ...(this.#end?.kind === 'failed' && { error: this.#end.error }) };
@@ -395,10 +411,13 @@ export class WorkflowReplay<E = unknown> {
 
   /** Decides what happens next, once the function has seen the whole journal. */
   #decide(nowMs: number): WorkflowEffect<E>[] {
+    this.hasCaughtUp = true;
     if (this.#needsBegun) {
       this.#needsBegun = false;
       return [{ kind: 'record', entry: { kind: 'begun', atMs: this.#timeMs! } }];
     }
+    const patches = this.#patches.takeEntries<E>(nowMs);
+    if (patches.length > 0) return patches.map((entry) => ({ kind: 'record', entry }));
     this.#checkDeadline();
     const calls = this.#calls;
     const isOpen = this.#cancelled === undefined && this.#closed === undefined;
@@ -412,7 +431,7 @@ export class WorkflowReplay<E = unknown> {
     }
     this.#stuck = defect;
     if (defect !== undefined) return [];
-    if (this.#cancelled !== undefined && this.#rejectionRounds > REJECTIONS_MAX && calls.areIdle) this.#drop();
+    if (this.#cancelled !== undefined && this.#rejections.areExhausted && calls.areIdle) this.#drop();
     const turn = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
     if (turn !== undefined) return [{ kind: 'record', entry: turn }];
     // A wait that was meant to clean up, but has lost a race, must not keep the run open.
@@ -422,7 +441,14 @@ export class WorkflowReplay<E = unknown> {
     if (stops.length > 0) return stops;
     if (this.#closed?.kind === 'aborted' && calls.open.size === 0) calls.nextCompensation();
     const events = this.#agenda.take(nowMs, cancel);
-    const effects = (events ?? []).flatMap((event) => this.#effectOf(event, nowMs) ?? []);
+    if (this.orderAdvice !== undefined && events?.[0]?.kind === 'message') {
+      const earlier = this.#races.overtakenBy(events[0].call);
+      this.#stuck = earlier && {
+        why: `${describeWorkflowCall(earlier.id)} and a later receive wait for one signal: ${this.orderAdvice}`,
+      };
+      if (earlier !== undefined) return [];
+    }
+    const effects = (events ?? []).flatMap((event) => calls.effectOf(event, nowMs) ?? []);
     if (cancel === undefined) return [...calls.start(nowMs), ...effects];
     if (events === undefined || effects.length > 0 || this.#end !== undefined) return effects;
     return events.length > 0 ? this.#decide(nowMs) : cancelling();
@@ -454,33 +480,13 @@ export class WorkflowReplay<E = unknown> {
     return this.recordsReturn || this.#calls.open.size > 0 ? { kind: 'returned', atMs: nowMs } : undefined;
   }
 
-  #effectOf(event: AgendaEvent<E>, atMs: number): WorkflowEffect<E> | undefined {
-    if (event.kind === 'attempt')
-      return event.entry === undefined ? { kind: 'commit', call: event.id } : this.#record(event.entry);
-    const call = event.call.id;
-    if (event.kind === 'timer') {
-      if (isWait(call)) return { kind: 'record', entry: { kind: 'done', call, atMs } };
-      this.#calls.move(event.call, 'new');
-      return undefined;
-    }
-    this.#calls.skipStart(event.call);
-    const { message, position } = event.letter;
-    const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
-    const replyTo = message.kind === 'signal' ? message.replyTo : undefined;
-    const entry = { ...outcome, call, atMs, message: position, ...(replyTo !== undefined && { replyTo }) };
-    const isAbandoned = entry.kind === 'failed' && event.call.cancellation !== undefined;
-    return this.#record(isAbandoned ? { ...entry, kind: 'abandoned' } : entry);
-  }
-
-  #record(entry: WorkflowCallEntry<E>): WorkflowEffect<E> {
-    const isConcurrent = entry.kind === 'failed' && this.#calls.open.size > 1;
-    return { kind: 'record', entry: isConcurrent ? { ...entry, isConcurrent } : entry };
-  }
-
-  #rest(): WorkflowProgress<E> {
+  #rest(nowMs: number): WorkflowProgress<E> {
     if (this.#stuck !== undefined) return { kind: 'stuck', ...this.#stuck };
     const dueMs = Math.min(this.#agenda.untilMs ?? Infinity, this.#deadline?.atMs ?? Infinity);
     const untilMs = dueMs === Infinity ? undefined : dueMs;
+    const isResting = this.#calls.busy === 0 && dueMs > nowMs && this.#end === undefined;
+    const paused = isResting ? this.#races.paused.find(({ id }) => this.#agenda.inbox.hasUnwanted(id.name)) : undefined;
+    if (paused !== undefined) return { kind: 'stuck', why: describeLoser(paused) };
     if (this.#calls.open.size > 0) return { kind: this.#calls.busy > 0 ? 'busy' : 'waiting', untilMs };
     if (this.#end === undefined) return { kind: 'stuck', why: `the function ${FOREIGN_AWAIT}` };
     if (this.#closed?.kind !== 'aborted') return { kind: 'finished', outcome: this.#end, isCancelled: false };

@@ -14,6 +14,10 @@ export class SortedList<T> {
     return this.#items[this.#start];
   }
 
+  *[Symbol.iterator](): Generator<T> {
+    for (let index = this.#start; index < this.#items.length; index++) yield this.#items[index]!;
+  }
+
   /** Returns false if the item was in the list already. */
   add(item: T): boolean {
     const index = this.#indexOf(item);

@@ -25,6 +25,11 @@ export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = Workflo
   /** The functions of earlier versions, by version number, for runs that started with them and have not finished. */
   readonly before?: Readonly<Record<number, WorkflowFunction<never, unknown, Tx>>> | undefined;
   /**
+   * Lets runs of earlier releases continue although their calls or signals may now come in another order. Set it only
+   * when the error of a stuck run suggests it. Default false.
+   */
+  readonly acceptsNewOrder?: boolean | undefined;
+  /**
    * A run with more journal entries than this is stuck. A warning comes at half. A run can be sent half as many
    * signals. Default 25,000.
    */
@@ -91,6 +96,7 @@ const OPTIONS: Names<WorkflowOptions> = {
   whenFailed: true,
   version: true,
   before: true,
+  acceptsNewOrder: true,
   entriesMax: true,
   sizeMaxBytes: true,
   shards: true,
@@ -112,6 +118,7 @@ export interface Definition {
   readonly schema: QueueSchema | undefined;
   readonly signals: ReadonlyMap<string, QueueSchema> | undefined;
   readonly whenFailed: 'compensate' | 'stuck';
+  readonly acceptsNewOrder: boolean;
   readonly entriesMax: number;
   readonly sizeMaxBytes: number;
   readonly outputMaxBytes: number;
@@ -132,7 +139,9 @@ export function definitionOf(
     if (functions.has(Number(number))) throw invalid(`before has the current version, ${version}: raise version`);
     functions.set(checkInteger('a version number in before', Number(number), 1, VERSION_MAX), earlier);
   }
-  const { schema, signals, whenFailed = 'compensate' } = options;
+  const { schema, signals, whenFailed = 'compensate', acceptsNewOrder = false } = options;
+  if (typeof acceptsNewOrder !== 'boolean')
+    throw invalid(`acceptsNewOrder must be true or false, not ${shown(acceptsNewOrder)}`);
   if (whenFailed !== 'compensate' && whenFailed !== 'stuck')
     throw invalid(`whenFailed must be "compensate" or "stuck", not ${shown(whenFailed)}`);
   return {
@@ -144,6 +153,7 @@ export function definitionOf(
     schema: schema === undefined ? undefined : checkSchema(schema),
     signals: signals === undefined ? undefined : checkSignals(signals),
     whenFailed,
+    acceptsNewOrder,
     entriesMax: checkInteger('entriesMax', options.entriesMax ?? DEFAULT_LIMITS.entriesMax, 1),
     sizeMaxBytes: checkInteger('sizeMaxBytes', options.sizeMaxBytes ?? DEFAULT_LIMITS.sizeMaxBytes, 1),
     outputMaxBytes: checkInteger('outputMaxBytes', options.outputMaxBytes ?? OUTPUT_MAX_BYTES, 1024),

@@ -1,91 +1,141 @@
-import { expect, expectTypeOf, test } from 'vitest';
+import { expect, expectTypeOf, test, vi } from 'vitest';
+import type { WorkflowRunInfo } from './run-info.ts';
 import type { WorkflowScope } from './scope.ts';
-import { DAY, permanent, simulated, untilAborted } from './workflow.fixture.ts';
+import { DAY, permanent, type Setting, simulated, untilAborted } from './workflow.fixture.ts';
 
-const slowly = async (wf: WorkflowScope): Promise<void> => void (await wf.sleep('wait', 1000));
+type Lose = (wf: WorkflowScope) => Promise<unknown>;
 
+const savedRace = Promise.race.bind(Promise);
+const payment: Lose = (wf) => wf.receive('payment');
+const wait: Lose = (wf) => wf.sleep('wait', 1000);
+const slowly = async (wf: WorkflowScope): Promise<void> => void (await wait(wf));
 const paid = async (wf: WorkflowScope): Promise<boolean> => (await wf.receive('payment')) === 'paid';
-const paidWithin = async (wf: WorkflowScope, depth: number): Promise<unknown> => {
-  await undefined;
-  return depth === 0 ? paid(wf) : paidWithin(wf, depth - 1);
-};
 const paidLater = async (wf: WorkflowScope): Promise<boolean> => {
   await wf.sleep('ask', 2000);
   return await paid(wf);
 };
 /** It begins to wait before it asks, and awaits the answer only afterwards. */
-async function asking(wf: WorkflowScope, listen: (wf: WorkflowScope) => Promise<unknown>, afterMs?: number) {
-  if (afterMs !== undefined) await wf.sleep('prepare', afterMs);
-  const answer = listen(wf);
-  if (afterMs === undefined) await undefined;
-  await wf.sleep('ask', 6000);
+async function asking(wf: WorkflowScope): Promise<unknown> {
+  const answer = payment(wf);
+  await wf.sleep('ask', 60_000);
   return await answer;
 }
-const payment = (wf: WorkflowScope): Promise<unknown> => wf.receive('payment');
+const firstOf = (...members: Promise<unknown>[]): Promise<unknown> =>
+  new Promise((resolve, reject) => {
+    for (const member of members) member.then(resolve, reject);
+  });
+const firstOfWrapped = (...members: Promise<unknown>[]): Promise<unknown> =>
+  new Promise((resolve) => {
+    for (const member of members) void member.then((value) => resolve(value));
+  });
 
-test.each<[string, (wf: WorkflowScope) => Promise<unknown>]>([
-  ['a race before it was awaited', (wf) => Promise.race([asking(wf, payment), slowly(wf)])],
-  ['a race before it was called or awaited', (wf) => Promise.race([asking(wf, payment, 2000), slowly(wf)])],
-  ['a race before its async function was awaited', (wf) => Promise.race([asking(wf, paid, 10), slowly(wf)])],
-  [
-    'a race before its then() was awaited',
-    (wf) => Promise.race([asking(wf, () => payment(wf).then(String)), slowly(wf)]),
-  ],
-  [
-    'a race of a generator',
-    (wf) => {
-      function* members(): Generator<Promise<unknown>> {
-        yield payment(wf);
-        yield slowly(wf);
-      }
-      return Promise.race(members());
-    },
-  ],
-  ['a race in an async function', (wf) => Promise.race([paid(wf), slowly(wf)])],
-  ['a race in deeply nested async functions', (wf) => Promise.race([paidWithin(wf, 10_000), slowly(wf)])],
-  ['a race before its async function has called it', (wf) => Promise.race([paidLater(wf), slowly(wf)])],
-  ['a race within Promise.allSettled', (wf) => Promise.race([Promise.allSettled([paid(wf)]), slowly(wf)])],
-  ['a race within wf.race()', (wf) => Promise.race([wf.race([paid]), slowly(wf)])],
-  ['wf.race() in then()', (wf) => wf.race([wf.sleep('ask', 1).then(() => wf.receive('payment')), slowly])],
-  ['a race', (wf) => Promise.race([wf.receive('payment'), wf.sleep('wait', 1000)])],
-  ['a race with a timeout', (wf) => Promise.race([wf.receive('payment', { timeoutMs: DAY }), wf.sleep('wait', 1000)])],
-  ['a race behind then()', (wf) => Promise.race([wf.receive('payment').then(String).finally(String), slowly(wf)])],
-  ['a race within Promise.all', (wf) => Promise.race([Promise.all([wf.receive('payment')]), slowly(wf)])],
-  [
-    'a race of an iterator',
-    (wf) =>
-      Promise.race(
-        new Map([
-          [1, wf.receive('payment')],
-          [2, slowly(wf)],
-        ]).values(),
-      ),
-  ],
-  ['Promise.any', (wf) => Promise.any([wf.receive('payment'), slowly(wf)])],
+/** Loses a race at 1 s, and waits for the payment again from 11 s. Returns the run after it has been signalled. */
+async function afterLosing({ shared, pass }: Setting, lose: Lose, signalAtMs: number): Promise<WorkflowRunInfo> {
+  const orders = shared.workflow('orders', async (wf) => {
+    await lose(wf);
+    await wf.sleep('between', 10_000);
+    return payment(wf);
+  });
+  const worker = orders.work();
+  await orders.start('1');
+  await pass(signalAtMs - 1000);
+  await worker.stop();
+  orders.work();
+  await pass(1000);
+  await orders.signal('1', 'payment', 'paid');
+  await pass(20_000);
+  expect((await orders.replay(['1'])).mismatches).toEqual([]);
+  return (await orders.get('1'))!;
+}
+
+test.each<[string, Lose]>([
+  ['a race', (wf) => Promise.race([payment(wf), wait(wf)])],
+  ['a race with a timeout', (wf) => Promise.race([wf.receive('payment', { timeoutMs: DAY }), wait(wf)])],
+  ['a race behind then()', (wf) => Promise.race([payment(wf).then(String).finally(String), wait(wf).then(String)])],
+  ['a race of an iterator', (wf) => Promise.race([payment, wait].values().map((call) => call(wf)))],
+  ['a saved Promise.race', (wf) => savedRace([payment(wf), wait(wf)])],
+  ['a race that is built by hand', (wf) => firstOf(payment(wf), wait(wf))],
+  ['a race within wf.race()', (wf) => Promise.race([wf.race([paidLater]), wait(wf)])],
+  ['Promise.any', (wf) => Promise.any([payment(wf), wait(wf)])],
   [
     'a failed Promise.all',
-    (wf) => Promise.all([wf.receive('payment'), wf.step('a', () => Promise.reject(permanent('no')))]).catch(() => {}),
+    (wf) => Promise.all([payment(wf), wf.step('a', () => Promise.reject(permanent('no')))]).catch(() => {}),
   ],
-  ['wf.race()', (wf) => wf.race([wf.receive('payment').then(String), wf.sleep('wait', 1000)])],
-  ['wf.race() in a function', (wf) => wf.race([async (wf) => void (await wf.receive('payment')), slowly])],
+  ['wf.race()', (wf) => wf.race([payment(wf).then(String), wait(wf)])],
+  ['wf.race() in then()', (wf) => wf.race([wf.sleep('ask', 1).then(() => payment(wf)), slowly])],
+  ['wf.race() in a function', (wf) => wf.race([paid, slowly])],
 ])('a receive that has lost %s leaves its signal to a later one, also in a replay', (_, lose) =>
-  simulated(async ({ shared, pass, warnings }) => {
-    const orders = shared.workflow('orders', async (wf) => {
-      await lose(wf);
-      await wf.sleep('between', 10_000);
-      return wf.receive('payment');
-    });
+  simulated(async (setting) => {
+    expect([(await afterLosing(setting, lose, 5000)).result, setting.warnings]).toEqual(['paid', []]);
+  }),
+);
+
+test.each<[string, Lose]>([
+  ['in an async function', (wf) => Promise.race([paid(wf), wait(wf)])],
+  ['against an async function', (wf) => Promise.race([payment(wf), slowly(wf)])],
+  ['between async functions', (wf) => Promise.race([paid(wf), slowly(wf)])],
+  ['before it was called', (wf) => Promise.race([paidLater(wf), slowly(wf)])],
+  ['before it was awaited', (wf) => Promise.race([asking(wf), slowly(wf)])],
+  ['within Promise.allSettled', (wf) => Promise.race([Promise.allSettled([payment(wf)]), wait(wf)])],
+  ['with callbacks of its own', (wf) => firstOfWrapped(payment(wf), wait(wf))],
+])('the latest receive gets the signal if another has lost a race %s', (_, lose) =>
+  simulated(async (setting) => {
+    expect((await afterLosing(setting, lose, 15_000)).result).toBe('paid');
+  }),
+);
+
+test('a run is stuck before an async function that has lost against a sleep takes a signal', () =>
+  simulated(async ({ shared, pass }) => {
+    const define = (lose: Lose) =>
+      shared.workflow('orders', async (wf) => {
+        await lose(wf);
+        await wf.sleep('between', 10_000);
+        return payment(wf);
+      });
+    const orders = define((wf) => Promise.race([paid(wf), wait(wf).then(() => 'late')]));
     const worker = orders.work();
     await orders.start('1');
     await pass(5000);
     await orders.signal('1', 'payment', 'paid');
-    await pass(1000);
+    await expect(orders.result('1')).rejects.toThrow(/is stuck: receive "payment" .* use wf.race\(\)/);
+    expect((await orders.get('1'))?.signals).toMatchObject([{ value: 'paid' }]);
     await worker.stop();
+    define((wf) => wf.race([paid, wait(wf)])).work();
+    await orders.redrive('1');
+    expect(await orders.result('1')).toBe('paid');
+  }));
+
+test('a signal that comes during a step is kept from an async function that has lost against a sleep', () =>
+  simulated(async ({ shared, pass }) => {
+    const orders = shared.workflow('orders', async (wf) => {
+      while (!(await Promise.race([paid(wf), wait(wf)]))) await wf.step('remind', () => pass(5000));
+      return 'done';
+    });
     orders.work();
-    expect([await orders.result('1'), warnings]).toEqual(['paid', []]);
-    expect((await orders.replay(['1'])).mismatches).toEqual([]);
-  }),
-);
+    await orders.start('1');
+    await pass(3000);
+    await orders.signal('1', 'payment', 'paid');
+    expect(await orders.result('1')).toBe('done');
+  }));
+
+test('receives that have not been awaited yet, or are awaited together, get their signals in order', () =>
+  simulated(async ({ shared, pass }) => {
+    const votes = shared.workflow('votes', async (wf) => {
+      const all = [];
+      for (let count = 0; count < 4; count++) {
+        all.push(wf.receive('vote'));
+        await wait(wf);
+      }
+      return Promise.all(all);
+    });
+    votes.work();
+    await votes.start('1');
+    for (const [index, ms] of [2500, 1000, 5000, 0].entries()) {
+      await pass(ms);
+      await votes.signal('1', 'vote', index);
+    }
+    expect(await votes.result('1')).toEqual([0, 1, 2, 3]);
+  }));
 
 test('a receive that has lost a race gets its signal if it is awaited again, although its timeout has passed', () =>
   simulated(async ({ shared, pass }) => {
@@ -144,7 +194,7 @@ test('an async function that has lost a race gets its signal when it is awaited 
   simulated(async ({ shared, pass }) => {
     const orders = shared.workflow('orders', async (wf) => {
       const payment = paid(wf);
-      while (!(await Promise.race([payment, slowly(wf)]))) await wf.step('remind', () => pass(5000));
+      while (!(await Promise.race([payment, wait(wf)]))) await wf.step('remind', () => pass(5000));
       return 'done';
     });
     orders.work();
@@ -172,23 +222,6 @@ test('an async function beside a race, and a loser of wf.race() that cleans up, 
     await pass(5000);
     for (const name of ['note', 'stopped']) await orders.signal('1', name, name);
     expect(await orders.result('1')).toEqual(['note', 'stopped']);
-  }));
-
-test('a receive that is not awaited yet keeps its place, unless its own function has lost a race', () =>
-  simulated(async ({ shared, pass }) => {
-    const votes = shared.workflow('votes', async (wf) => {
-      const first = payment(wf);
-      const loser = asking(wf, payment);
-      const second = payment(wf);
-      await Promise.race([loser, slowly(wf)]);
-      const third = await payment(wf);
-      return [await first, await second, third, await loser];
-    });
-    votes.work();
-    await votes.start('1');
-    await pass(3000);
-    for (const value of [1, 2, 3, 4]) await votes.signal('1', 'payment', value);
-    expect(await votes.result('1')).toEqual([1, 2, 3, 4]);
   }));
 
 test('await and then() continue in the order in which they were used', () =>
@@ -275,13 +308,45 @@ test('a step that is not awaited is cancelled, and reported', () =>
     expect(warnings).toEqual([expect.stringContaining('without awaiting step "send receipt"')]);
   }));
 
-test('the combinators of Promise are the native ones outside the function', () =>
+test('a function resumes in the same order as with plain promises, and sees the built-in Promise', () =>
   simulated(async ({ shared }) => {
-    const combinators = (): unknown[] => [Promise.race, Promise.any, Promise.all, Promise.allSettled];
-    const before = combinators();
-    const orders = shared.workflow('orders', (wf) => wf.step('a', () => void expect(combinators()).toEqual(before)));
+    const run = async (call: Promise<unknown>): Promise<unknown[]> => {
+      const seen: unknown[] = [];
+      const inner = async (): Promise<unknown> => await call;
+      const uses = [
+        call,
+        inner(),
+        (async () => call)(),
+        call.then(() => call),
+        call.finally(String),
+        call.catch(String),
+      ];
+      uses.push(Promise.race([call]), Promise.all([call]), Promise.any([call]), Promise.allSettled([call]));
+      const count = async (): Promise<void> => {
+        await call;
+        for (let tick = 0; tick < 8; tick++) seen.push(await `tick ${tick}`);
+      };
+      await Promise.all([count(), ...uses.map(async (use, index) => [await use, seen.push(index)])]);
+      const isPlain = Object.getPrototypeOf(inner()) === Promise.prototype;
+      return [...seen, isPlain, `${Promise.race}${Promise.all}`];
+    };
+    const orders = shared.workflow('orders', (wf) => run(wf.step('a', () => {})));
     orders.work();
     await orders.start('1');
-    await orders.result('1');
-    expect(combinators()).toEqual(before);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const plain = run(promise);
+    const result = await orders.result('1');
+    resolve();
+    expect(result).toEqual(await plain);
+  }));
+
+test('a worker refuses to start if the global Promise has been replaced', () =>
+  simulated(async ({ shared }) => {
+    const orders = shared.workflow('orders', async () => {});
+    vi.stubGlobal('Promise', class extends Promise<unknown> {});
+    try {
+      expect(() => orders.work()).toThrow('the global Promise has been replaced');
+    } finally {
+      vi.unstubAllGlobals();
+    }
   }));

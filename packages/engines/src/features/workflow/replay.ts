@@ -76,7 +76,10 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
   const begun = entries[0]?.kind === 'begun' ? entries[0] : undefined;
   // The schema has not been applied yet, and there is nothing to compare the code with.
   if (entries.length === 0 && end === undefined && definition.schema !== undefined) return undefined;
-  await host.start(run, { format, id, input: begun?.value === undefined ? input : begun.value, seed: () => seed });
+  const { acceptsNewOrder } = definition;
+  const opening = { format, acceptsNewOrder, hasCrashed: false, id, seed: () => seed };
+  host.isFinished = end !== undefined;
+  await host.start(run, { ...opening, input: begun?.value === undefined ? input : begun.value });
   for (;;) {
     const progress = host.kernel.next(0);
     if (progress.kind === 'stuck') return describeDefect(progress);

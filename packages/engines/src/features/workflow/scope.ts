@@ -164,6 +164,14 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   /** Like `Math.random()`, but the same in every replay. */
   random(): number;
   /**
+   * Returns true unless the run had got past this place before the code was changed. Put new or changed calls behind
+   * it, instead of raising `version`. A run gets the same result for a name every time.
+   *
+   * @example
+   * if (wf.patched('check fraud')) await wf.step('check fraud', checkFraud);
+   */
+  patched(name: string): boolean;
+  /**
    * Return its result from the function, to run the newest version from the top with an empty journal. The run keeps
    * its id and the signals that it has not received. The earlier calls can no longer be compensated.
    *

@@ -32,15 +32,3 @@ test("the rejection of a call ends no process, and the application's own still d
     await expect(orders.result('1')).rejects.toMatchObject({ reason: 'run-cancelled' });
     expect([...caught, new Error('unrelated'), undefined].map(isReported)).toEqual([false, true, true]);
   }));
-
-test('a receive behind an async function that has lost a race against a call makes the run stuck', () =>
-  simulated(async ({ shared }) => {
-    const orders = shared.workflow('orders', async (wf) => {
-      const isPaid = async (): Promise<boolean> => (await wf.receive('payment')) === 'paid';
-      await Promise.race([isPaid(), wf.sleep('wait', 1000)]);
-      return wf.receive('payment');
-    });
-    orders.work();
-    await orders.start('1');
-    await expect(orders.result('1')).rejects.toThrow(/stuck: wf.receive\('payment'\).* use wf.race\(\)/);
-  }));

@@ -8,6 +8,7 @@ import { declareShards } from '../queue/store.ts';
 import type { QueueWorker } from '../queue/worker.ts';
 import { newestVersion } from './any-version.ts';
 import { deadlineOf } from './deadline.ts';
+import { checkPromise } from './execution/call-promises.ts';
 import { startWorker } from './execution/worker.ts';
 import {
   type Definition,
@@ -110,6 +111,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
    * its runs finish their current steps and continue on another worker.
    */
   work(options: WorkflowWorkOptions = {}): QueueWorker {
+    checkPromise();
     return startWorker(
       this.#definition,
       this.store,

@@ -166,7 +166,7 @@ export class Activation implements StepRun, ParentRun {
       this.#host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
       if (isResumed) this.kernel.unblock();
-      if (!isResumed) await startFunction(this, this.#host, run);
+      if (!isResumed) await startFunction(this, this.#host, run, this.#claim.job.crashes > 0);
       return await this.#loop();
     } catch (error) {
       if (error instanceof Orphaned) return orphanOutcome(this);

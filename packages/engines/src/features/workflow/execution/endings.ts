@@ -64,7 +64,7 @@ export function warnOfLeftovers({ definition: { context, name }, id }: Run, host
   const run = `run ${id} of workflow ${name}`;
   const call = host.leftBehind;
   if (call !== undefined) {
-    const message = `${run} returned without awaiting ${describeWorkflowCall(call)}, which was cancelled: await it if it must happen`;
+    const message = `${run} returned without awaiting ${describeWorkflowCall(call)}, which was cancelled: await it if it must happen, or use wf.race() if it may lose a race`;
     context.warnings.once('QUORATE_WORKFLOW', message, { key: `unawaited ${name} ${call.name}` });
   }
   for (const error of host.unhandled.slice(0, 1)) {

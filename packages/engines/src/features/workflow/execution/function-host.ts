@@ -23,11 +23,12 @@ import { randomId } from '../../../runtime/random-id.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, storable } from '../storage/format.ts';
-import { follow, trace, watchCombinators } from './call-promises.ts';
+import { checkPromise, countAwait, follow } from './call-promises.ts';
 import { RunProgress } from './progress.ts';
 import { randomOf } from './random.ts';
 import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
-import { type Branch, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
+import { CallOrder, RECEIVE_ADVICE } from './traced-runs.ts';
+import { type Branch, type BranchCall, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
 
 /** What the driver needs to perform a call, and to compensate it. */
 export interface Task extends CallArguments {
@@ -36,13 +37,13 @@ export interface Task extends CallArguments {
   readonly inContext: ((run: () => Promise<void>) => Promise<void>) | undefined;
 }
 
-interface Pending {
+interface Pending extends BranchCall {
   readonly id: WorkflowCallId;
   readonly task: Task;
-  readonly promise: Promise<unknown>;
   readonly branch: Branch | undefined;
-  /** False once the function has cancelled it, or has let it lose a race. */
-  isWanted: boolean;
+  /** False while it has lost a race. */
+  isAwaited: boolean;
+  isCancelled: boolean;
   resolve(value: unknown): void;
   reject(error: unknown): void;
 }
@@ -71,6 +72,10 @@ export function cancellationOf(call: WorkflowCallId, error: ErrorDetails | undef
 /** What a function is started with. */
 export interface Opening {
   readonly format: number;
+  /** The option of the workflow. */
+  readonly acceptsNewOrder: boolean;
+  /** Whether a worker may have executed steps that the journal does not show. */
+  readonly hasCrashed: boolean;
   readonly id: string;
   readonly input: unknown;
   /** Returns the seed of its random numbers. */
@@ -95,9 +100,9 @@ const ignore = (): void => {};
 const never = (): Promise<never> => new Promise(ignore);
 const invoke = (run: () => Promise<void>): Promise<void> => run();
 
-/** The turns of different runs overlap, and share the watchers. */
+/** The turns of different runs overlap, and share the hooks. */
 let turns = 0;
-let unwatch: (() => void)[] = [];
+let unwatch = ignore;
 
 export class FunctionHost implements ScopeTarget {
   readonly kernel: WorkflowReplay<ErrorDetails> = new WorkflowReplay();
@@ -112,6 +117,8 @@ export class FunctionHost implements ScopeTarget {
   readonly replied: Set<string | undefined> = new Set();
   /** Whether a failure makes the run stuck. */
   pauses = false;
+  /** Set for the replay of a completed run, whose journal need not say that it has ended. */
+  isFinished = false;
   /** The driver sets these. A replay that only checks the code has no use for them. */
   nowMs: () => number = () => 0;
   sendReply: ScopeTarget['sendReply'] = never;
@@ -129,6 +136,7 @@ export class FunctionHost implements ScopeTarget {
   /** It takes effect after the turn, so that it does not depend on the number of promise callbacks before it. */
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
   #isInTurn = false;
+  #order: CallOrder | undefined;
 
   /** @param check Throws if a task is impossible here. */
   constructor(env: EngineEnv, check: (task: Task) => void = ignore) {
@@ -142,10 +150,12 @@ export class FunctionHost implements ScopeTarget {
     return [...this.#owner.unhandled.values()];
   }
 
-  start(run: WorkflowFunction<never, unknown, unknown>, { format, id, input, seed }: Opening): Promise<void> {
+  start(run: WorkflowFunction<never, unknown, unknown>, opening: Opening): Promise<void> {
+    const { format, acceptsNewOrder, hasCrashed, id, input, seed } = opening;
     this.#seed = seed;
-    // Tracing delays each await by a microtask, which could reorder the calls that the first format has recorded.
-    this.#owner.isTraced = format > 1;
+    if (format < 3 && !acceptsNewOrder) this.kernel.orderAdvice = RECEIVE_ADVICE;
+    if (format === 2 && !acceptsNewOrder)
+      this.#order = new CallOrder(this.kernel, !this.kernel.isReplaying && !hasCrashed);
     return this.#turn(() => {
       new Promise((resolve) => resolve(run(scopeOf(id, this), input as never)))
         .then((value) => this.#checked(() => awaitOutcome(this.#env, 'the workflow', value)))
@@ -179,7 +189,7 @@ export class FunctionHost implements ScopeTarget {
         );
       const parsed = validate();
       task = { type, ...parsed, inContext: (parsed.work ?? parsed.compensate) && inThisAsyncContext(invoke) };
-      if (type === 'receive') this.#checkReceive(name);
+      this.#order?.check(`call ${name}`);
       this.#check(task);
     } catch (error) {
       return this.refuse(`wf.${type}(${shown(name)})`, error);
@@ -202,7 +212,17 @@ export class FunctionHost implements ScopeTarget {
   }
 
   random(): number {
+    if (this.#isInTurn) this.#orRefuse('wf.random()', () => this.#order?.check('random'));
     return randomOf(this.#seed(), this.#isInTurn ? this.#randoms++ : randomId(this.#env));
+  }
+
+  patched(name: string): boolean {
+    const decide = (): boolean => {
+      checkName(name, 'the name of a patch');
+      if (!this.#isInTurn) throw invalid('wf.patched() was called inside a step: call it from the workflow function');
+      return this.isFinished ? this.kernel.hasPatch(name) : this.kernel.patched(name);
+    };
+    return this.#orRefuse(`wf.patched(${shown(name)})`, decide) ?? false;
   }
 
   requestRestart(validate: () => unknown): Promise<never> {
@@ -221,12 +241,14 @@ export class FunctionHost implements ScopeTarget {
     return follow(this.#isInTurn ? never() : Promise.reject(error), { cancel: ignore });
   }
 
-  /** Without tracing, an async function that has lost a race cannot be told from one that is still needed. */
-  #checkReceive(name: string): void {
-    if (this.#owner.losers > 0 && !this.kernel.isReplaying && this.kernel.isReceiving(name))
-      throw invalid(
-        'an earlier receive would take its signal, and may belong to an async function that has lost a Promise.race: use wf.race(), which cancels its losers',
-      );
+  #orRefuse<T>(what: string, run: () => T): T | undefined {
+    try {
+      return run();
+    } catch (error) {
+      void this.refuse(what, error);
+      if (!this.#isInTurn) throw error;
+      return undefined;
+    }
   }
 
   #register(name: string, task: Task, branch: Branch | undefined): Promise<unknown> {
@@ -241,33 +263,35 @@ export class FunctionHost implements ScopeTarget {
       isCleanup,
       isCancelled: branch?.isCancelled,
     });
-    let resolve!: Pending['resolve'];
-    let reject!: Pending['reject'];
-    const promise = new Promise((onResolved, onRejected) => {
-      resolve = onResolved;
-      reject = onRejected;
-    });
-    const pending: Pending = { id, task, promise, branch, isWanted: branch?.isCancelled !== true, resolve, reject };
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    let isAwaited = true;
+    const review = (): void => {
+      pending.isAwaited = isAwaited && branch?.isAwaited !== false;
+      this.kernel.setAwaited(id, pending.isAwaited);
+    };
+    const cancel = (): void => {
+      pending.isCancelled = true;
+      this.kernel.cancel(id);
+    };
+    const stop = isCleanup ? review : cancel;
+    const isCancelled = branch?.isCancelled === true;
+    const pending: Pending = { id, task, branch, isAwaited, isCancelled, resolve, reject, review, stop };
     this.#pending.set(taskKey(id), pending);
-    if (!isCleanup) branch?.add(promise);
-    return follow(promise, {
-      owner: this.#owner,
-      setAwaited: (isAwaited) => {
-        pending.isWanted = isAwaited;
-        this.kernel.setAwaited(id, isAwaited);
-      },
-      cancel: () => {
-        pending.isWanted = false;
-        this.kernel.cancel(id);
-      },
-    });
+    branch?.add(pending);
+    if (branch?.isAwaited === false) review();
+    const setAwaited = (value: boolean): void => {
+      isAwaited = value;
+      review();
+    };
+    return follow(promise, { setAwaited, used: (isAlone) => this.kernel.used(id, isAlone), cancel });
   }
 
   #settle(delivery: Delivery): void {
     const key = taskKey(delivery.call);
-    const { task, promise, branch, resolve, reject } = this.#pending.get(key)!;
+    const pending = this.#pending.get(key)!;
+    const { task, branch, resolve, reject } = pending;
     this.#pending.delete(key);
-    branch?.delete(promise);
+    branch?.delete(pending);
     if (delivery.kind === 'deliver' && 'hasReported' in delivery.outcome) this.progress.discard();
     if (task.replyTo !== undefined && delivery.kind === 'deliver' && delivery.outcome.kind === 'done')
       this.replied.add(task.replyTo);
@@ -292,14 +316,17 @@ export class FunctionHost implements ScopeTarget {
   }
 
   async #turn(begin: () => void): Promise<void> {
-    if (turns++ === 0) unwatch = [watchPromises(trace), watchCombinators()];
+    if (turns++ === 0) unwatch = watchPromises();
+    this.#order?.beginTurn();
     this.#isInTurn = true;
     try {
+      this.#orRefuse('the worker', checkPromise);
       this.#owner.run(begin);
       await microtasksDrained();
     } finally {
       this.#isInTurn = false;
-      if (--turns === 0) for (const stop of unwatch) stop();
+      countAwait();
+      if (--turns === 0) unwatch();
     }
     if (this.#end === undefined || this.kernel.end !== undefined) return;
     if (this.#end.outcome.kind === 'done') this.leftBehind = this.#findUnawaited();
@@ -307,8 +334,8 @@ export class FunctionHost implements ScopeTarget {
   }
 
   #findUnawaited(): WorkflowCallId | undefined {
-    for (const { id, task, isWanted } of this.#pending.values())
-      if (isWanted && !task.isCleanup && (task.work ?? task.child) !== undefined) return id;
+    for (const { id, task, isAwaited, isCancelled } of this.#pending.values())
+      if (isAwaited && !isCancelled && !task.isCleanup && (task.work ?? task.child) !== undefined) return id;
     return undefined;
   }
 

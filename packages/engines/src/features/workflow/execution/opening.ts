@@ -13,8 +13,9 @@ export async function startFunction(
   { definition, store, jobId, data, journal }: ClaimedRun & { readonly journal: Journal },
   host: FunctionHost,
   run: WorkflowFunction<never, unknown, unknown>,
+  hasCrashed: boolean,
 ): Promise<void> {
-  const { context, name, schema, whenFailed } = definition;
+  const { context, name, schema, whenFailed, acceptsNewOrder } = definition;
   const { format, id, deadline } = data;
   if (deadline !== undefined) host.kernel.setDeadline(deadline.atMs, deadlineError(name, id, deadline.ms));
   host.nowMs = () => Math.floor(context.serverClock.now());
@@ -33,5 +34,5 @@ export async function startFunction(
     if (!isSameValue(output, input)) await journal.append({ kind: 'begun', atMs: host.nowMs(), value: output });
   }
   input = journal.begun?.value === undefined ? input : journal.begun.value;
-  await host.start(run, { format, id, input, seed: () => seedOf(name, data) });
+  await host.start(run, { format, acceptsNewOrder, hasCrashed, id, input, seed: () => seedOf(name, data) });
 }

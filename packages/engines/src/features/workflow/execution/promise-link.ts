@@ -1,102 +1,90 @@
-/** The dependencies between the promises of a workflow function. They show which calls it is still waiting for. */
-import type { PromiseOwner } from './rejections.ts';
+/** The dependencies between the promises of a function's calls. They show which calls it is still waiting for. */
 
 /** What is behind a promise that does not derive from another. */
 export interface Origin {
-  readonly owner?: PromiseOwner;
   setAwaited?(isAwaited: boolean): void;
+  /** @param isAlone Whether the promise has been passed to a combinator in which there is no other call. */
+  used?(isAlone: boolean): void;
   cancel(): void;
 }
 
-/** A change in the users of a link, or else in whether its holder has lost. */
-type Change = { readonly link: Link } & ({ readonly by: number } | { readonly hasHolderLost: boolean });
-
 /** The place of one promise among the others. */
 export class Link {
-  /** Whether it may depend on calls that {@link cancel} does not reach, as the promise of an async function does. */
-  isOpaque: boolean;
-  /** The function that has made its calls. */
-  readonly owner: PromiseOwner | undefined;
+  /** The number of promises that a `then()` callback has resolved with this one, and that have not subscribed yet. */
+  adopters = 0;
   readonly #origin: Origin | undefined;
   #sources: readonly Link[];
-  /** The promise that its async function is awaiting, or with which it has been resolved. */
+  /** The promise that its `then()` callback has returned. */
   #next: Link | undefined;
   /** The number of `await`s, and of derived promises that are awaited. Undefined until there has been one. */
   #users: number | undefined;
   #isSettled = false;
-  /** The promises that its async function has made and not used yet. They lose a race together with it. */
-  #held: Set<Link> | undefined;
-  #holder: Link | undefined;
-  #hasHolderLost = false;
+  /** Whether its callbacks belong to a race that has been decided. */
+  #hasLost = false;
 
   constructor(sources: readonly Link[], origin?: Origin) {
     this.#sources = sources;
     this.#origin = origin;
-    this.owner = origin?.owner ?? sources[0]?.owner;
-    this.isOpaque = sources.some(({ isOpaque }) => isOpaque);
-    for (const source of sources) source.addUsers(1);
+    for (const source of sources) source.addUser();
   }
 
-  /** A promise that has not been used yet counts as awaited while its holder does, because that may come later. */
+  /** A promise that has not been used yet counts as awaited, because that may come later. */
   get #isAwaited(): boolean {
-    return !this.#isSettled && (this.#users === undefined ? !this.#hasHolderLost : this.#users !== 0);
+    return !this.#isSettled && (this.#users === undefined ? !this.#hasLost : this.#users > 0);
   }
 
-  get #dependencies(): readonly Link[] {
-    return this.#next === undefined ? this.#sources : [...this.#sources, this.#next];
+  addUser(): void {
+    Link.#apply(this, () => this.#count(1));
   }
 
-  addUsers(count: number): void {
-    this.#leaveHolder();
-    Link.#apply({ link: this, by: count });
+  /** Tells the calls behind it that the function has used it. */
+  use(isAlone: boolean): void {
+    for (let link: Link | undefined = this; link !== undefined; link = link.#sources[0]) {
+      link.#origin?.used?.(isAlone);
+      // The members of `wf.race()` were used when it was called.
+      if (link.#sources.length > 1) return;
+    }
   }
 
-  hold(link: Link): void {
-    if (link.#isSettled || link.#users !== undefined || link.#holder !== undefined) return;
-    link.#holder = this;
-    this.#held ??= new Set();
-    this.#held.add(link);
-    if (!this.#isAwaited) Link.#apply({ link, hasHolderLost: true });
+  lose(): void {
+    Link.#apply(this, () => {
+      this.#hasLost = true;
+    });
   }
 
   waitFor(next: Link): void {
     this.#next = next;
-    next.addUsers(this.#isAwaited ? 1 : 0);
+    next.adopters++;
+    Link.#apply(next, () => next.#count(this.#isAwaited ? 1 : 0));
   }
 
   readonly settle = (): void => {
-    if (this.#isAwaited) for (const dependency of this.#dependencies) dependency.addUsers(-1);
-    this.#isSettled = true;
+    Link.#apply(this, () => {
+      this.#isSettled = true;
+    });
     this.#sources = [];
     this.#next = undefined;
-    this.#held = undefined;
-    this.#leaveHolder();
   };
 
   cancel(): void {
-    // A function that `wf.race()` cancels still needs the outcomes of the calls with which it cleans up.
-    if (this.#origin !== undefined) this.#next?.addUsers(1);
     this.#origin?.cancel();
     for (const source of this.#sources) source.cancel();
   }
 
-  #leaveHolder(): void {
-    if (this.#holder !== undefined) this.#holder.#held?.delete(this);
-    this.#holder = undefined;
+  #count(by: number): void {
+    this.#users = (this.#users ?? 0) + by;
   }
 
-  /** It uses no recursion, because a recursive async function makes a chain of any length. */
-  static #apply(first: Change): void {
-    const changes = [first];
-    for (const change of changes) {
-      const { link } = change;
+  /** Passes on the effect of a change. It uses no recursion, because a chain of `then()` can have any length. */
+  static #apply(first: Link, change: () => void): void {
+    const changes: [Link, () => void][] = [[first, change]];
+    for (const [link, apply] of changes) {
       const wasAwaited = link.#isAwaited;
-      if ('by' in change) link.#users = (link.#users ?? 0) + change.by;
-      else link.#hasHolderLost = change.hasHolderLost;
+      apply();
       if (link.#isAwaited === wasAwaited) continue;
-      link.#origin?.setAwaited?.(!wasAwaited);
-      for (const dependency of link.#dependencies) changes.push({ link: dependency, by: wasAwaited ? -1 : 1 });
-      for (const held of link.#held ?? []) changes.push({ link: held, hasHolderLost: wasAwaited });
+      if (!link.#isSettled) link.#origin?.setAwaited?.(!wasAwaited);
+      for (const each of link.#next === undefined ? link.#sources : [...link.#sources, link.#next])
+        changes.push([each, () => each.#count(wasAwaited ? -1 : 1)]);
     }
   }
 }

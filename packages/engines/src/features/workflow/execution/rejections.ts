@@ -3,7 +3,8 @@
  * run would end every worker in turn.
  *
  * Workflow code runs only during turns. While one lasts, promise hooks give a handler to each promise that this code
- * creates, including those of its async functions. The application's other promises are not touched.
+ * creates, including those of its async functions. That does not change when any callback runs. The
+ * application's other promises are not touched.
  *
  * Bun and Deno have no promise hooks. Deno has an event for unhandled rejections, which is cancelled for the errors
  * that calls have thrown.
@@ -18,20 +19,10 @@ const PROMISES_PER_CHECK = 32;
 /** As arguments, these take 128 KiB of the stack. V8 pushes integers three times as fast as `undefined`. */
 const STACK_RESERVE: readonly number[] = /* @__PURE__ */ Array.from(/* @__PURE__ */ new Uint8Array(16_384));
 
-export interface PromiseJob {
-  readonly promise: Promise<unknown>;
-}
-
 /** The promises of one workflow function. */
 export class PromiseOwner {
   /** The errors of its rejected promises that have no handler yet. */
   readonly unhandled: Map<Promise<unknown>, unknown> = new Map();
-  /** The number of its async functions that have lost a `Promise.race`, and are still running. */
-  losers = 0;
-  /** Whether the awaits of its async functions are followed. That needs promise hooks. */
-  isTraced = false;
-  /** If so, the promises that the running microtask has made, until an async function is found to hold them. */
-  made: Promise<unknown>[] = [];
   /** Called if it is about to overflow the stack. The promises that it then makes are not seen. */
   onOverflow: (() => void) | undefined;
   readonly #isExpected: (error: unknown) => boolean;
@@ -41,26 +32,13 @@ export class PromiseOwner {
     this.#isExpected = isExpected;
   }
 
-  /** The owner of the code that is running now. Always undefined where the runtime has no promise hooks. */
-  static get current(): PromiseOwner | undefined {
-    return current;
-  }
-
-  /** The microtask that is running, with the promise that it will settle. */
-  static get job(): PromiseJob | undefined {
-    return job;
-  }
-
   /** Calls workflow code. {@link watchPromises} must be in effect. */
   run(code: () => void): void {
     current = stopHooks && this;
-    job = undefined;
-    this.isTraced &&= current !== undefined;
     try {
       code();
     } finally {
       current = undefined;
-      this.made = [];
     }
   }
 
@@ -73,11 +51,9 @@ export class PromiseOwner {
 const owners = /* @__PURE__ */ promiseField<PromiseOwner>();
 const handled = /* @__PURE__ */ promiseField<true>();
 let current: PromiseOwner | undefined;
-let job: PromiseJob | undefined;
 let isObserving = false;
 /** The number of promises that workflow code has made in this microtask. */
 let created = 0;
-let trace: Tracer;
 let stopHooks: (() => void) | undefined;
 const thrownByCalls = new WeakSet<object>();
 
@@ -89,7 +65,7 @@ function excuseThrown(event: { readonly reason: unknown; preventDefault(): void 
 }
 
 /** False for a subclass, such as the promises of some SDKs. The native `then` calls its constructor, and may throw. */
-export const isPlainPromise = (value: unknown): value is Promise<unknown> =>
+const isPlainPromise = (value: unknown): value is Promise<unknown> =>
   value instanceof Promise && Object.getPrototypeOf(value) === Promise.prototype;
 
 /** Like `then`, but it does not count as a handler of the workflow's own. */
@@ -105,9 +81,6 @@ export function observe(
     isObserving = false;
   }
 }
-
-/** Learns of a new promise of a traced function. Returns true if its `parent` is waiting for it, not the reverse. */
-type Tracer = (promise: Promise<unknown>, parent: Promise<unknown> | undefined) => boolean;
 
 function hasStackLeft(): boolean {
   try {
@@ -129,19 +102,16 @@ const HOOKS = {
       enable(UNTIL_NEXT_JOB);
       owner.onOverflow?.();
     }
-    if ((owner.isTraced && trace(promise, parent)) || parent === undefined) return;
+    if (parent === undefined) return;
     handled.set(parent, true);
     owner.unhandled.delete(parent);
   },
   before(promise: Promise<unknown>): void {
     current = owners.get(promise);
-    job = current && { promise };
     created = 0;
   },
   after(): void {
-    if (current?.made.length) current.made = [];
     current = undefined;
-    job = undefined;
   },
 };
 
@@ -161,8 +131,7 @@ function enable(hooks: object): void {
 }
 
 /** Enables the hooks, and returns a function that disables them. They slow down every promise of the process. */
-export function watchPromises(tracer: Tracer): () => void {
-  trace = tracer;
+export function watchPromises(): () => void {
   try {
     enable(HOOKS);
   } catch {
@@ -175,6 +144,5 @@ export function watchPromises(tracer: Tracer): () => void {
     stopHooks?.();
     stopHooks = undefined;
     current = undefined;
-    job = undefined;
   };
 }

@@ -15,7 +15,7 @@ import type {
   WorkflowScope,
 } from '../scope.ts';
 import { type Outcome, type RunLimits, storable, storableInput } from '../storage/format.ts';
-import { cancelPromise, follow, isCancellable, raceOf } from './call-promises.ts';
+import { follow, isFollowed, raceOf } from './call-promises.ts';
 import { checkLimits, LIMIT_OPTIONS } from './step-gate.ts';
 
 const CALL_OPTIONS = { cleanup: true } as const;
@@ -56,12 +56,21 @@ export interface ChildSpec {
   readonly options: Omit<WorkflowChildOptions, 'compensate' | 'cleanup'>;
 }
 
+/** A call that has not ended, as its branch sees it. */
+export interface BranchCall {
+  /** Called when the branch has lost a race, or is awaited again. */
+  review(): void;
+  /** Called when the branch is cancelled. */
+  stop(): void;
+}
+
 /** A function that was passed to `wf.race()`. */
 export class Branch {
   readonly #parent: Branch | undefined;
   /** Its calls that have not ended, including those of the branches within it. */
-  readonly #calls = new Set<Promise<unknown>>();
+  readonly #calls = new Set<BranchCall>();
   #isCancelled = false;
+  #isAwaited = true;
 
   constructor(parent: Branch | undefined) {
     this.#parent = parent;
@@ -71,19 +80,29 @@ export class Branch {
     return this.#isCancelled || this.#parent?.isCancelled === true;
   }
 
-  add(call: Promise<unknown>): void {
+  /** A cancelled function still needs the outcomes of the calls with which it cleans up. */
+  get isAwaited(): boolean {
+    return this.#isCancelled || (this.#isAwaited && this.#parent?.isAwaited !== false);
+  }
+
+  add(call: BranchCall): void {
     this.#calls.add(call);
     this.#parent?.add(call);
   }
 
-  delete(call: Promise<unknown>): void {
+  delete(call: BranchCall): void {
     this.#calls.delete(call);
     this.#parent?.delete(call);
   }
 
+  setAwaited(isAwaited: boolean): void {
+    this.#isAwaited = isAwaited;
+    for (const call of this.#calls) call.review();
+  }
+
   cancel(): void {
     this.#isCancelled = true;
-    for (const call of this.#calls) cancelPromise(call);
+    for (const call of this.#calls) call.stop();
   }
 }
 
@@ -99,6 +118,7 @@ export interface ScopeTarget {
   reportProgress(value: unknown): void;
   now(): number;
   random(): number;
+  patched(name: string): boolean;
   /** @param validate Returns the input, or throws if it is invalid. */
   requestRestart(validate: () => unknown): Promise<never>;
   sendReply(replyTo: string, outcome: Outcome): Promise<void>;
@@ -153,6 +173,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     id,
     now: () => target.now(),
     random: () => target.random(),
+    patched: (name) => target.patched(name),
     restart: (input) => target.requestRestart(() => storableInput('the input', input)),
     step: step('step'),
     transaction: step('transaction'),
@@ -197,7 +218,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
         const own = new Branch(branch);
         return follow(new Promise((resolve) => resolve(member(scopeOf(id, target, own)))), own);
       });
-      return raceOf(promises, () => promises.forEach(cancelPromise)) as Promise<never>;
+      return raceOf(promises) as Promise<never>;
     },
   };
 }
@@ -205,7 +226,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
 function checkMembers(members: unknown): void {
   if (!Array.isArray(members) || members.length === 0)
     throw invalid(`it takes an array that is not empty, not ${shown(members)}`);
-  const index = members.findIndex((each) => (typeof each === 'function' ? each.length === 0 : !isCancellable(each)));
+  const index = members.findIndex((each) => (typeof each === 'function' ? each.length === 0 : !isFollowed(each)));
   if (index >= 0)
     throw invalid(
       `member ${index} could not be cancelled: pass the promise of a wf call, or a function that makes its calls through its parameter, such as (wf) => approve(wf)`,

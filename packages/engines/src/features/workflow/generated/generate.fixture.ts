@@ -35,6 +35,8 @@ const inside = (place: Place): Place => ({ ...place, depth: place.depth - 1 });
 
 class Generator {
   readonly #dice: SeededStream;
+  /** Decides which races are built by hand, without changing the rest of a seed's program. */
+  readonly #raceDice: SeededStream;
   /** Once the program has about this many calls, nothing more is nested. */
   #callsMax: number;
   #calls = 0;
@@ -43,6 +45,7 @@ class Generator {
 
   constructor(seed: number) {
     this.#dice = new SeededStream(parseSeed(BigInt(seed)), 'program');
+    this.#raceDice = new SeededStream(parseSeed(BigInt(seed)), 'races');
     this.#callsMax = this.#dice.between(3, 10);
     this.#theme = this.#dice.pick(['plain', 'plain', 'requests', 'redrive'] as const);
   }
@@ -143,7 +146,7 @@ class Generator {
   #combinator(place: Place): Combinator {
     const kind = this.#weighted<Combinator['kind']>([
       [3, () => 'Promise.all'],
-      [3, () => 'Promise.race'],
+      [3, () => this.#raceDice.pick(['Promise.race', 'Promise.race', 'firstOf', 'firstOfWrapped'] as const)],
       [1, () => 'Promise.any'],
       [4, () => 'wf.race'],
     ]);

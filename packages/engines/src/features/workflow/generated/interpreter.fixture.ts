@@ -144,7 +144,17 @@ class Interpreter {
       each.kind === 'function' ? this.block(wf, each.body) : this.#expression(wf, each),
     );
     if (kind === 'Promise.all') return Promise.all(promises);
-    return kind === 'Promise.any' ? Promise.any(promises) : Promise.race(promises);
+    if (kind === 'Promise.any') return Promise.any(promises);
+    if (kind === 'Promise.race') return Promise.race(promises);
+    return new Promise((resolve, reject) => {
+      for (const each of promises)
+        if (kind === 'firstOf') each.then(resolve, reject);
+        else
+          each.then(
+            (value) => resolve(value),
+            (error) => reject(error),
+          );
+    });
   }
 
   #call(wf: WorkflowScope, node: Call): Promise<unknown> {

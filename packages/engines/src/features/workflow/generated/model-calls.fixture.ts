@@ -26,6 +26,10 @@ export interface ModelCall {
   readonly part: Part;
   readonly continuation: Continuation;
   readonly calledAt: Span;
+  /** The number of events that the function had seen by then. */
+  readonly turn: number;
+  /** It was open when async functions lost against a sleep, so a signal may be kept from it. */
+  mayHaveLost?: boolean;
   /** It was made by a part of the function that had been cancelled, so it must do nothing. */
   readonly isRejected: boolean;
   cancelledAt?: Span;
@@ -67,8 +71,8 @@ export interface Situation {
 
 const REJECTION: Outcome = { error: CANCELLED };
 
-export const isLostWait = ({ node, part }: ModelCall): boolean =>
-  (node.kind === 'sleep' || node.kind === 'receive') && !part.isAwaited;
+export const isLostWait = ({ node, part, mayHaveLost }: ModelCall): boolean =>
+  (node.kind === 'sleep' || node.kind === 'receive') && (!part.isAwaited || mayHaveLost === true);
 
 export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
   const { node, cancelledAt } = call;
@@ -127,12 +131,16 @@ function receiveEndings(call: ModelCall, { name, timeoutMs }: Receive, situation
   if (signal === undefined) return timeout;
   // A receive that has lost takes no signal, but one that was sent in time is still there if it is awaited again.
   const { tieMs } = situation.allowances;
-  if (!call.part.isAwaited)
-    return timeout
-      .filter(({ fromMs }) => signal.atMs >= fromMs - tieMs)
-      .map((ending) => ({ ...ending, isOptional: signal.atMs <= ending.untilMs + tieMs }));
-  if (situation.pending.find((other) => isListening(other, name)) !== call) return timeout;
-  return [{ ...instant(signal.atMs), outcome: { value: signal.value }, signal }, ...timeout];
+  const ofLoser = timeout
+    .filter(({ fromMs }) => signal.atMs >= fromMs - tieMs)
+    .map((ending) => ({ ...ending, isOptional: signal.atMs <= ending.untilMs + tieMs }));
+  if (!call.part.isAwaited) return ofLoser;
+  // "If receives of one name from different turns are open, the latest gets the signal."
+  const line = situation.pending.filter((other) => isListening(other, name)).sort((a, b) => b.turn - a.turn);
+  const isNext = line.slice(0, line.indexOf(call)).every(({ mayHaveLost }) => mayHaveLost);
+  const isOptional = call.mayHaveLost === true;
+  const taking = isNext ? [{ ...instant(signal.atMs), outcome: { value: signal.value }, signal, isOptional }] : [];
+  return [...taking, ...(isOptional ? ofLoser : timeout)];
 }
 
 /** Whether the step has no attempt after this one. */

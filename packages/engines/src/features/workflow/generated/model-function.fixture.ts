@@ -16,7 +16,9 @@ export type Continuation = (outcome: Outcome) => void;
 
 /** The whole function, or a member of a combinator. */
 export class Part {
-  /** Nothing awaits it any more. */
+  /** Its race has been decided without it. */
+  isBehind = false;
+  /** It has lost `wf.race()` or a race of calls, and has not been awaited again. */
   hasLost = false;
   isCancelled = false;
   readonly #parent: Part | undefined;
@@ -37,7 +39,7 @@ export class Part {
   }
 
   get isWithinLoser(): boolean {
-    return this.hasLost || this.#parent?.isWithinLoser === true;
+    return this.isBehind || this.hasLost || this.#parent?.isWithinLoser === true;
   }
 
   /** A function that has been cancelled still awaits the calls with which it cleans up. */
@@ -48,15 +50,26 @@ export class Part {
 
   /** Returns its state and that of the parts around it. */
   describe(): string {
-    return `${this.#parent?.describe() ?? ''}/${this.hasLost ? 'lost' : ''}${this.isCancelled ? 'cancelled' : ''}`;
+    return `${this.#parent?.describe() ?? ''}/${this.isBehind ? 'behind' : ''}${this.hasLost ? 'lost' : ''}${this.isCancelled ? 'cancelled' : ''}`;
   }
 }
+
+/** Whether a member of a combinator is the promise of a call, and not one that the runtime has made. */
+const isCall = (member: Combinator['members'][number]): boolean => 'name' in member || member.kind === 'wf.race';
+
+/** Returns the index of a sleep that is the only call in a built-in combinator, or -1. */
+export const deadlineOf = ({ kind, members }: Combinator): number =>
+  kind.startsWith('Promise.') && members.filter(isCall).length === 1
+    ? members.findIndex((each) => each.kind === 'sleep')
+    : -1;
 
 /** What the function needs of its run. */
 export interface Runtime {
   /** `then` is called by a later event, never by this call itself. */
   call(node: Call | Reply, part: Part, then: Continuation): void;
   trace(text: string): void;
+  /** A sleep has decided a combinator whose other members are not calls. */
+  deadlinePassed(sleep: Part): void;
 }
 
 /** It uses continuations instead of promises, so that it shares no scheduling with the code under test. */
@@ -164,9 +177,15 @@ export class ModelFunction {
     const pending = new Set(parts);
     const values: unknown[] = [];
     let isSettled = false;
-    const settle: Continuation = (outcome) => {
+    const settle = (outcome: Outcome, winner: number): void => {
       isSettled = true;
-      for (const loser of pending) loser.hasLost = true;
+      // "A receive that has lost wf.race(), or a Promise.race of calls, takes no signal until it is awaited again."
+      const isAmongCalls = kind !== 'firstOfWrapped' && isCall(members[winner]!);
+      for (const loser of pending) {
+        loser.isBehind = true;
+        loser.hasLost = kind === 'wf.race' || (isAmongCalls && isCall(members[parts.indexOf(loser)]!));
+      }
+      if (winner === deadlineOf({ kind, members })) this.#runtime.deadlinePassed(parts[winner]!);
       // Like the function of a run, one that has won leaves no calls behind.
       for (const member of parts) member.isCancelled = kind === 'wf.race';
       then(outcome);
@@ -178,9 +197,9 @@ export class ModelFunction {
         pending.delete(parts[index]!);
         if (kind === 'Promise.all' && 'value' in outcome) {
           values[index] = outcome.value;
-          if (pending.size === 0) settle({ value: values });
-        } else if (kind !== 'Promise.any' || 'value' in outcome) settle(outcome);
-        else if (pending.size === 0) settle({ error: ALL_REJECTED });
+          if (pending.size === 0) settle({ value: values }, index);
+        } else if (kind !== 'Promise.any' || 'value' in outcome) settle(outcome, index);
+        else if (pending.size === 0) settle({ error: ALL_REJECTED }, index);
       };
       if (member.kind === 'function') this.block(member.body, parts[index]!, onOutcome);
       else this.#expression(member, parts[index]!, onOutcome);

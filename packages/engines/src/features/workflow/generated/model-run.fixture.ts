@@ -55,6 +55,7 @@ export class ModelRun implements Runtime, Situation {
   readonly #surroundings: Surroundings;
   readonly #root = new Part(undefined, true);
   readonly #ids = new CallIds();
+  #turn = 0;
 
   constructor(run: ObservedRun, surroundings: Surroundings) {
     this.run = run;
@@ -91,9 +92,14 @@ export class ModelRun implements Runtime, Situation {
     const id = this.#ids.next(node);
     this.trace(`calls ${id}`);
     const isRejected = !node.cleanup && part.isWithinCancelled;
-    const call: ModelCall = { id, node, part, continuation, calledAt: this.now, isRejected };
+    const call: ModelCall = { id, node, part, continuation, calledAt: this.now, turn: this.#turn, isRejected };
     this.calls.push(call);
     this.pending.push(call);
+  }
+
+  deadlinePassed(sleep: Part): void {
+    const { turn } = this.calls.find(({ part }) => part === sleep)!;
+    for (const call of this.pending) if (call.node.kind === 'receive' && call.turn >= turn) call.mayHaveLost = true;
   }
 
   trace(text: string): void {
@@ -141,21 +147,25 @@ export class ModelRun implements Runtime, Situation {
     const picked = this.#surroundings.choose(first.length, () => this.#describeState());
     const event = first.sort((a, b) => a.fromMs - b.fromMs)[picked]!;
     this.now = { fromMs: Math.max(this.now.fromMs, event.fromMs), untilMs: Math.max(this.now.untilMs, event.untilMs) };
+    this.#turn++;
     event.happen();
     return true;
   }
 
   /** The place of the function follows from the trace, the outcomes of its calls, and which parts have lost. */
   #describeState(): string {
-    const calls = this.calls.map(({ part, calledAt, cancelledAt, isLeftOver, isRejected, outcome, isKept }) => [
-      part.describe(),
-      calledAt,
-      cancelledAt,
-      isLeftOver,
-      isRejected,
-      outcome,
-      isKept,
-    ]);
+    const calls = this.calls.map(
+      ({ part, calledAt, cancelledAt, isLeftOver, isRejected, outcome, isKept, mayHaveLost }) => [
+        part.describe(),
+        mayHaveLost,
+        calledAt,
+        cancelledAt,
+        isLeftOver,
+        isRejected,
+        outcome,
+        isKept,
+      ],
+    );
     return JSON.stringify([this.matched, this.now, this.endedAt, this.outcome, calls]);
   }
 

@@ -7,6 +7,7 @@
  */
 import type { ChildEnd, ModelCall } from './model-calls.fixture.ts';
 import { checkCall, checkEffects } from './model-effects.fixture.ts';
+import { deadlineOf } from './model-function.fixture.ts';
 import { ModelRun } from './model-run.fixture.ts';
 import {
   type Allowances,
@@ -18,7 +19,7 @@ import {
   REQUEST,
   replyTo,
 } from './observation.fixture.ts';
-import type { Block, Program } from './program.fixture.ts';
+import type { Block, Combinator, Program } from './program.fixture.ts';
 
 const TRIES_MAX = 20_000;
 
@@ -101,6 +102,7 @@ class Judge {
 export function judge(program: Program, { runs, replies }: Life, allowances: Allowances): ModelRun[] {
   const judge = new Judge(runs, allowances);
   const stuck = [...runs.values()].find(({ state }) => state === 'stuck');
+  if (stuck !== undefined && isRefusedRace(program, stuck)) return [];
   if (stuck !== undefined) throw new RunDisagreement(`${stuck.id} is stuck: ${stuck.outcome}`);
   for (const [generation, body] of [program.body, ...program.restarts].entries()) {
     const run = runs.get(generationId(generation));
@@ -115,6 +117,15 @@ export function judge(program: Program, { runs, replies }: Life, allowances: All
   for (const [request, reply] of replies) checkReply(models, request, reply, allowances);
   return models;
 }
+
+/** "Or else the run becomes stuck with the signal still stored, and the error names wf.race()." */
+const isRefusedRace = (program: Program, { outcome, unreceived }: ObservedRun): boolean =>
+  outcome?.includes('wf.race()') === true && unreceived.length > 0 && hasDeadline(program);
+
+const hasDeadline = (node: unknown): boolean =>
+  typeof node === 'object' &&
+  node !== null &&
+  (('members' in node && deadlineOf(node as Combinator) >= 0) || Object.values(node).some(hasDeadline));
 
 function checkReply(models: readonly ModelRun[], request: string, reply: string, { lostHistory }: Allowances): void {
   const isReplied = models.some(({ calls }) => calls.some(({ node }) => node.kind === 'reply' && node.to === request));

@@ -43,8 +43,12 @@ export interface Child extends CallBase {
 
 export type Call = Step | Sleep | Receive | Child;
 
+/**
+ * The last two are races that are built by hand. `firstOf` passes the `resolve` of a new promise to the `then()` of
+ * each member, and `firstOfWrapped` passes callbacks of its own.
+ */
 export interface Combinator {
-  readonly kind: 'Promise.all' | 'Promise.race' | 'Promise.any' | 'wf.race';
+  readonly kind: 'Promise.all' | 'Promise.race' | 'Promise.any' | 'wf.race' | 'firstOf' | 'firstOfWrapped';
   readonly members: readonly (Expression | AsyncFunction)[];
 }
 

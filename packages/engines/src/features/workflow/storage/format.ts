@@ -27,7 +27,7 @@ import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue/new-jobs.t
 import { checkTags, termsOf } from '../finding/terms.ts';
 
 /** A worker leaves a run with a later format to a newer release. */
-export const FORMAT = 2;
+export const FORMAT = 3;
 
 /** The limit of an input, a result or a signal, as JSON. */
 export const VALUE_MAX_BYTES: number = 2 ** 19;

@@ -1,0 +1,28 @@
+/** Decides whether a run takes the changed code behind `patched()`. An entry records the decision if it does. */
+import type { WorkflowEntry } from './journal.ts';
+
+export class Patches {
+  readonly #decisions = new Map<string, boolean>();
+  readonly #unrecorded: string[] = [];
+
+  /** Notes the entry when it is read, because it comes after the place where the function asks. */
+  add(entry: WorkflowEntry): void {
+    if (entry.kind === 'patched') this.#decisions.set(entry.name, this.#decisions.get(entry.name) ?? true);
+  }
+
+  /** Returns the decision, if it has been made. */
+  get(name: string): boolean | undefined {
+    return this.#decisions.get(name);
+  }
+
+  decide(name: string, isPatched: boolean): boolean {
+    this.#decisions.set(name, isPatched);
+    if (isPatched) this.#unrecorded.push(name);
+    return isPatched;
+  }
+
+  /** Returns the entries that must be written before anything else happens. */
+  takeEntries<E>(atMs: number): WorkflowEntry<E>[] {
+    return this.#unrecorded.splice(0).map((name) => ({ kind: 'patched', name, atMs }));
+  }
+}
