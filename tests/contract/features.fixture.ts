@@ -32,8 +32,6 @@ export interface Application {
   /** The name of the lock, queue or similar. */
   readonly name: string;
   readonly handle: Handler;
-  /** Returns `fn`, or an equivalent with other source text if the check declares an edited version. */
-  code<F extends (...args: never[]) => unknown>(fn: F): F;
   until(condition: () => unknown): Promise<void>;
 }
 
@@ -140,12 +138,9 @@ export const QUEUES: Feature = {
   name: 'queues',
   capability: 'queues',
   except: {},
-  async start({ shared, name, handle, code }) {
+  async start({ shared, name, handle }) {
     const [queue, ids] = [shared.queue<string>(name), new Map<string, string>()];
-    queue.work(
-      code(({ data, signal }) => handle(data, signal)),
-      { ttlMs, ...retries },
-    );
+    queue.work(({ data, signal }) => handle(data, signal), { ttlMs, ...retries });
     return {
       submit: async (input) => ids.set(input, await queue.add(input)),
       async stored(observer, input) {
@@ -156,9 +151,9 @@ export const QUEUES: Feature = {
   },
 };
 
-function startWorkers({ shared, name, handle, code }: Application) {
+function startWorkers({ shared, name, handle }: Application) {
   const worker = defineActor('worker', {
-    state: code(() => ({ runs: 0 })),
+    state: () => ({ runs: 0 }),
     calls: {
       async run(self) {
         const result = await handle(self.id, self.signal);
@@ -265,14 +260,10 @@ export const FEATURES: readonly Feature[] = [
     name: 'streams',
     capability: 'streams',
     except: {},
-    async start({ shared, name, handle, code }) {
+    async start({ shared, name, handle }) {
       const [stream, sent] = [shared.stream<string>(name, { partitions: 256 }), new Set<string>()];
       const options = { ttlMs, ...retries, whenPoisoned: 'skip' } as const;
-      stream.consume(
-        'group',
-        code(({ body, signal }) => handle(body, signal)),
-        options,
-      );
+      stream.consume('group', ({ body, signal }) => handle(body, signal), options);
       return {
         async submit(input) {
           await stream.append([{ key: input, body: input }]);
@@ -292,13 +283,10 @@ export const FEATURES: readonly Feature[] = [
     name: 'workflows',
     capability: 'workflows',
     except: {},
-    async start({ shared, name, handle, code }) {
-      const workflow = shared.workflow<string, void>(
-        name,
-        code(async (wf, input) => {
-          await wf.step('handle', async ({ signal }) => (await handle(input, signal)) as undefined, retries);
-        }),
-      );
+    async start({ shared, name, handle }) {
+      const workflow = shared.workflow<string, void>(name, async (wf, input) => {
+        await wf.step('handle', async ({ signal }) => (await handle(input, signal)) as undefined, retries);
+      });
       workflow.work({ ttlMs });
       return {
         submit: (input) => workflow.start(input, input),
@@ -329,12 +317,8 @@ export const FEATURES: readonly Feature[] = [
   {
     name: 'caches',
     except: { ...AWAITED, yields: 'Each load replaces a call that its caller would have made directly.' },
-    async start({ shared, name, handle, code }) {
-      const cache = shared.cache(
-        name,
-        code(async (key, { signal }) => [await handle(key, signal)]),
-        { freshMs: 60_000 },
-      );
+    async start({ shared, name, handle }) {
+      const cache = shared.cache(name, async (key, { signal }) => [await handle(key, signal)], { freshMs: 60_000 });
       return { submit: (input) => cache.get(input) };
     },
   },

@@ -34,7 +34,7 @@ async function storeErrors(site: Site, lacks: Lacks, codec: Codec, text: string)
     await using instance = openInstance(site, codec);
     const { shared } = instance;
     const until = (condition: () => unknown): Promise<void> => trial.until(feature.name, condition);
-    const started = await feature.start({ shared, name: trial.name, handle: fail, until, code: (fn) => fn });
+    const started = await feature.start({ shared, name: trial.name, handle: fail, until });
     let error = await started.submit('input').then(
       () => undefined,
       (thrown: unknown) => thrown,

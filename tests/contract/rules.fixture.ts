@@ -130,7 +130,7 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
       const first = vi.fn();
       const second = vi.fn();
       const started = await trial.start(instance, first);
-      await expect(trial.start(instance, second, { isEdited: true })).rejects.toThrow('hotReload');
+      await expect(trial.start(instance, second)).rejects.toThrow('hotReload');
       submit(started, 'order');
       await trial.until('the first handler', () => first.mock.calls.length > 0);
       expect(second).not.toHaveBeenCalled();
@@ -144,7 +144,7 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
       const first = vi.fn();
       const second = vi.fn();
       await trial.start(instance, first);
-      const started = await trial.start(instance, second, { isEdited: true });
+      const started = await trial.start(instance, second);
       for (const input of inputs(4)) submit(started, input);
       await trial.until('the second handler', () => first.mock.calls.length + second.mock.calls.length >= 4);
       expect(first).not.toHaveBeenCalled();

@@ -152,15 +152,8 @@ export class Trial {
   }
 
   /** Starts the feature under test, or another one. */
-  start(
-    { shared }: Instance,
-    handle: Handler,
-    { name = this.name, feature = this.feature, isEdited = false } = {},
-  ): Promise<Started> {
-    // The wrapper has other source text than any function of a feature.
-    const code = <F extends (...args: never[]) => unknown>(fn: F): F =>
-      isEdited ? (((...args) => fn(...args)) as F) : fn;
-    return feature.start({ shared, name, handle, code, until: (condition) => this.until('the feature', condition) });
+  start({ shared }: Instance, handle: Handler, { name = this.name, feature = this.feature } = {}): Promise<Started> {
+    return feature.start({ shared, name, handle, until: (condition) => this.until('the feature', condition) });
   }
 
   sleep(ms: number): Promise<void> {

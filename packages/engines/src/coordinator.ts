@@ -181,7 +181,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore<Tx> {
     checkOptions('semaphore', options);
-    return new Semaphore(this.#context, checkName(name), options);
+    return new Semaphore(this.#context, checkName(name), options).declare();
   }
 
   /**
@@ -253,15 +253,15 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Returns a read-through cache shared by all instances. One instance at a time calls `load` for a key.
+   * Returns a cache shared by all instances. One at a time calls `load` for a key. If `load` is null, `get()` takes it.
    *
    * @example
    * const rates = shared.cache('rates', (currency) => fetchRate(currency), { freshMs: 60_000 });
    * const rate = await rates.get('EUR');
    */
-  cache<V>(name: string, load: CacheLoader<V>, options: CacheOptions): Cache<StoredValue<V>> {
+  cache<V>(name: string, load: CacheLoader<V> | null, options: CacheOptions): Cache<StoredValue<V>, V> {
     checkOptions('cache', options);
-    return new Cache(this.#context, name, load as CacheLoader<StoredValue<V>>, options);
+    return new Cache(this.#context, name, load as CacheLoader<StoredValue<V>> | null, options);
   }
 
   /**

@@ -90,16 +90,13 @@ export function testQueues(port: () => number): void {
       const queue = (await open()).queue<number>('effects');
       const numbers = Array.from({ length: 40 }, (_, data) => data);
       await queue.addMany(numbers.map((data) => ({ data, key: `${data % 8}` })));
-      for (const _ of [1, 2])
-        queue.work(
-          ({ id, data, attempt, transaction }) =>
-            transaction(async (tx) => {
-              await tx.query('insert into queues.effects values (?, ?)', [data, attempt]);
-              if (data === 0 && attempt === 1)
-                await pool.query("update queues.quorate_queue_job set stage = 'ready' where id = ?", [id]);
-            }),
-          { concurrentMax: 3, pollMs: 50, ttlMs: 60_000 },
-        );
+      const handle: Parameters<typeof queue.work>[0] = ({ id, data, attempt, transaction }) =>
+        transaction(async (tx) => {
+          await tx.query('insert into queues.effects values (?, ?)', [data, attempt]);
+          if (data === 0 && attempt === 1)
+            await pool.query("update queues.quorate_queue_job set stage = 'ready' where id = ?", [id]);
+        });
+      for (const _ of [1, 2]) queue.work(handle, { concurrentMax: 3, pollMs: 50, ttlMs: 60_000 });
       await expect.poll(async () => (await queue.counts()).completed, WAIT).toBe(numbers.length);
       const [rows] = await pool.query('select data, attempt from queues.effects order by data');
       expect(rows).toEqual(numbers.map((data) => ({ data, attempt: data === 0 ? 2 : 1 })));

@@ -202,7 +202,8 @@ export function testQueueStore(open: Open): void {
     const ids = await queue.addMany(numbers.map((number) => ({ data: data(number), key: `${number % 300}` })));
     expect(new Set(ids).size).toBe(numbers.length);
     const seen: number[] = [];
-    for (const _ of [1, 2]) queue.work((job) => void seen.push(Number.parseInt(job.data, 10)), { ttlMs: 60_000 });
+    const handle = (job: { readonly data: string }): void => void seen.push(Number.parseInt(job.data, 10));
+    for (const _ of [1, 2]) queue.work(handle, { ttlMs: 60_000 });
     await expectCounts(queue, { completed: numbers.length });
     const byKey = (list: number[]): number[] => list.toSorted((a, b) => (a % 300) - (b % 300));
     expect(byKey(seen)).toEqual(byKey(numbers));

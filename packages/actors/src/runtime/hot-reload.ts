@@ -21,6 +21,13 @@ const sourceOf = ({ state, migrate, calls, reads, alarms }: ActorType): string =
     typeof value === 'function' ? String(value) : value,
   );
 
+const identityOf = ({ version, state, migrate, calls, reads, alarms }: ActorType): unknown[] => [
+  version,
+  state,
+  migrate,
+  ...[calls, reads, alarms].flatMap((table) => [undefined, ...Object.entries(table).flat()]),
+];
+
 /** Refuses types that the coordinator hosts with other code. With `hotReload`, waits until those have been closed. */
 export async function declareActors(
   { declarations }: Context<unknown>,
@@ -32,7 +39,7 @@ export async function declareActors(
   for (const type of types) {
     const subject = `actor type ${type.name} of group ${JSON.stringify(group)}`;
     declarations.start(
-      { subject, identity: [sourceOf(type)], advice: 'close the earlier actors first' },
+      { subject, identity: identityOf(type), advice: 'close the earlier actors first' },
       (replaced) => {
         closing.push(replaced);
         return running;

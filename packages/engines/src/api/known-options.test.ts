@@ -41,7 +41,7 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   once: (shared, options) => shared.once('x', () => 1, options),
   idempotency: (shared, options) => idempotency(shared, options),
   cache: (shared, options) => shared.cache('x', () => 1, options),
-  'cache.get': (shared, options) => shared.cache('x', () => 1, { freshMs: 1 }).get('x', options),
+  'cache.get': (shared, options) => shared.cache('x', String, { freshMs: 1 }).get('x', options),
   settings: (shared, options) => shared.settings('x', {}, options),
   register: (shared, options) => shared.register('x', 1, options),
   instances: (shared, options) => shared.instances('x', options),

@@ -168,10 +168,10 @@ export const limitCases: readonly EngineCase[] = [
   {
     name: 'a raised rate takes effect despite usage at the earlier rate',
     run: (subject) =>
-      withClients(subject, 1, async (client) => {
-        if (client!.shared.backend.meters === undefined) return;
-        await client!.shared.limit('raised', { perSecond: 0.0001, burst: 1 }).acquire();
-        const { retryAfterMs } = await client!.shared.limit('raised', { perSecond: 1, burst: 1 }).tryAcquire();
+      withClients(subject, 2, async (older, newer) => {
+        if (older!.shared.backend.meters === undefined) return;
+        await older!.shared.limit('raised', { perSecond: 0.0001, burst: 1 }).acquire();
+        const { retryAfterMs } = await newer!.shared.limit('raised', { perSecond: 1, burst: 1 }).tryAcquire();
         expectThat(retryAfterMs <= 1001, `the wait at 1 per second must be at most a second, got ${retryAfterMs} ms`);
       }),
   },
@@ -287,11 +287,12 @@ export const limitCases: readonly EngineCase[] = [
           expectThat(lengthMs >= 499, `at most 10 calls are allowed in 500 ms, but 11 were admitted in ${lengthMs} ms`);
         }
         const inTenMinutes = (max: number) => ({ max, windowMs: 600_000 });
-        const [ten, twenty] = [10, 20].map((max) => second!.shared.limit('long quota', inTenMinutes(max)));
-        expectEqual((await ten!.tryAcquire({ amount: 10 })).taken, true, 'admission of the full quota in one call');
-        expectEqual((await ten!.tryAcquire()).taken, false, 'admission beyond the quota');
+        const ten = first!.shared.limit('long quota', inTenMinutes(10));
+        const twenty = second!.shared.limit('long quota', inTenMinutes(20));
+        expectEqual((await ten.tryAcquire({ amount: 10 })).taken, true, 'admission of the full quota in one call');
+        expectEqual((await ten.tryAcquire()).taken, false, 'admission beyond the quota');
         expectEqual(
-          (await twenty!.tryAcquire({ amount: 10 })).taken,
+          (await twenty.tryAcquire({ amount: 10 })).taken,
           true,
           'admission of 10 more after raising the quota to 20',
         );

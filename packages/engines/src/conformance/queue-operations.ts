@@ -116,13 +116,13 @@ export const queueOperationCases: readonly EngineCase[] = [
     await queue.addMany(entries('abcdefgh'));
     const counted = { running: 0, most: 0, started: 0 };
     const options = { ...QUICK, queueConcurrentMax: 2, queueRateLimit: { max: 5, windowMs: HOUR_MS } };
-    for (const _ of [1, 2])
-      queue.work(async () => {
-        counted.started++;
-        counted.most = Math.max(counted.most, ++counted.running);
-        await sleep(subject.env, 10);
-        counted.running--;
-      }, options);
+    const handle = async (): Promise<void> => {
+      counted.started++;
+      counted.most = Math.max(counted.most, ++counted.running);
+      await sleep(subject.env, 10);
+      counted.running--;
+    };
+    for (const _ of [1, 2]) queue.work(handle, options);
     await until('the limit', async () => {
       const { completed, waiting } = await queue.counts();
       return completed === 5 && waiting === 3;

@@ -9,11 +9,11 @@ const QUICK = { pollMs: 50, retryDelayMs: () => 1 };
 export const queueCases: readonly EngineCase[] = [
   queueCase('workers run the jobs of each key in order, despite failures', async ({ queue, until }) => {
     const done: Record<string, string> = { a: '', b: '', c: '' };
-    for (const _ of [1, 2])
-      queue.work(({ key, data, attempt }) => {
-        if (data === '2' && attempt === 1) throw Object.assign(new Error('try again'), { retryAfterMs: 20 });
-        done[key!] += data;
-      }, QUICK);
+    const handle: Parameters<typeof queue.work>[0] = ({ key, data, attempt }) => {
+      if (data === '2' && attempt === 1) throw Object.assign(new Error('try again'), { retryAfterMs: 20 });
+      done[key!] += data;
+    };
+    for (const _ of [1, 2]) queue.work(handle, QUICK);
     await queue.addMany([...'1234'].flatMap((data) => [...'abc'].map((key) => ({ data, key }))));
     await until('all jobs', async () => (await queue.counts()).completed === 12);
     expectEqual(done, { a: '1234', b: '1234', c: '1234' }, 'the order of each key');

@@ -253,15 +253,15 @@ const storeCases: readonly EngineCase[] = [
 const featureCases: readonly EngineCase[] = [
   streamCase('every group receives the events of each key in order, despite failures', async ({ stream, until }) => {
     const done: Record<string, string> = { 'one a': '', 'one b': '', 'two a': '', 'two b': '' };
-    for (const group of ['one', 'one', 'two'])
-      stream.consume(
-        group,
-        ({ key, body, attempt }) => {
-          if (body[1] === '2' && attempt === 1) throw new Error('try again');
-          done[`${group} ${key}`] += body[1]!;
-        },
-        QUICK,
-      );
+    const handlerOf =
+      (group: string): Parameters<typeof stream.consume>[1] =>
+      ({ key, body, attempt }) => {
+        if (body[1] === '2' && attempt === 1) throw new Error('try again');
+        done[`${group} ${key}`] += body[1]!;
+      };
+    const one = handlerOf('one');
+    for (const _ of [1, 2]) stream.consume('one', one, QUICK);
+    stream.consume('two', handlerOf('two'), QUICK);
     await stream.append(entries('a1', 'b1', 'a2', 'b2', 'a3', 'b3'));
     await until('all events', async () => (await stream.groups()).map(({ lag }) => lag).join() === '0,0');
     expectEqual(Object.values(done), ['123', '123', '123', '123'], 'the order of each key');

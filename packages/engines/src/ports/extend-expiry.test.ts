@@ -23,7 +23,7 @@ function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promis
 test('a reloaded value does not expire with its predecessor', () =>
   swept(async (shared, minute) => {
     let loads = 0;
-    const get = () => shared.cache('rates', () => ++loads, { freshMs: 30_000 }).get('EUR');
+    const get = () => shared.cache('rates', null, { freshMs: 30_000 }).get('EUR', { load: () => ++loads });
     await get();
     await minute();
     expect([await get(), await get()]).toEqual([2, 2]);
@@ -42,7 +42,7 @@ test('the result of work that took longer than keepMs does not expire early', ()
 test('a fresh value whose record was deleted is loaded on demand', () =>
   swept(async (shared) => {
     let loads = 0;
-    const get = () => shared.cache('rates', () => ++loads, { freshMs: 3_600_000 }).get('EUR');
+    const get = () => shared.cache('rates', null, { freshMs: 3_600_000 }).get('EUR', { load: () => ++loads });
     await get();
     const { records } = shared.backend;
     for (const { key, revision } of await records.list('cache/')) await records.put(key, undefined, revision);
@@ -54,15 +54,11 @@ test('invalidating a value during its load does not shorten the expiry of the ne
     using expire = vi.spyOn(shared.backend.records as Required<RecordStore>, 'expire');
     using put = vi.spyOn(shared.backend.records, 'put');
     const options = { freshMs: 3_600_000, loadMs: 200_000 };
-    const open = () =>
-      shared.cache(
-        'rates',
-        () =>
-          minute()
-            .then(minute)
-            .then(() => 1),
-        options,
-      );
+    const load = () =>
+      minute()
+        .then(minute)
+        .then(() => 1);
+    const open = () => shared.cache('rates', load, options);
     await Promise.all([open().get('EUR'), minute().then(() => open().invalidate('EUR'))]);
     const writes = put.mock.calls.filter(([key, value]) => key === 'cache/rates/EUR' && value !== undefined);
     const expiries = [...writes.map((call) => call[4]), ...expire.mock.calls.map(([, afterMs]) => afterMs)];

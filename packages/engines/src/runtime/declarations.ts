@@ -10,10 +10,11 @@ import { invalid } from './errors/engine-error.ts';
 export interface Declaration {
   /** Names it uniquely, as in an error message: `cron job cleanup`. */
   readonly subject: string;
-  /** The functions and settings that determine what it does. They are compared with `===`. */
+  /**
+   * The functions and settings that determine what it does. They are compared with `===`, because two closures
+   * of one function may have captured different values.
+   */
   readonly identity: readonly unknown[];
-  /** Compares functions by their source text, for features that are commonly declared in a loop or per request. */
-  readonly allowsClosures?: boolean;
   /** What the application should do instead of declaring it twice. */
   readonly advice: string;
 }
@@ -32,13 +33,19 @@ export interface Definition<T> {
   successor?: Definition<T>;
 }
 
-/** Older definitions are no longer checked. An application may have a cache for each tenant. */
-const DEFINITIONS_MAX = 1000;
+type Declared = Definition<unknown> & Pick<Declaration, 'identity'>;
+
+/** This many definitions outlive their objects. An application may have a cache or a limit for each tenant. */
+const RECENT_MAX = 1000;
 
 export class Declarations {
   readonly #hotReload: boolean;
   readonly #running = new Map<string, Map<Running, readonly unknown[]>>();
-  readonly #definitions = new LruMap<Definition<unknown> & { readonly identity: readonly unknown[] }>(DEFINITIONS_MAX);
+  readonly #definitions = new Map<string, WeakRef<Declared>>();
+  readonly #recent = new LruMap<Declared>(RECENT_MAX);
+  readonly #collected = new FinalizationRegistry<string>((subject) => {
+    if (this.#definitions.get(subject)?.deref() === undefined) this.#definitions.delete(subject);
+  });
 
   constructor(hotReload: boolean) {
     this.#hotReload = hotReload;
@@ -48,14 +55,42 @@ export class Declarations {
    * Calls `begin`, unless other work runs under the name. With `hotReload`, stops the earlier work instead.
    *
    * @param begin Receives a promise that resolves when the earlier work has stopped.
+   * @param others Further names that the work serves. `hotReload` stops nothing because of them.
    */
-  start<T extends Running>(declaration: Declaration, begin: (replaced: Promise<unknown>) => T): T {
-    const { subject } = declaration;
-    const identity = identityOf(declaration);
-    const earlier = [...(this.#running.get(subject) ?? [])];
-    if (!this.#hotReload && earlier.some(([, other]) => !isSame(other, identity))) throw conflict(declaration);
-    const running = begin(Promise.allSettled(this.#hotReload ? earlier.map(([each]) => each.stop()) : []));
-    if (running.stopping.aborted) return running;
+  start<T extends Running>(
+    declaration: Declaration,
+    begin: (replaced: Promise<unknown>) => T,
+    others: readonly Declaration[] = [],
+  ): T {
+    const declarations = this.#hotReload ? [declaration] : [declaration, ...others];
+    const stopping: unknown[] = [];
+    for (const each of declarations)
+      for (const [earlier, identity] of [...(this.#running.get(each.subject) ?? [])])
+        if (this.#hotReload) stopping.push(earlier.stop());
+        else if (!isSame(identity, each.identity)) throw conflict(each);
+    const running = begin(Promise.allSettled(stopping));
+    if (!running.stopping.aborted) for (const each of declarations) this.#addRunning(each, running);
+    return running;
+  }
+
+  /**
+   * Returns the definition of a name, which has the `value` of the first equal declaration. The name is in use for as
+   * long as the caller keeps the result.
+   */
+  define<T>(declaration: Declaration, value: T): Definition<T> {
+    const { subject, identity } = declaration;
+    const earlier = this.#recent.get(subject) ?? this.#definitions.get(subject)?.deref();
+    if (earlier !== undefined && isSame(earlier.identity, identity)) return earlier as Definition<T>;
+    if (earlier !== undefined && !this.#hotReload) throw conflict(declaration);
+    const definition = { identity, value };
+    this.#recent.set(subject, definition);
+    this.#definitions.set(subject, new WeakRef(definition));
+    this.#collected.register(definition, subject);
+    if (earlier !== undefined) earlier.successor = definition;
+    return definition;
+  }
+
+  #addRunning({ subject, identity }: Declaration, running: Running): void {
     const active = this.#running.get(subject) ?? new Map<Running, readonly unknown[]>();
     this.#running.set(subject, active.set(running, identity));
     const listener = {
@@ -65,19 +100,6 @@ export class Declarations {
       },
     };
     onAbort(running.stopping, listener);
-    return running;
-  }
-
-  /** Returns the definition of a name, which has the `value` of the first equal declaration. */
-  define<T>(declaration: Declaration, value: T): Definition<T> {
-    const identity = identityOf(declaration);
-    const earlier = this.#definitions.get(declaration.subject);
-    if (earlier !== undefined && isSame(earlier.identity, identity)) return earlier as Definition<T>;
-    if (earlier !== undefined && !this.#hotReload) throw conflict(declaration);
-    const definition = { identity, value };
-    this.#definitions.set(declaration.subject, definition);
-    if (earlier !== undefined) earlier.successor = definition;
-    return definition;
   }
 }
 
@@ -87,13 +109,6 @@ export function replacementOf<T>({ successor }: Definition<T>): T | undefined {
   while (latest?.successor !== undefined) latest = latest.successor;
   return latest?.value;
 }
-
-const identityOf = ({ identity, allowsClosures }: Declaration): readonly unknown[] =>
-  allowsClosures === true ? identity.map(sourceOf) : identity;
-
-/** All bound functions have the same source text, so only their names tell two methods apart. */
-const sourceOf = (part: unknown): string =>
-  typeof part === 'function' && part.name.startsWith('bound ') ? part.name : String(part);
 
 const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean =>
   a.length === b.length && a.every((part, index) => part === b[index]);

@@ -31,7 +31,7 @@ const kinds: Record<string, (shared: Coordinator, name: string) => (key: string)
     const sagas = shared.sagas(name, steps);
     return (id) => sagas.run(id, {});
   },
-  forgets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000 }).invalidate(key),
+  forgets: (shared, name) => (key) => shared.cache(name, null, { freshMs: 60_000 }).invalidate(key),
 };
 
 test.each(Object.keys(kinds))('%s of many names all complete on a small pool, and no lock is lost', (kind) =>

@@ -148,7 +148,7 @@ describe('a cache', () => {
       Object.assign(leases, { isTimeFixed: true });
       leases.renew = () => Promise.reject(new EngineError('unsupported', 'its time is fixed'));
       let loads = 0;
-      const get = () => shared.cache('x', () => ++loads, { freshMs: 7 * 86_400_000 }).get('a');
+      const get = () => shared.cache('x', null, { freshMs: 7 * 86_400_000 }).get('a', { load: () => ++loads });
       const values = [await get(), await get()];
       await sleep(env, 1000);
       expect([values, loads]).toEqual([[1, 1], 1]);
@@ -181,7 +181,7 @@ describe('a cache', () => {
         env.clock.monotonic() < backAt
           ? Promise.reject(new EngineError('unavailable', 'unreachable'))
           : release(name, attempt);
-      const get = () => shared.cache('x', () => 1, { freshMs: 60_000 }).get('a');
+      const get = () => shared.cache('x', String, { freshMs: 60_000 }).get('a');
       await get();
       const since = env.clock.monotonic();
       await get();

@@ -7,14 +7,15 @@ import { orAborted } from '../../runtime/async/or-aborted.ts';
 import { settle } from '../../runtime/async/settled.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { replacementOf } from '../../runtime/declarations.ts';
+import { type Definition, replacementOf } from '../../runtime/declarations.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
 import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { forCaller } from './for-caller.ts';
 import { type InvalidationGroup, InvalidationGroups, type Member } from './invalidation/group.ts';
 import { Tombstones } from './invalidation/tombstones.ts';
 import { copyOfKey, recordName, textOfKey } from './key.ts';
-import { Loader } from './loader.ts';
+import { Loader, type Source } from './loader.ts';
 import { Fetch, type FetchRequest, type FetchScope } from './loading/fetch.ts';
 import { LoadLeases } from './loading/load-leases.ts';
 import { Lookups } from './loading/lookup.ts';
@@ -23,7 +24,7 @@ import { Writer } from './loading/writer.ts';
 import type { CacheGetOptions, CacheLoader, CacheOptions } from './options.ts';
 import { BACKEND_TIMEOUT_MS, settingsOf } from './settings.ts';
 
-const GET_OPTIONS: Names<CacheGetOptions> = { signal: true };
+const GET_OPTIONS: Names<CacheGetOptions> = { load: true, signal: true };
 
 /** If a fetch fails with an `AbortError`, `StaleWhileRevalidate` starts another for the callers that still wait. */
 const CANCELLED = Object.assign(new Error('the caller that started this load has aborted'), { name: 'AbortError' });
@@ -34,10 +35,11 @@ class SharedFailure extends Error {}
 const unwrapped = (error: unknown): unknown => (error instanceof SharedFailure ? error.cause : error);
 
 /** A read-through cache shared by all instances. Create it with `shared.cache()`. */
-export class Cache<V> {
+export class Cache<V, Loaded = unknown> {
   /** The name of the cache. */
   readonly name: string;
   readonly #scope: FetchScope<V>;
+  readonly #declared: Definition<CacheLoader<V> | null>;
   readonly #loader: Loader<V>;
   readonly #writer: Writer;
   readonly #tombstones: Tombstones;
@@ -49,20 +51,17 @@ export class Cache<V> {
   readonly #fetches = new Map<string, Set<FetchRequest<V>>>();
 
   /** @internal */
-  constructor(owner: Context<never>, name: string, load: CacheLoader<V>, options: CacheOptions) {
+  constructor(owner: Context<never>, name: string, load: CacheLoader<V> | null, options: CacheOptions) {
     const context = owner as unknown as Context<unknown>;
-    checkFunction('load', load);
+    if (load !== null) checkFunction('load', load);
     const settings = settingsOf(context, name, options);
     const { freshMs, staleMs, staleIfErrorMs, entriesMax, report } = settings;
     const { env } = context;
-    const advice = "each would serve the other's values, so use another name";
-    const definition = context.declarations.define(
-      { subject: `cache ${name}`, identity: [load], allowsClosures: true, advice },
-      load,
-    );
+    const advice = "each loader would serve the other's values, so use another name, or pass load to get()";
+    this.#declared = context.declarations.define({ subject: `cache ${name}`, identity: [load], advice }, load);
     const leases = new LoadLeases(context, settings);
     this.name = name;
-    this.#loader = new Loader(context, settings, (key, call) => (replacementOf(definition) ?? load)(key, call));
+    this.#loader = new Loader(context, settings);
     this.#writer = new Writer(context, settings, leases);
     this.#tombstones = new Tombstones(context, settings);
     const refill = new Refill(context, settings, this.#loader, leases, this.#writer);
@@ -92,10 +91,14 @@ export class Cache<V> {
    * Returns the value of `key`, loading it if necessary. Rejects with the loader's error if no stale value may be used.
    * While the backend is unreachable, each process loads values for itself. Objects and arrays are frozen.
    */
-  async get(key: string, options: CacheGetOptions = {}): Promise<V> {
+  async get(key: string, options: CacheGetOptions<Loaded> = {}): Promise<V> {
     checkKnown('cache.get', options, GET_OPTIONS);
     const signal = options.signal ?? undefined;
-    const [text, given] = [textOfKey(this.name, key), copyOfKey(key)];
+    const load =
+      (options.load as CacheLoader<unknown> as CacheLoader<V>) ?? replacementOf(this.#declared) ?? this.#declared.value;
+    if (load === null) throw invalid(`cache ${this.name} has no loader: pass load to get()`);
+    checkFunction('load', load);
+    const [text, given] = [textOfKey(this.name, key), { key: copyOfKey(key), load }];
     signal?.throwIfAborted();
     const { closing } = this.#scope.context.shutdown;
     const isAfterClose = closing.aborted;
@@ -160,20 +163,21 @@ export class Cache<V> {
    *
    * @param isWaiting Whether the caller that started the fetch is still waiting.
    */
-  async #fetch(key: string, isWaiting: () => boolean): Promise<Copy<V>> {
+  async #fetch({ key, load }: Source<V>, isWaiting: () => boolean): Promise<Copy<V>> {
     const { closing } = this.#scope.context.shutdown;
     const wasClosing = closing.aborted;
     const text = textOfKey(this.name, key);
     const fetches = this.#fetches.get(text) ?? new Set();
     const request: FetchRequest<V> = {
       key,
+      load,
       name: recordName(this.name, text),
       throwIfUnwanted() {
         if (closing.aborted !== wasClosing && !isWaiting()) throw CANCELLED;
       },
       // One load serves all the fetches that began before it.
-      share(load) {
-        for (const other of fetches) other.sharedLoad ??= load;
+      share(loading) {
+        for (const other of fetches) other.sharedLoad ??= loading;
       },
       replace: (stale, fresh) => this.#copies.replace(text, fresh, ({ revision }) => revision === stale.revision),
     };
@@ -196,7 +200,7 @@ export class Cache<V> {
       const removal = this.#group.removals.last(request.name);
       const removed =
         removal && (await settle(withTimeout(context.env, BACKEND_TIMEOUT_MS, request.name, () => removal)));
-      if (removed?.status === 'rejected') return refill.alone(request.key);
+      if (removed?.status === 'rejected') return refill.alone(request);
       const result = await new Fetch(this.#scope, request, this.#copies.peek(text)).run();
       if (result !== 'restart') return result;
     }

@@ -14,6 +14,12 @@ const FILL = new Operation('cache.fill');
 /** Passing a failure on takes a moment. A caller that arrives during it gets that failure like the others. */
 const FAILURE_GRACE_MS = 500;
 
+/** A key, and the loader of the call that wants its value. */
+export interface Source<V> {
+  readonly key: string;
+  readonly load: CacheLoader<V>;
+}
+
 export interface Loaded<V> {
   readonly value: V;
   /** By the monotonic clock. At most the deadline, because a paused process may see the value before the timeout. */
@@ -24,12 +30,10 @@ export interface Loaded<V> {
 export class Loader<V> {
   readonly #context: Context<unknown>;
   readonly #settings: CacheSettings;
-  readonly #load: CacheLoader<V>;
 
-  constructor(context: Context<unknown>, settings: CacheSettings, load: CacheLoader<V>) {
+  constructor(context: Context<unknown>, settings: CacheSettings) {
     this.#context = context;
     this.#settings = settings;
-    this.#load = load;
   }
 
   /**
@@ -38,11 +42,12 @@ export class Loader<V> {
    * @param onClose Called if the coordinator closes meanwhile. A load that starts after that is not aborted, because it
    * serves work that is being finished.
    */
-  async load(key: string, onClose?: () => void): Promise<Loaded<V>> {
+  async load(source: Source<V>, onClose?: () => void): Promise<Loaded<V>> {
+    const { key } = source;
     const { env, backend } = this.#context;
     const { name, loadMs } = this.#settings;
     const deadline = env.clock.monotonic() + loadMs;
-    const load = (): Promise<V> => this.#withTimeout(key, onClose);
+    const load = (): Promise<V> => this.#withTimeout(source, onClose);
     try {
       const value = await (FILL.isObserved ? FILL.trace({ engine: backend.name, name, key }, load) : load());
       const now = env.clock.monotonic();
@@ -67,7 +72,7 @@ export class Loader<V> {
     return storedCopy(`the value loaded for ${key}`, value, { maxBytes: RECORD_MAX_BYTES, dropsMethods: true }) as V;
   }
 
-  async #withTimeout(key: string, onClose: (() => void) | undefined): Promise<V> {
+  async #withTimeout({ key, load: loader }: Source<V>, onClose: (() => void) | undefined): Promise<V> {
     const { env, shutdown } = this.#context;
     const { name, loadMs } = this.#settings;
     const controller = new AbortController();
@@ -80,7 +85,7 @@ export class Loader<V> {
     if (!shutdown.closing.aborted) onAbort(shutdown.closing, close);
     try {
       const load = async (): Promise<V> =>
-        awaitOutcome(env, 'the loader', await this.#load(key, { signal: controller.signal }));
+        awaitOutcome(env, 'the loader', await loader(key, { signal: controller.signal }));
       return await withTimeout(env, loadMs, `loading ${key} for cache ${name}`, load, 'the loader exceeded loadMs');
     } catch (error) {
       controller.abort();

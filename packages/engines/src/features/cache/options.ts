@@ -18,7 +18,12 @@ export interface CacheOptions {
 }
 
 /** Options of `cache.get()`. */
-export interface CacheGetOptions {
+export interface CacheGetOptions<V = unknown> {
+  /**
+   * The loader for this call, in place of that of the cache. Its value is served to every caller with this key, so put
+   * whatever it depends on, such as a tenant, in the key. Required if the cache has no loader.
+   */
+  readonly load?: CacheLoader<V> | undefined;
   /** Stops waiting. A load in flight continues, and its result is cached. */
   readonly signal?: AbortSignal | undefined;
 }

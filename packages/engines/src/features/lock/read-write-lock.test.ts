@@ -28,6 +28,22 @@ async function simulated(work: (env: Env, first: Process, second: Process) => Pr
 }
 
 describe('a read-write lock', () => {
+  test.each([
+    [50, 10],
+    [10, 2],
+    [2, 50],
+  ])('keeps a writer out while a reader is in any of %i slots, although its own readersMax is %i', (wide, narrow) =>
+    simulated(async (_env, first, second) => {
+      const { read } = first.shared.readWriteLock('catalogue', { readersMax: wide });
+      const { write } = second.shared.readWriteLock('catalogue', { readersMax: narrow });
+      for (let round = 0; round < 8; round++) {
+        await using _ = await read.acquire();
+        await expect(write.acquire({ waitMaxMs: 500 })).rejects.toMatchObject({ code: 'timed-out' });
+      }
+      expect(await write.run(() => 'entered')).toBe('entered');
+    }),
+  );
+
   test('admits no one beside a writer that was partitioned while entering', () =>
     simulated(async (env, first, second) => {
       const options = { ttlMs: 1000, readersMax: 1 };

@@ -7,6 +7,7 @@ import { criticalSection } from './critical-section.ts';
 import { Lock, type LockOptions } from './lock.ts';
 import type { LockHandle } from './lock-handle.ts';
 import { heldInScope, runAndRelease } from './scopes.ts';
+import { READERS_MAX, SlotCount } from './slot-count.ts';
 import {
   type AcquireOptions,
   checkLosses,
@@ -23,7 +24,7 @@ const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: tr
 export interface ReadWriteLockOptions extends LockOptions {
   /**
    * Maximum number of concurrent readers, from 1 to 100. Further readers wait. A writer checks every reader slot, so a
-   * larger value makes it slower. Must be the same in all instances. Default 10.
+   * larger value makes it slower. Default 10.
    */
   readonly readersMax?: number;
 }
@@ -56,18 +57,24 @@ export class ReadWriteLock<Tx = never> {
 
   /** @internal */
   constructor(context: Context<Tx>, name: string, given: ReadWriteLockOptions = {}) {
-    const { readersMax = 10, ...options } = copyOf(given, READ_WRITE_LOCK);
+    const { readersMax = READERS_MAX, ...options } = copyOf(given, READ_WRITE_LOCK);
     this.name = name;
     this.#context = context;
     this.#gate = new Lock(context, `read-write/${name}`, options);
     checkSize('readersMax', readersMax);
-    this.#readers = new Semaphore(context, `readers/${name}`, { ...options, size: readersMax });
+    const slots = (size: number): Semaphore<Tx> => new Semaphore(context, `readers/${name}`, { ...options, size });
+    this.#readers = slots(readersMax).declare(`read-write lock ${name}`);
+    const count = new SlotCount(context, name, readersMax, options.timeoutMs);
     const acquireRead = this.#takeBy((acquiring) =>
-      this.#enter(acquiring, (_gate, signal) => this.#readers.acquire({ signal })),
+      this.#enter(acquiring, async (gate, signal) => {
+        await count.publish(gate, signal);
+        return this.#readers.acquire({ signal });
+      }),
     );
     const acquireWrite = this.#takeBy((acquiring) =>
       this.#enter(acquiring, async (gate, signal) => {
-        await this.#readers.untilFree(signal);
+        const size = await count.read(gate, signal);
+        await (size === readersMax ? this.#readers : slots(size)).untilFree(signal);
         return gate;
       }),
     );

@@ -16,8 +16,6 @@ interface Owner {
 export function companionsOf(context: Context<unknown>, queue: Owner): Companion[] {
   const { env, values } = context;
   const { name } = queue;
-  // The signals of a workflow are in a plain queue, and its own worker has the companions.
-  if (name.startsWith('workflow-signals/')) return [];
   /** A repeat must not bring back a job that has been cancelled meanwhile. */
   const addOnce = (data: string, options: QueueJobOptions): Promise<AddedIds> =>
     queue.addJobs([{ ...newJob(env, data, options, name), replacesCancelled: false }]);

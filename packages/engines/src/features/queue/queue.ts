@@ -60,6 +60,7 @@ import {
 } from './options.ts';
 import { companionsOf } from './own-companions.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
+import { sharedLimitsOf } from './rate-limits.ts';
 import { Results } from './results.ts';
 import { storeKeepMs } from './retention.ts';
 import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
@@ -298,13 +299,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const begin = (): Worker<Tx> => outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() }));
     const declaration = {
       subject: `the worker of queue ${this.name}`,
-      identity: [handler.run],
-      allowsClosures: true,
-      advice: 'each job goes to only one handler, so stop the first worker, or use another queue',
+      identity: [handler.run, ...sharedLimitsOf(settings)],
+      advice: 'its workers need the same function object and limits, so stop the first, or use another queue',
     };
-    // A workflow declares its workers itself.
+    // A workflow declares its workers itself, and has their companions.
+    const isOfWorkflow = handler.kind === 'outcome' || this.name.startsWith('workflow-signals/');
     const beginAll = () => withCompanions(context, begin(), companionsOf(context, this), options);
-    const worker = handler.kind === 'outcome' ? begin() : context.declarations.start(declaration, beginAll);
+    const worker = isOfWorkflow ? begin() : context.declarations.start(declaration, beginAll);
     return stopOnAbort(context, options.signal, worker);
   }
 

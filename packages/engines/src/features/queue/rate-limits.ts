@@ -11,6 +11,12 @@ import type { WorkSettings } from './options.ts';
 /** How long a job is put off if its rate limit cannot be checked. */
 const UNCHECKED_DELAY_MS = 1000;
 
+/** The numbers of the limits that all workers of a queue count together. */
+export const sharedLimitsOf = ({ queueRateLimit, keyRateLimit, queueConcurrentMax }: WorkSettings): unknown[] => [
+  ...[queueRateLimit, keyRateLimit].flatMap((quota) => [quota?.max, quota?.windowMs]),
+  queueConcurrentMax,
+];
+
 export class RateLimits {
   /** The worker starts and claims no job before this time, because the limit of the queue is used up. */
   resumesAt: number = Number.NEGATIVE_INFINITY;

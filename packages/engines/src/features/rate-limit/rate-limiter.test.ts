@@ -287,9 +287,9 @@ describe('a limit', () => {
     }));
 
   test('applies new parameters immediately, and keeps the earlier usage', () =>
-    simulated(async (shared) => {
+    simulated(async (shared, env, backend) => {
       await shared.limit('x', { perSecond: 1, burst: 10 }).acquire({ amount: 10 });
-      const faster = shared.limit('x', { perSecond: 100, burst: 10 });
+      const faster = new Coordinator(backend, env).limit('x', { perSecond: 100, burst: 10 });
       expect(await faster.tryAcquire()).toMatchObject({ taken: false, retryAfterMs: 10 });
     }));
 

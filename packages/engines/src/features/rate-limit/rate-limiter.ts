@@ -1,5 +1,6 @@
 import { sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import type { Definition } from '../../runtime/declarations.ts';
 import { isOverload, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
@@ -34,6 +35,8 @@ const ACQUIRE = new Operation('limit.take');
 export class RateLimiter {
   /** The name of the limit. */
   readonly name: string;
+  /** Keeps the name in use. @internal */
+  readonly definition: Definition<undefined>;
   readonly #context: Context<unknown>;
   readonly #state: RateLimitState;
   readonly #queues: WaitQueues;
@@ -53,6 +56,11 @@ export class RateLimiter {
     this.name = name;
     this.#context = context;
     this.#policy = new Policy(context.backend, options);
+    const advice = 'both would use one counter, so use one name for each set of numbers';
+    // The two algorithms have separate counters.
+    const algorithm = this.#policy.perSecond === undefined ? 'sliding window' : 'token bucket';
+    const declaration = { subject: `the ${algorithm} of limit ${name}`, identity: [this.#policy.id], advice };
+    this.definition = context.declarations.define(declaration, undefined);
     this.#state = context.state(RateLimitState);
     this.#queues = context.state(WaitQueues);
   }

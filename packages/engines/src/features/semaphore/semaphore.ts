@@ -1,4 +1,5 @@
 import type { Context } from '../../runtime/context.ts';
+import type { Definition } from '../../runtime/declarations.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
@@ -11,7 +12,7 @@ import { acquirePermit } from './permits.ts';
 
 /** Options of `shared.semaphore()`. */
 export interface SemaphoreOptions extends LockOptions {
-  /** The number of permits, from 1 to 100. Must be the same in all instances. Required. */
+  /** The number of permits, from 1 to 100. Required. */
   readonly size: number;
 }
 
@@ -37,6 +38,8 @@ export class Semaphore<Tx = never> {
   readonly name: string;
   /** The number of permits. */
   readonly size: number;
+  /** Keeps the name in use. @internal */
+  definition: Definition<undefined> | undefined;
   readonly #locks: readonly Lock<Tx>[];
   readonly #names: readonly string[];
   /** Equal for semaphore objects that are interchangeable. */
@@ -56,6 +59,13 @@ export class Semaphore<Tx = never> {
     );
     this.#names = this.#locks.map((lock) => lock.name);
     this.#key = JSON.stringify([name, size, options.ttlMs, options.timeoutMs]);
+  }
+
+  /** Refuses another size under this name. @internal */
+  declare(subject: string = `semaphore ${this.name}`): this {
+    const advice = 'the smaller bound would not hold, so use one name for each size';
+    this.definition = this.#context.declarations.define({ subject, identity: [this.size], advice }, undefined);
+    return this;
   }
 
   /**

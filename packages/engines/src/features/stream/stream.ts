@@ -219,7 +219,6 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
       {
         subject: `group ${JSON.stringify(group)} of stream ${this.name}`,
         identity: [handler.run],
-        allowsClosures: true,
         advice: 'each event goes to only one handler of a group, so stop the first consumer, or use another group',
       },
       () => outsideAll(() => new Consumer({ ...config, asyncContext: new OwnContext() })),

@@ -60,9 +60,8 @@ test('a value that was invalidated during its load does not stand in for a failu
 test('an invalidation applies to every cache of the same name in the process', () =>
   simulated(async (shared) => {
     let rate = 1;
-    const [one, same, other] = ['rates', 'rates', 'fees'].map((name) =>
-      shared.cache(name, () => rate, { freshMs: 60_000 }),
-    );
+    const load = (): number => rate;
+    const [one, same, other] = ['rates', 'rates', 'fees'].map((name) => shared.cache(name, load, { freshMs: 60_000 }));
     await Promise.all([same!.get('eur'), other!.get('eur')]);
     rate = 2;
     await one!.invalidate('eur');
@@ -82,7 +81,7 @@ test.each([
     const put = vi.spyOn(backend.records, 'put');
     await times(instances, () => {
       const each = new Coordinator(backend, env);
-      return times(100, () => each.cache('c', () => '', options).invalidate('k'));
+      return times(100, () => each.cache('c', null, options).invalidate('k'));
     });
     expect(put.mock.calls.filter(([name]) => name === 'cache/c/k').length).toBeLessThanOrEqual(writesMax);
     expect(await new Coordinator(backend, env).cache('c', () => 'new', options).get('k')).toBe('new');
@@ -97,7 +96,7 @@ test('thousands of invalidations are queued, so that none times out', () =>
       queue = queue.then(() => sleep(env, 5));
       return queue.then(() => get(key));
     });
-    const forget = (i: number) => shared.cache(`c${i % 60}`, () => 1, options).invalidate(`k${i}`);
+    const forget = (i: number) => shared.cache(`c${i % 60}`, null, options).invalidate(`k${i}`);
     await expect(times(2000, forget)).resolves.toHaveLength(2000);
   }));
 
@@ -134,7 +133,8 @@ test.each([0, 10_000])(
   (others) =>
     simulated(async (shared) => {
       let value = 'old';
-      const open = () => shared.cache('c', () => value, options);
+      const load = (): string => value;
+      const open = () => shared.cache('c', load, options);
       const [reader, writer] = [open(), open()];
       await Promise.all([reader.get('0'), reader.get('kept')]);
       value = 'new';

@@ -202,7 +202,7 @@ test.each(['not-prepared', 'invalid-argument'] as const)(
     simulated(async (shared, _env, backend) => {
       using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       backend.leases.acquire = () => Promise.reject(new EngineError(code, 'call prepare()'));
-      const open = () => shared.cache('rates', (key) => key, { freshMs: 1000 });
+      const open = () => shared.cache('rates', String, { freshMs: 1000 });
       expect([await open().get('a'), await open().get('b')]).toEqual(['a', 'b']);
       expect(warn.mock.calls).toEqual([[expect.stringContaining('call prepare()'), { code: 'QUORATE_CACHE' }]]);
     }),

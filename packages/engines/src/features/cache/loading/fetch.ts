@@ -6,6 +6,7 @@ import type { Context } from '../../../runtime/context.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { type Entry, entryIn, errorOf } from '../entry.ts';
+import type { Source } from '../loader.ts';
 import { BACKEND_TIMEOUT_MS, type CacheSettings, LOADER_RETRY_MS } from '../settings.ts';
 import type { LoadLeases } from './load-leases.ts';
 import { type LookupRequest, type LookupResult, type Lookups, NOT_DUE } from './lookup.ts';
@@ -26,8 +27,7 @@ export interface FetchScope<V> {
 }
 
 /** Connects a fetch to the local copies and to the other fetches of its key. */
-export interface FetchRequest<V> {
-  readonly key: string;
+export interface FetchRequest<V> extends Source<V> {
   readonly name: string;
   /** The first load that this process has started for the key since this fetch began. */
   sharedLoad?: Promise<Copy<V>>;
@@ -96,7 +96,7 @@ export class Fetch<V> {
       const result = await lookups.lookUp(this.#lookup).catch((error) => settings.report(request.key, error));
       if (result === undefined) {
         request.throwIfUnwanted();
-        return refill.alone(request.key);
+        return refill.alone(request);
       }
       const step = await this.#step(result);
       if (step !== 'look-again') return step;
@@ -152,7 +152,7 @@ export class Fetch<V> {
     const { refill, settings } = this.#scope;
     const request = this.#request;
     const { name, attempt } = this.#lookup;
-    const loading = refill.forAll(request.key, { name, token, attempt }, stored?.revision ?? 0n, copy);
+    const loading = refill.forAll(request, { name, token, attempt }, stored?.revision ?? 0n, copy);
     // Otherwise the load may return the stale value, which may have been invalidated before the other fetches began.
     if (copy === undefined) request.share(loading);
     if (!isServable) return loading;
@@ -216,17 +216,17 @@ export class Fetch<V> {
       // The key is invalidated, or goes stale, faster than a value can be loaded and seen. Instances would take turns.
       const wasMissed =
         record?.isForgotten === true || (stored !== undefined && stored.revision !== this.#firstRevision);
-      if (wasMissed && record?.failure === undefined) return refill.alone(key, INVALIDATED, freshMs, copy);
+      if (wasMissed && record?.failure === undefined) return refill.alone(this.#request, INVALIDATED, freshMs, copy);
       // The lease is that of a fresh value, but its record has been deleted.
       const wasDeleted = stored === undefined && !goesByAge && leftMs > leases.ttlMs + LOADER_RETRY_MS;
-      if (wasDeleted) return refill.alone(key, UNSHARED, freshMs - leftMs);
+      if (wasDeleted) return refill.alone(this.#request, UNSHARED, freshMs - leftMs);
     }
     const waitMaxMs = leases.takeoverMs + LOADER_RETRY_MS;
     if (this.#waitedMs > waitMaxMs) {
       // The backend may be at fault, for example if its commits are waiting for a standby.
       const message = `${name}: no instance loaded the value within ${waitMaxMs} ms`;
       settings.report(key, new EngineError('timed-out', message, { outcome: 'not-applied' }));
-      return ageMs < freshMs + staleIfErrorMs ? copy! : refill.alone(key);
+      return ageMs < freshMs + staleIfErrorMs ? copy! : refill.alone(this.#request);
     }
     const pollMs = backoff(context.env, { baseMs: POLL_MIN_MS, capMs: POLL_MAX_MS, jitter: { kind: 'none' } });
     const usefulMs = Math.max(Math.min(leftMs, (freshMs + staleMs) / 2), POLL_MIN_MS);

@@ -3,7 +3,7 @@
 import type { Context } from '../../../runtime/context.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { failureOf } from '../entry.ts';
-import type { Loader } from '../loader.ts';
+import type { Loader, Source } from '../loader.ts';
 import type { CacheSettings } from '../settings.ts';
 import type { LoadLease, LoadLeases } from './load-leases.ts';
 import type { Writer } from './writer.ts';
@@ -47,23 +47,24 @@ export class Refill<V> {
   }
 
   /** Loads without the lease. The value counts as at least `ageMinMs` old. `stale` stands in if the loader fails. */
-  async alone(key: string, revision: bigint = UNSHARED, ageMinMs: number = 0, stale?: Copy<V>): Promise<Copy<V>> {
+  async alone(source: Source<V>, revision: bigint = UNSHARED, ageMinMs: number = 0, stale?: Copy<V>): Promise<Copy<V>> {
     const { serverClock } = this.#context;
     const { freshMs, staleIfErrorMs, report } = this.#settings;
     const startedAt = serverClock.now();
     try {
-      const loaded = await this.#loader.load(key);
+      const loaded = await this.#loader.load(source);
       return { ...loaded, ageMs: Math.max(loaded.ageMs, ageMinMs), revision };
     } catch (error) {
       const ageMs = (stale?.ageMs ?? 0) + serverClock.now() - startedAt;
       if (stale === undefined || ageMs >= freshMs + staleIfErrorMs) throw error;
-      report(key, error);
+      report(source.key, error);
       return { ...stale, ageMs, insteadOf: error };
     }
   }
 
   /** Loads under `lease`, and replaces the record at `revision` with the value or the failure. */
-  async forAll(key: string, lease: LoadLease, revision: bigint, stale: Copy<V> | undefined): Promise<Copy<V>> {
+  async forAll(source: Source<V>, lease: LoadLease, revision: bigint, stale: Copy<V> | undefined): Promise<Copy<V>> {
+    const { key } = source;
     const { env, shutdown, serverClock } = this.#context;
     const { freshMs } = this.#settings;
     const startedAt = serverClock.now();
@@ -81,7 +82,7 @@ export class Refill<V> {
         value,
         loadedAt,
         ageMs: lateMs,
-      } = await this.#leases.renewDuring(lease, this.#loader.load(key, handOver));
+      } = await this.#leases.renewDuring(lease, this.#loader.load(source, handOver));
       if (isHandedOver) return { value, ageMs: 0, revision: UNSHARED };
       const entry = { value, at: serverClock.now() - lateMs, freshMs, ...writerOf(lease) };
       const stored = await this.#writer.storeValue(key, lease, entry, revision);

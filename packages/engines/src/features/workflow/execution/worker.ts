@@ -2,7 +2,7 @@
 
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
-import type { Running } from '../../../runtime/declarations.ts';
+import type { Declaration, Running } from '../../../runtime/declarations.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
 import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
@@ -38,14 +38,15 @@ export function startWorker(
 ): QueueWorker {
   checkKnown('workflow.work', options, OPTIONS);
   const { context, name, version, functions } = definition;
-  const declaration = {
-    subject: `version ${version} of workflow ${name}`,
-    identity: [functions.get(version)],
-    allowsClosures: true,
-    advice: 'stop the first worker, or use another name or version',
-  };
-  const worker = context.declarations.start(declaration, () =>
-    withCompanions(context, runWorker(definition, store, options, start), companionsOf(store, start), options),
+  const declarationOf = (number: number): Declaration => ({
+    subject: `version ${number} of workflow ${name}`,
+    identity: [functions.get(number)],
+    advice: 'its workers need the same function object, so stop the first, or use another name or version',
+  });
+  const worker = context.declarations.start(
+    declarationOf(version),
+    () => withCompanions(context, runWorker(definition, store, options, start), companionsOf(store, start), options),
+    [...functions.keys()].filter((number) => number !== version).map(declarationOf),
   );
   return stopOnAbort(context, options.signal, worker);
 }
