@@ -114,7 +114,7 @@ describe('a calendar', () => {
     [{ cron: '61 * * * *' }, "cron must be an expression such as '0 3 * * *', not '61 * * * *'"],
     [{ cron: 'nightly' }, "cron must be an expression such as '0 3 * * *', not 'nightly'"],
     [{ cron: '0 6:30 * * *' }, "cron must be an expression such as '30 6 * * *'"],
-    [{ cron: '? 3 * * *' }, 'cron must not contain "?"'],
+    [{ cron: '? 3 * * *' }, 'cron may have "?" only as the day'],
     [{ cron: '0 0 30 2 *' }, "cron '0 0 30 2 *' never matches any date"],
     [
       { cron: '0 3 * * *', timeZone: 'Mars/Base' },

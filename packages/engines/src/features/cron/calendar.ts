@@ -8,6 +8,7 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { checkAbove } from '../../runtime/validation/arguments.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
+import { standardForm } from './spellings.ts';
 import { checkZone, Zone } from './zone.ts';
 
 /** The schedule of a job. Set either `cron` or `everyMs`. */
@@ -87,13 +88,9 @@ class ParsedExpressions extends LruMap<Cron> {
   }
 }
 
-function cronCalendar(cron: string, timeZone: string, warnings: Warnings | undefined): Calendar {
-  if (typeof cron !== 'string') throw invalid(`cron must be a string such as '0 3 * * *', not ${shown(cron)}`);
-  // This is Quartz syntax, which numbers the weekdays from 1. Its numbers would mean other days here.
-  if (cron.includes('?'))
-    throw invalid(
-      `cron must not contain "?": use "*" instead, write weekdays by name or with Sunday as 0, and omit the year of AWS expressions, because the first of six fields is the second: ${cron}`,
-    );
+function cronCalendar(typed: string, timeZone: string, warnings: Warnings | undefined): Calendar {
+  if (typeof typed !== 'string') throw invalid(`cron must be a string such as '0 3 * * *', not ${shown(typed)}`);
+  const cron = standardForm(typed);
   // The library would parse it as a date.
   if (cron.includes(':') && cron.includes('*'))
     throw invalid(`cron must be an expression such as '30 6 * * *' for 6:30, not ${shown(cron)}`);
@@ -116,7 +113,7 @@ function cronCalendar(cron: string, timeZone: string, warnings: Warnings | undef
   try {
     read(cron, timeZone).nextRun(new Date(0));
   } catch (error) {
-    throw invalid(`cron must be an expression such as '0 3 * * *', not ${shown(cron)}: ${(error as Error).message}`);
+    throw invalid(`cron must be an expression such as '0 3 * * *', not ${shown(typed)}: ${(error as Error).message}`);
   }
   if (cron.includes(':') && !ISO_DATE.test(cron.trim()))
     warnings?.emit('QUORATE_JOB', `the date '${cron}' is ambiguous: use the form 2027-05-01T03:00`);
@@ -124,14 +121,14 @@ function cronCalendar(cron: string, timeZone: string, warnings: Warnings | undef
   const all = patterns.map(timesOf);
   const hasFixedTimes = patterns.every(({ isExpanded }) => isExpanded) || /:|@(?!hourly)/i.test(cron);
   const calendar: Calendar = {
-    text: `${cron} ${timeZone}`,
+    text: `${typed} ${timeZone}`,
     ...(hasFixedTimes && timeZone !== 'UTC' && { zone }),
     ...cached({
       next: (after) => earliest(all.map((times) => times.next(after))),
       last: (until) => latest(all.map((times) => times.last(until))),
     }),
   };
-  if (calendar.next(0) === undefined) throw invalid(`cron '${cron}' never matches any date`);
+  if (calendar.next(0) === undefined) throw invalid(`cron '${typed}' never matches any date`);
   return calendar;
 }
 
