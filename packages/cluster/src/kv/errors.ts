@@ -1,5 +1,5 @@
 import { hintFor, objectionToNames, offAbort, onAbort, shownValue } from '@quorate/patterns/base';
-import { type KvCallOptions, KvError } from './store.ts';
+import { KvError } from './store.ts';
 
 export const invalid = (message: string): KvError => new KvError('invalid-argument', message);
 
@@ -16,19 +16,12 @@ export function checkPositiveInteger(name: string, value: number): number {
   throw invalid(`${name} must be a positive integer, not ${shownValue(value)}`);
 }
 
-/** Refuses unknown options, and a `signal` that is not one. For the calls that Deno KV does not have. */
-export function checkOptions(call: string, options: object | undefined, known: readonly string[]): void {
-  if (options === undefined) return;
-  if (typeof options !== 'object' || options === null)
-    throw invalid(`the options of ${call}() must be an object, not ${shownValue(options)}`);
-  const objection = objectionToNames(Object.keys(options), known);
-  if (objection !== undefined) throw invalid(`options of ${call}(): ${objection}`);
-  checkSignal((options as KvCallOptions).signal);
-}
+/** Ignoring one of these would keep a value forever, or write it outside a transaction. */
+const CONSEQUENTIAL = /^(ttl|expir|tx$)/i;
 
 /**
  * Returns the known options of a call that Deno KV has too. Libraries pass their own options on to these calls, so an
- * unknown name is refused only if it looks like a misspelling. As in Deno, null counts as not set.
+ * unknown name is refused only if it looks like a misspelling, an expiry or a transaction. As in Deno, null counts as not set.
  */
 export function denoOptions<O extends object>(
   call: string,
@@ -36,7 +29,10 @@ export function denoOptions<O extends object>(
   known: readonly string[],
 ): Partial<O> {
   if (typeof options !== 'object' || options === null) return {};
-  const misspelt = Object.keys(options).filter((name) => !known.includes(name) && hintFor(name, known) !== '');
+  const isMistake = (name: string): boolean =>
+    hintFor(name, known) !== '' ||
+    (CONSEQUENTIAL.test(name) && call === 'set' && options[name as keyof O] !== undefined);
+  const misspelt = Object.keys(options).filter((name) => !known.includes(name) && isMistake(name));
   if (misspelt.length > 0) throw invalid(`options of ${call}(): ${objectionToNames(misspelt, known)}`);
   const read: Record<string, unknown> = {};
   for (const name of known) read[name] = options[name as keyof O] ?? undefined;

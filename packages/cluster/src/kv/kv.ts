@@ -1,13 +1,14 @@
 import { binaryFromBytes, bytesFromBinary, offAbort, onAbort, shownValue } from '@quorate/patterns/base';
 import { KvAtomicOperation } from './atomic-operation.ts';
 import type { KvKey } from './encoding/keys.ts';
-import { abortError, checkOptions, denoOptions, invalid, unlessAborted } from './errors.ts';
+import { abortError, denoOptions, invalid, unlessAborted } from './errors.ts';
 import { COMMIT_VERSIONSTAMP, checkCommitLimits, deleteMutation, setMutation } from './mutations.ts';
 import { LatestSource } from './reads/latest-source.ts';
 import { entryOf, KvReader, packKeys } from './reads/reader.ts';
 import { SnapshotSource } from './reads/snapshot-source.ts';
 import { type KvListSelector, spanAfter, spanOf } from './reads/spans.ts';
 import { watchStore } from './reads/watch.ts';
+import { checkCalls, KV } from './signatures.ts';
 import {
   KV_LIMITS,
   type KvCallOptions,
@@ -39,6 +40,10 @@ const DELETE_BATCH_SIZE = 500;
  * });
  */
 export class Kv extends KvReader implements Disposable {
+  static {
+    checkCalls(Kv, KV);
+  }
+
   /** The underlying store, for access to encoded keys and values. */
   readonly store: KvStore;
   readonly #latest: LatestSource;
@@ -90,7 +95,6 @@ export class Kv extends KvReader implements Disposable {
    * not atomic; `tx.deleteRange` is. If it fails, call it again.
    */
   async deleteRange(selector: KvListSelector, options?: KvCallOptions): Promise<number> {
-    checkOptions('deleteRange', options, ['signal']);
     let deleted = 0;
     try {
       for (let rest = spanOf(selector); rest.start < rest.end;) {
@@ -133,7 +137,6 @@ export class Kv extends KvReader implements Disposable {
    */
   async transaction<T>(work: (tx: KvTransaction) => T | Promise<T>, options?: KvTransactionOptions): Promise<T> {
     checkFunction('transaction', work);
-    checkOptions('transaction', options, ['timeoutMs', 'signal']);
     const timeoutMs = options?.timeoutMs ?? TRANSACTION_TIMEOUT_MS;
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
       throw invalid(`timeoutMs must be a finite number above 0, not ${shownValue(timeoutMs)}`);

@@ -14,8 +14,26 @@ export { OwnContext } from './own-context.ts';
 export { type RandomNumber, randomBelow, randomBits, randomSample } from './random-choice.ts';
 export { reasonOf } from './reason-of.ts';
 export { shownValue } from './shown-value.ts';
+export {
+  ANY,
+  Defined,
+  FILTER,
+  guardClass,
+  guardMethods,
+  INTERNAL,
+  type KnownNames,
+  type Names,
+  objectionToOptions,
+  REST,
+  type Refuse,
+  refusingWith,
+  rejects,
+  type Signatures,
+  type SignatureTable,
+  throws,
+} from './signatures.ts';
 export { textKey } from './text-key.ts';
-export { hintFor, objectionToNames } from './unknown-names.ts';
+export { editDistance, hintFor, objectionToNames } from './unknown-names.ts';
 export { expectWellFormed, wellFormedKey } from './well-formed.ts';
 export { withoutControls } from './without-controls.ts';
 export { withoutPasswords } from './without-passwords.ts';

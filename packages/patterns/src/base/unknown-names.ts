@@ -24,14 +24,14 @@ function nearest(name: string, known: readonly string[]): string | undefined {
   let least = Math.max(2, name.length / 3) + 1;
   for (const candidate of known) {
     const edits =
-      sortedWords(name) === sortedWords(candidate) ? 0 : distance(name.toLowerCase(), candidate.toLowerCase());
+      sortedWords(name) === sortedWords(candidate) ? 0 : editDistance(name.toLowerCase(), candidate.toLowerCase());
     if (edits < least) [best, least] = [candidate, edits];
   }
   return best;
 }
 
 /** The edit distance (Levenshtein 1966; Wagner and Fischer, "The String-to-String Correction Problem", 1974). */
-function distance(a: string, b: string): number {
+export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {
     const next = [i];

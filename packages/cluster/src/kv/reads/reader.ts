@@ -1,7 +1,8 @@
 import { shownValue } from '@quorate/patterns/base';
 import { decodeKey, type KvKey, packKey } from '../encoding/keys.ts';
 import { decodeValue } from '../encoding/values.ts';
-import { checkLimit, checkOptions, denoOptions, invalid, unlessAborted } from '../errors.ts';
+import { checkLimit, denoOptions, invalid, unlessAborted } from '../errors.ts';
+import { checkCalls, READER } from '../signatures.ts';
 import { KV_LIMITS, type KvStoredEntry } from '../store.ts';
 import type { KvEntry, KvEntryMaybe, KvListOptions, KvReadOptions } from '../types.ts';
 import { type KvListIterator, ListIterator } from './list-iterator.ts';
@@ -11,6 +12,10 @@ const OPTIONS = ['consistency', 'signal'];
 
 /** The read operations, which the store, its snapshots and its transactions have in common. */
 export class KvReader {
+  static {
+    checkCalls(KvReader, READER);
+  }
+
   readonly #source: ReadSource;
 
   /** @internal */
@@ -60,7 +65,6 @@ export class KvReader {
 
   /** Counts the keys in a range, in one consistent state. It takes time in proportion to their number. */
   async count(selector: KvListSelector, options?: KvReadOptions): Promise<number> {
-    checkOptions('count', options, OPTIONS);
     const span = spanOf(selector);
     return span.start < span.end ? unlessAborted(options?.signal, () => this.#source.count(span)) : 0;
   }

@@ -5,6 +5,7 @@ import { checkLimit, denoOptions } from '../errors.ts';
 import { deleteMutation, numericMutation, SET_OPTIONS, setMutation } from '../mutations.ts';
 import { KvReader } from '../reads/reader.ts';
 import { type KvListSelector, spanAfter, spanOf } from '../reads/spans.ts';
+import { checkCalls, TRANSACTION } from '../signatures.ts';
 import { KV_LIMITS } from '../store.ts';
 import type { KvSetOptions } from '../types.ts';
 import type { Attempt } from './attempt.ts';
@@ -14,6 +15,10 @@ import type { Attempt } from './attempt.ts';
  * is `ffffffffffffffffffff`. Writes are buffered until the function has returned.
  */
 export class KvTransaction extends KvReader {
+  static {
+    checkCalls(KvTransaction, TRANSACTION);
+  }
+
   readonly #attempt: Attempt;
   readonly #clock: Clock;
 

@@ -1,4 +1,4 @@
-import { objectionToNames, shownValue } from '@quorate/patterns/base';
+import { type Names, objectionToOptions, shownValue } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { SessionGuard } from '../sessions/observed-state.ts';
 import { Session } from '../sessions/session.ts';
@@ -67,14 +67,14 @@ const BYTES_PER_SECOND = 2 * 1024 * 1024;
 /** The maximum size of a change or message. Each is sent in one frame, and frames may be twice as large. */
 export const SIZE_BYTES_MAX: number = 256 * 1024 * 1024;
 const TIMEOUT_MAX_MS = 86_400_000;
-const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk', 'waitForPeers'];
-const READ = ['answers', 'timeoutMs', 'session'];
-const WRITE = ['copies', 'timeoutMs', 'waitForDisk', 'waitForPeers', 'session'];
-export const CALLS: { readonly [call in 'read' | 'list' | 'write' | 'expiring']: readonly string[] } = {
-  read: READ,
-  list: ['timeoutMs', 'session'],
-  write: WRITE,
-  expiring: [...WRITE, 'ttlMs'],
+const STORE: Names<StoreOptions & { readonly type?: string }> = {
+  type: true,
+  copies: true,
+  replicas: true,
+  answers: true,
+  sloppy: true,
+  waitForDisk: true,
+  waitForPeers: true,
 };
 
 /**
@@ -97,13 +97,13 @@ export function expectSizeWithinLimit(
 
 /** Throws `TypeError` for an unknown option. */
 export function expectStoreOptions(store: string, options: StoreOptions): void {
-  expectKnown(store, options, STORE);
+  const objection = objectionToOptions(options, STORE);
+  if (objection !== undefined) throw new TypeError(`store "${store}": ${objection}`);
 }
 
-/** Throws `TypeError` for an unknown option of a call, or an invalid `timeoutMs` or `session`. */
-export function expectCallOptions(store: string, options: ReadOptions | undefined, known: readonly string[]): void {
+/** Throws `TypeError` for an invalid `timeoutMs` or `session`. */
+export function expectCallOptions(options: ReadOptions | undefined): void {
   if (options === undefined) return;
-  expectKnown(store, options, known);
   const { timeoutMs, session } = options;
   if (timeoutMs !== undefined && !(typeof timeoutMs === 'number' && timeoutMs > 0 && timeoutMs <= TIMEOUT_MAX_MS))
     throw new TypeError(
@@ -120,11 +120,4 @@ export function listOptionsOf(options: ReadOptions | undefined): ListOptions | u
 
 export function sessionGuardOf(options: ReadOptions | undefined, store: string, key: string): SessionGuard | undefined {
   return options?.session?.sight(store, key);
-}
-
-function expectKnown(store: string, options: object, known: readonly string[]): void {
-  if (typeof options !== 'object' || options === null)
-    throw new TypeError(`store "${store}": options must be an object, not ${String(options)}`);
-  const objection = objectionToNames(Object.keys(options), known);
-  if (objection !== undefined) throw new TypeError(`store "${store}": ${objection}`);
 }

@@ -17,7 +17,6 @@ import { authorOf, deltaOf, type Edit, needsState } from './edits.ts';
 import { describeFullReplication, expectCount, PartitionedAccess } from './partitioned-access.ts';
 import { forEachKey, runSliced, type Sliced } from './slices.ts';
 import {
-  CALLS,
   expectCallOptions,
   expectSizeWithinLimit,
   type ListOptions,
@@ -65,7 +64,7 @@ export abstract class Store<K extends KindName> {
   /** Returns the keys that have a value and start with `prefix`, sorted. */
   async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
     const { kind } = this.#namespace;
-    expectCallOptions(this.name, options, CALLS.list);
+    expectCallOptions(options);
     if (options?.session !== undefined) expectSessionSupport(this.name, kind);
     if (this.#partitioned !== undefined) this.#host.expectOpen();
     const loading =
@@ -139,7 +138,7 @@ export abstract class Store<K extends KindName> {
   /** Reads a key's state, with the guarantees that the options ask for. */
   protected async look(given: string, options?: ReadOptions): Promise<States[K]> {
     const key = wellFormedKey(given, 'a key');
-    const sight = this.#sight(key, options, CALLS.read);
+    const sight = this.#sight(key, options);
     this.note('read', key);
     if (this.#partitioned !== undefined) {
       this.#host.expectOpen();
@@ -175,7 +174,7 @@ export abstract class Store<K extends KindName> {
   protected async act(given: string, options: WriteOptions | undefined, name: string, ...args: Json[]): Promise<void> {
     const { kind } = this.#namespace;
     const key = wellFormedKey(given, 'a key');
-    const sight = this.#sight(key, options, CALLS.write);
+    const sight = this.#sight(key, options);
     let edit: Edit = { name, args, atMs: this.timeOf(options) };
     if (this.#partitioned !== undefined) {
       this.#host.expectOpen();
@@ -252,8 +251,8 @@ export abstract class Store<K extends KindName> {
     return this.#host.replicator.isTurnLong ? this.nextTurn() : undefined;
   }
 
-  #sight(key: string, options: ReadOptions | undefined, known: readonly string[]): SessionGuard | undefined {
-    expectCallOptions(this.name, options, known);
+  #sight(key: string, options: ReadOptions | undefined): SessionGuard | undefined {
+    expectCallOptions(options);
     if (options?.session === undefined) return undefined;
     expectSessionSupport(this.name, this.#namespace.kind);
     return sessionGuardOf(options, this.name, key);

@@ -6,6 +6,7 @@ import { type Json, latestFirst, pnCounter } from '@quorate/patterns/crdt';
 import { counterType, mapType, registerType, setType } from '../records/kinds.ts';
 import { withBulkSession } from '../sessions/session.ts';
 import type { StoreHost } from '../store-host.ts';
+import { COUNTER, checkCalls, MAP, REGISTER, SET } from './signatures.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
 
@@ -18,6 +19,10 @@ import { ValueStore } from './value-store.ts';
  * console.log(await carts.get('ann'));
  */
 export class RegisterStore<T = Json> extends ValueStore<'register', T | undefined> {
+  static {
+    checkCalls(RegisterStore, REGISTER);
+  }
+
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'register', options);
   }
@@ -56,6 +61,10 @@ export class RegisterStore<T = Json> extends ValueStore<'register', T | undefine
  * await node.store('views', { type: 'counter' }).add('/home');
  */
 export class CounterStore extends ValueStore<'counter', number> {
+  static {
+    checkCalls(CounterStore, COUNTER);
+  }
+
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'counter', options);
   }
@@ -81,6 +90,10 @@ export class CounterStore extends ValueStore<'counter', number> {
  * await node.store('tags', { type: 'set' }).add('post-1', 'news');
  */
 export class SetStore extends ValueStore<'set', string[]> {
+  static {
+    checkCalls(SetStore, SET);
+  }
+
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'set', options);
   }
@@ -113,6 +126,10 @@ export class SetStore extends ValueStore<'set', string[]> {
  * await node.store('profiles', { type: 'map' }).set('ann', 'city', 'Oslo');
  */
 export class MapStore<T = Json> extends ValueStore<'map', Record<string, T>> {
+  static {
+    checkCalls(MapStore, MAP);
+  }
+
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'map', options);
   }

@@ -2,6 +2,7 @@ import { isBytes, shownValue } from '@quorate/patterns/base';
 import { encodeCrdt, text } from '@quorate/patterns/crdt';
 import type { StoreHost } from '../store-host.ts';
 import { toBase64 } from './base64.ts';
+import { checkCalls, TEXT } from './signatures.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
 
@@ -15,6 +16,10 @@ import { ValueStore } from './value-store.ts';
  * await node.store('notes', { type: 'text' }).insert('todo', 0, 'Buy milk');
  */
 export class TextStore extends ValueStore<'text', string> {
+  static {
+    checkCalls(TextStore, TEXT);
+  }
+
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
     super(host, name, 'text', options);
   }

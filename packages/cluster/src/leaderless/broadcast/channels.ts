@@ -1,10 +1,12 @@
 /** Pub/sub with at-most-once delivery to every reachable process. Messages are not stored. */
+
 import { sleep } from '@quorate/env/async';
 import { ByteReader, BytesError, InvariantError } from '@quorate/patterns/base';
 import { frozenJson, type Json, parseFrozen } from '@quorate/patterns/crdt';
 import { CoreError } from '../../protocol/errors.ts';
 import { BULK_QUEUED_BYTES_MAX } from '../../transport/index.ts';
 import type { Feed } from '../api/feed.ts';
+import { CHANNEL, checkCalls } from '../api/signatures.ts';
 import type { StoreHost } from '../store-host.ts';
 import { Broadcast, type BroadcastOptions } from './broadcast.ts';
 import { SPELLINGS, type Spelling, transcode, transcodeMessage } from './channel-encoding.ts';
@@ -141,6 +143,10 @@ function spellingIn(rest: ByteReader): Spelling {
  * for await (const message of news) console.log(message); // In the others.
  */
 export class Channel<T = Json> {
+  static {
+    checkCalls(Channel, CHANNEL, 'channel');
+  }
+
   readonly #pubSub: PubSub;
   /** The channel's name. */
   readonly name: string;

@@ -1,10 +1,11 @@
 /** Options for writing a value that expires. */
+
 import { shownValue, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { checkCalls, EXPIRING } from '../api/signatures.ts';
 import type { StoreChange } from '../api/store.ts';
 import {
-  CALLS,
   expectCallOptions,
   type ListOptions,
   listOptionsOf,
@@ -32,6 +33,10 @@ export interface ExpiringOptions extends WriteOptions {
  * await sessions.set('abc', { user: 'ann' }, { ttlMs: 60_000 });
  */
 export class ExpiringStore<T = Json> {
+  static {
+    checkCalls(ExpiringStore, EXPIRING);
+  }
+
   /** The store's name. */
   readonly name: string;
   readonly #host: StoreHost;
@@ -48,14 +53,14 @@ export class ExpiringStore<T = Json> {
 
   /** Returns the value, or `undefined` if the key is missing or has expired. */
   async get(key: string, options?: ReadOptions): Promise<T | undefined> {
-    expectCallOptions(this.name, options, CALLS.read);
+    expectCallOptions(options);
     this.#host.heat.note('read', this.name, key);
     return (await this.#values.get(wellFormedKey(key, 'a key'), options)) as T | undefined;
   }
 
   /** Sets a value, which must be JSON-serialisable. */
   async set(key: string, value: T, options: ExpiringOptions = {}): Promise<void> {
-    expectCallOptions(this.name, options, CALLS.expiring);
+    expectCallOptions(options);
     const endMs = this.#endMs(options.ttlMs);
     this.#host.heat.note('write', this.name, key);
     await this.#values.set(wellFormedKey(key, 'a key'), frozenJson(value, 'a value'), endMs, options);
@@ -64,7 +69,7 @@ export class ExpiringStore<T = Json> {
   /** Sets a new time to live. Resolves with `false` if the key has no value. */
   async touch(key: string, options: ExpiringOptions): Promise<boolean> {
     if (options === undefined) throw new TypeError('touch needs a new time to live: call touch(key, { ttlMs })');
-    expectCallOptions(this.name, options, CALLS.expiring);
+    expectCallOptions(options);
     const endMs = this.#endMs(options.ttlMs);
     this.#host.heat.note('write', this.name, key);
     return this.#values.putOff(wellFormedKey(key, 'a key'), endMs, options);
@@ -72,13 +77,13 @@ export class ExpiringStore<T = Json> {
 
   /** Deletes a key. Resolves with `false` if it had no value. */
   async delete(key: string, options?: WriteOptions): Promise<boolean> {
-    expectCallOptions(this.name, options, CALLS.write);
+    expectCallOptions(options);
     return this.#values.delete(wellFormedKey(key, 'a key'), options);
   }
 
   /** Returns the keys that have a value and start with `prefix`, sorted. */
   async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
-    expectCallOptions(this.name, options, CALLS.list);
+    expectCallOptions(options);
     const holds = async (key: string): Promise<boolean> => (await this.#values.get(key, options)) !== undefined;
     return keysOf(this.#host, { store: this.name, list: this.#values.listing(options), holds }, prefix, options);
   }

@@ -2,10 +2,12 @@
  * Presence entries last as long as the process that made them. They are replicated like any other data. Each process
  * decides for itself which entries count, from its own view of the membership.
  */
+
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
+import { checkCalls, ROOM } from '../api/signatures.ts';
 import { MapStore } from '../api/stores.ts';
 import { mapType, registerType, type States } from '../records/kinds.ts';
 import { PRESENCE } from '../records/records.ts';
@@ -225,6 +227,10 @@ export class Presences {
  * for await (const { joined, left } of lobby) console.log(joined, left);
  */
 export class Presence<T = Json> {
+  static {
+    checkCalls(Presence, ROOM, 'room');
+  }
+
   readonly #presences: Presences;
   /** The room's name. */
   readonly name: string;
