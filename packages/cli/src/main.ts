@@ -205,6 +205,12 @@ async function program(name: string | undefined): Promise<Command> {
   return root;
 }
 
+/** Loads the list of variables only if one might be misspelt. */
+async function checkEnvironment(): Promise<void> {
+  if (!Object.keys(process.env).some((name) => /^\W*q/i.test(name))) return;
+  (await import('./config/variables.ts')).checkVariables(process.env);
+}
+
 function throwInsteadOfExit(command: Command): void {
   command.exitOverride();
   // commander quotes invalid values in its errors, including those from environment variables, so redact passwords.
@@ -243,6 +249,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   try {
     const root = await program(argv[2]);
     throwInsteadOfExit(root);
+    root.hook('preAction', checkEnvironment);
     await root.parseAsync(argv);
   } catch (error) {
     const { code, exitCode } = error as { code?: string; exitCode?: number };

@@ -26,3 +26,11 @@ test.each([
 ])('reports the syntax error in %j with its position', (text, message) => {
   expect(() => parseJsonFile(text)).toThrow(message);
 });
+
+test('a repeated key is refused with both positions, also in a nested object', () => {
+  expect(() => parseJsonFile('{"port": 1,\n "port": 2}')).toThrow(
+    'line 2, column 2: "port" is already set at line 1, column 2',
+  );
+  expect(() => parseJsonFile('{"a": [{"b": 1, "b": 1}]}')).toThrow('"b" is already set');
+  expect(parseJsonFile('{"a": [{"a": 1}, {"a": 2}]}').value).toEqual({ a: [{ a: 1 }, { a: 2 }] });
+});

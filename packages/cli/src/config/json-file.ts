@@ -1,6 +1,6 @@
 /** Parses the JSON files that people write, which may have comments and trailing commas. */
 import { checkDecoded } from '@quorate/env/node';
-import { getNodeValue, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
+import { getNodeValue, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
 
 export interface JsonFile {
   readonly value: unknown;
@@ -13,6 +13,7 @@ export function parseJsonFile(text: string): JsonFile {
   const errors: ParseError[] = [];
   const root = parseTree(text, errors, { allowTrailingComma: true });
   if (root === undefined || errors.length > 0) throw syntaxError(text, errors[0]!);
+  refuseRepeatedKeys(text, root);
   const json = JSON.stringify(getNodeValue(root));
   const places = new Map<string, { key: string; value: string }>();
   for (const property of root.type === 'object' ? root.children! : []) {
@@ -21,6 +22,21 @@ export function parseJsonFile(text: string): JsonFile {
   }
   // The library's objects have no prototype, so they are parsed again into ordinary ones.
   return { value: JSON.parse(checkDecoded(json)), places };
+}
+
+function refuseRepeatedKeys(text: string, { type, children = [] }: Node): void {
+  const offsets = new Map<string, number>();
+  for (const child of children) {
+    if (type === 'object') {
+      const { value: key, offset } = child.children![0]!;
+      const first = offsets.getOrInsert(key, offset);
+      if (first !== offset)
+        throw new SyntaxError(
+          `${placeOf(text, offset)}: ${JSON.stringify(key)} is already set at ${placeOf(text, first)}`,
+        );
+    }
+    refuseRepeatedKeys(text, child);
+  }
 }
 
 function syntaxError(text: string, { error, offset, length }: ParseError): SyntaxError {

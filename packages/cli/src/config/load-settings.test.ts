@@ -7,7 +7,7 @@ import { settingKeys, settingTable } from 'quorate/internal/config/setting-table
 import { settingsOf } from 'quorate/internal/config/settings';
 import { afterAll, describe, expect, test } from 'vitest';
 import { serveCommand } from '../commands/server/serve-command.ts';
-import { flagName, loadSettings, misspeltVariables, variableName } from './load-settings.ts';
+import { flagName, loadSettings, variableName } from './load-settings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-settings-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -76,18 +76,6 @@ test('ignores case and surrounding whitespace in values from every source', () =
   expect(load({}, { QUORATE_LOG_LEVEL: 'Warn ' }).logLevel).toBe('warn');
   // Whitespace in a path is significant.
   expect(load({ dataDir: '/data ' }).dataDir).toBe('/data ');
-});
-
-test('reports misspelt variables but not unrelated ones', () => {
-  const others = {
-    QUORATE_SERVICE_HOST: '',
-    QUORATE_SERVICE_PORT: '',
-    QUORATE_PORT_7410_TCP: '',
-    QUORATE_ENDPOINTS: '',
-  };
-  expect(misspeltVariables({ ...others, PATH: '', QUORATE_PORT: '', QUORATE_INITAL_CLUSTER: '' })).toEqual([
-    'QUORATE_INITAL_CLUSTER (did you mean "QUORATE_INITIAL_CLUSTER"?)',
-  ]);
 });
 
 test('ignores the port variables that Kubernetes sets for a service named quorate', () => {

@@ -1,7 +1,7 @@
 /** Reads each setting of a node from a flag, an environment variable, the configuration file or its default. */
 import { readFileSync } from 'node:fs';
 import { decodeText } from '@quorate/env/node';
-import { hintFor, objectionToNames } from '@quorate/patterns/base';
+import { objectionToNames } from '@quorate/patterns/base';
 import type { NodeSettings } from 'quorate/internal/config/node-settings';
 import { isRequired, settingKeys, settingTable } from 'quorate/internal/config/setting-table';
 import { parseSetting } from 'quorate/internal/config/setting-values';
@@ -54,25 +54,6 @@ function findSetting(
 function variableOf(key: keyof NodeSettings, environment: SettingSources['environment']): string | undefined {
   const value = environment[variableName(key)];
   return variableName(key).endsWith('_PORT') && /^(?:tcp|udp):\/\//.test(value ?? '') ? undefined : value;
-}
-
-/**
- * Returns the variables that look like misspelt settings, each with a suggestion. Other `QUORATE_*` variables are not
- * reported.
- */
-export function misspeltVariables(environment: SettingSources['environment']): readonly string[] {
-  const known = settingKeys.map(variableName);
-  const strangers = Object.keys(environment).filter((name) => name.startsWith('QUORATE_') && !known.includes(name));
-  return strangers.flatMap((name) => {
-    // Compare without the common prefix, which would make all names look similar.
-    const hint = hintFor(
-      name.slice('QUORATE_'.length),
-      known.map((each) => each.slice('QUORATE_'.length)),
-    );
-    return hint === '' || /^QUORATE_((ENDPOINTS|USER|PASSWORD|PASSWORD_FILE)$|CLIENT_)/.test(name)
-      ? []
-      : `${name}${hint.replace('"', '"QUORATE_')}`;
-  });
 }
 
 function fallbackOf(key: keyof NodeSettings): unknown {

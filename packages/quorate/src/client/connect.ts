@@ -2,6 +2,7 @@ import { type Client, type ClientOptions, CoreError, connect as connectOver } fr
 import { Credentials, createNodeEnv, type NodeEnv } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { clientTlsFrom } from '../config/tls-settings.ts';
+import { CLIENT_VARIABLES, refuseMisspeltVariables } from '../config/variables.ts';
 import type { ClientTls, ConnectOptions as Options } from './connect-options.ts';
 import { LOCAL_ENDPOINTS } from './local-endpoints.ts';
 import { loginFrom } from './login.ts';
@@ -26,6 +27,7 @@ export async function connect(
   to?: Options | Options['endpoints'],
   others?: Omit<Options, 'endpoints'>,
 ): Promise<Client> {
+  refuseMisspeltVariables(process.env, CLIENT_VARIABLES);
   const said = to ?? (process.env['QUORATE_ENDPOINTS'] || undefined);
   if (said !== undefined) return connectTo(said, others);
   try {

@@ -1,4 +1,5 @@
 /** Starts a process that shares data with its peers without any Raft cluster. */
+
 import { isIPv6 } from 'node:net';
 import { inspect } from 'node:util';
 import { findAddress, formatAddress, isLoopback } from '@quorate/cluster/client';
@@ -9,6 +10,7 @@ import { objectionToNames } from '@quorate/patterns/base';
 import { isWildcard, reachableHost, warnOfNoAddress } from '../config/advertised-host.ts';
 import type { NodeSettings } from '../config/node-settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
+import { DATA_KEY_VARIABLES, refuseMisspeltVariables } from '../config/variables.ts';
 import { AbandonedSlots } from '../data-dir/abandoned-slots.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';
 import { enter, holdersOf, recordHolder, STARTING } from '../data-dir/slot-holders.ts';
@@ -226,6 +228,7 @@ async function createEnvironment(
 /** Options take precedence over environment variables. */
 function keysOf({ key, keyFile }: SharingNodeSettings): GivenKeys {
   if (key !== undefined || keyFile !== undefined) return { keys: key, file: keyFile };
+  refuseMisspeltVariables(process.env, DATA_KEY_VARIABLES);
   const { QUORATE_DATA_KEY: keys, QUORATE_DATA_KEY_FILE: file } = process.env;
   return { keys: keys?.split(',').filter((each) => each.trim() !== ''), file: file || undefined };
 }

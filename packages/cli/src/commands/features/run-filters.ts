@@ -2,6 +2,7 @@
 import type { WorkflowRunFilter, WorkflowRunState } from '@quorate/engines';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
+import { parseTime } from '../support/times.ts';
 import type { ListingFlags } from './engine-command.ts';
 
 export const FILTER_FLAGS = ['state', 'key', 'tag', 'idPrefix', 'since', 'until'] as const;
@@ -12,8 +13,8 @@ const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600
 function pastTime(text: string): Date {
   const [, count, unit] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
   if (unit !== undefined) return new Date(Date.now() - Number(count) * UNIT_MS[unit]!);
-  const time = new Date(text);
-  if (/^\d{4}-\d\d-\d\d(T[\d:.]+(Z|[+-]\d\d:\d\d))?$/.test(text) && !Number.isNaN(time.getTime())) return time;
+  const time = parseTime(text);
+  if (time !== undefined) return time;
   throw new InvalidArgumentError('expected an age such as 30m, 24h or 7d, or a time such as 2027-01-05T10:00Z.');
 }
 

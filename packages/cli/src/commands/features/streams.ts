@@ -5,6 +5,7 @@ import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
 import { withoutControls, writeOutput } from '../support/output.ts';
+import { parseTime } from '../support/times.ts';
 import { type Action, type Listing, listed, tableOf } from './engine-command.ts';
 
 const TAIL_DEFAULT = 10;
@@ -39,7 +40,8 @@ const groupsOf = ({ groups }: StreamStatus): ReturnType<typeof listed> =>
 function startOf(text: string): StreamStart {
   if (text === 'earliest' || text === 'latest') return text;
   if (/^[1-9]\d*$/.test(text)) return Number(text);
-  if (/^\d{4}-\d\d-\d\d/.test(text) && !Number.isNaN(Date.parse(text))) return new Date(text);
+  const time = parseTime(text);
+  if (time !== undefined) return time;
   throw new SettingsError(
     `<to> must be earliest, latest, a position from 1 or a time such as 2030-01-31T12:00Z, not ${text}`,
   );

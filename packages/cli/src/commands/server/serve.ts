@@ -2,7 +2,7 @@ import type { NodeSettings } from 'quorate/internal/config/node-settings';
 import { portKeys } from 'quorate/internal/config/setting-table';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { pagesFrom, type RunningNode, startNode } from 'quorate/internal/node/start-node';
-import { loadSettings, misspeltVariables, type SettingSources } from '../../config/load-settings.ts';
+import { loadSettings, type SettingSources } from '../../config/load-settings.ts';
 import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { writeError } from '../support/output.ts';
 import { withRemedy } from '../support/remedies.ts';
@@ -21,9 +21,6 @@ export function exitSoon(): void {
 /** Runs a node with settings from flags, environment variables and a configuration file. See `runNode`. */
 export async function runServe(sources: SettingSources): Promise<number> {
   return runNode(() => {
-    for (const name of misspeltVariables(sources.environment)) {
-      writeError(`quorate: ignoring unknown variable ${name}\n`);
-    }
     const settings = loadSettings(sources);
     expectPortsApart(settings);
     ignoreSighup(settings);
