@@ -1,4 +1,13 @@
-import { binaryFromBytes, bytesFromBinary, offAbort, onAbort, shownValue } from '@quorate/patterns/base';
+import {
+  ANY,
+  binaryFromBytes,
+  bytesFromBinary,
+  offAbort,
+  onAbort,
+  rejects,
+  shownValue,
+  throws,
+} from '@quorate/patterns/base';
 import { KvAtomicOperation } from './atomic-operation.ts';
 import type { KvKey } from './encoding/keys.ts';
 import { abortError, denoOptions, invalid, unlessAborted } from './errors.ts';
@@ -8,7 +17,7 @@ import { entryOf, KvReader, packKeys } from './reads/reader.ts';
 import { SnapshotSource } from './reads/snapshot-source.ts';
 import { type KvListSelector, spanAfter, spanOf } from './reads/spans.ts';
 import { watchStore } from './reads/watch.ts';
-import { checkCalls, KV } from './signatures.ts';
+import { checkCalls, DENO, RANGE } from './signatures.ts';
 import {
   KV_LIMITS,
   type KvCallOptions,
@@ -41,7 +50,17 @@ const DELETE_BATCH_SIZE = 500;
  */
 export class Kv extends KvReader implements Disposable {
   static {
-    checkCalls(Kv, KV);
+    checkCalls<Omit<Kv, keyof KvReader>>(Kv, {
+      set: rejects(ANY, ANY, DENO),
+      delete: rejects(ANY, DENO),
+      deleteRange: rejects(RANGE, { signal: true }),
+      atomic: throws(),
+      commitVersionstamp: throws(),
+      transaction: rejects(ANY, { timeoutMs: true, signal: true }),
+      snapshot: rejects(ANY),
+      watch: throws(ANY, DENO),
+      close: throws(),
+    });
   }
 
   /** The underlying store, for access to encoded keys and values. */

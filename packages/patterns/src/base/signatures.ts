@@ -41,9 +41,9 @@ export interface Signature<Fails = 'throws' | 'rejects', Declared = readonly Par
 }
 
 /** An object whose properties are all optional is a set of options, and must be declared as one. */
-type ParameterFor<P> = [keyof P] extends [never]
+type ParameterFor<P> = string extends keyof P
   ? typeof ANY | Defined
-  : [P] extends [never]
+  : [keyof P] extends [never]
     ? typeof ANY | Defined
     : [Record<never, never>] extends [P]
       ? Names<P>
@@ -51,7 +51,11 @@ type ParameterFor<P> = [keyof P] extends [never]
 
 type ParametersFor<All extends readonly unknown[]> = number extends All['length']
   ? readonly [...Parameter[], typeof REST]
-  : { readonly [Index in keyof All]-?: ParameterFor<NonNullable<All[Index]>> };
+  : {
+      readonly [Index in keyof All]-?: unknown extends All[Index]
+        ? typeof ANY | Defined
+        : ParameterFor<NonNullable<All[Index]>>;
+    };
 
 type SignatureFor<Method> = Method extends (...parameters: infer All) => infer Result
   ? Signature<

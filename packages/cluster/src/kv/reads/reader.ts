@@ -1,8 +1,8 @@
-import { shownValue } from '@quorate/patterns/base';
+import { ANY, rejects, shownValue, throws } from '@quorate/patterns/base';
 import { decodeKey, type KvKey, packKey } from '../encoding/keys.ts';
 import { decodeValue } from '../encoding/values.ts';
 import { checkLimit, denoOptions, invalid, unlessAborted } from '../errors.ts';
-import { checkCalls, READER } from '../signatures.ts';
+import { checkCalls, DENO } from '../signatures.ts';
 import { KV_LIMITS, type KvStoredEntry } from '../store.ts';
 import type { KvEntry, KvEntryMaybe, KvListOptions, KvReadOptions } from '../types.ts';
 import { type KvListIterator, ListIterator } from './list-iterator.ts';
@@ -13,7 +13,13 @@ const OPTIONS = ['consistency', 'signal'];
 /** The read operations, which the store, its snapshots and its transactions have in common. */
 export class KvReader {
   static {
-    checkCalls(KvReader, READER);
+    checkCalls(KvReader, {
+      get: rejects(ANY, DENO),
+      getMany: rejects(ANY, DENO),
+      list: throws(ANY, DENO),
+      keys: throws(ANY, DENO),
+      count: rejects(ANY, { consistency: true, signal: true }),
+    });
   }
 
   readonly #source: ReadSource;

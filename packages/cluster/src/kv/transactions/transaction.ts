@@ -1,11 +1,11 @@
 import type { Clock } from '@quorate/env';
-import { binaryFromBytes } from '@quorate/patterns/base';
+import { ANY, binaryFromBytes, throws } from '@quorate/patterns/base';
 import type { KvKey } from '../encoding/keys.ts';
 import { checkLimit, denoOptions } from '../errors.ts';
 import { deleteMutation, numericMutation, SET_OPTIONS, setMutation } from '../mutations.ts';
 import { KvReader } from '../reads/reader.ts';
 import { type KvListSelector, spanAfter, spanOf } from '../reads/spans.ts';
-import { checkCalls, TRANSACTION } from '../signatures.ts';
+import { checkCalls, DENO, RANGE } from '../signatures.ts';
 import { KV_LIMITS } from '../store.ts';
 import type { KvSetOptions } from '../types.ts';
 import type { Attempt } from './attempt.ts';
@@ -16,7 +16,14 @@ import type { Attempt } from './attempt.ts';
  */
 export class KvTransaction extends KvReader {
   static {
-    checkCalls(KvTransaction, TRANSACTION);
+    checkCalls<Omit<KvTransaction, keyof KvReader>>(KvTransaction, {
+      set: throws(ANY, ANY, DENO),
+      delete: throws(ANY),
+      sum: throws(ANY, ANY),
+      min: throws(ANY, ANY),
+      max: throws(ANY, ANY),
+      deleteRange: throws(RANGE),
+    });
   }
 
   readonly #attempt: Attempt;

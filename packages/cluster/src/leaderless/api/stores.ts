@@ -1,12 +1,12 @@
 /** The register, counter, set and map stores. */
 
-import { shownValue } from '@quorate/patterns/base';
+import { ANY, Defined, rejects, shownValue } from '@quorate/patterns/base';
 import { setMany } from '@quorate/patterns/channels';
 import { type Json, latestFirst, pnCounter } from '@quorate/patterns/crdt';
 import { counterType, mapType, registerType, setType } from '../records/kinds.ts';
 import { withBulkSession } from '../sessions/session.ts';
 import type { StoreHost } from '../store-host.ts';
-import { COUNTER, checkCalls, MAP, REGISTER, SET } from './signatures.ts';
+import { checkCalls, READ, STORE, WRITE } from './signatures.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
 
@@ -20,7 +20,12 @@ import { ValueStore } from './value-store.ts';
  */
 export class RegisterStore<T = Json> extends ValueStore<'register', T | undefined> {
   static {
-    checkCalls(RegisterStore, REGISTER);
+    checkCalls(RegisterStore, {
+      ...STORE,
+      getAll: rejects(ANY, READ),
+      set: rejects(ANY, ANY, WRITE),
+      setMany: rejects(ANY, WRITE),
+    });
   }
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
@@ -62,7 +67,10 @@ export class RegisterStore<T = Json> extends ValueStore<'register', T | undefine
  */
 export class CounterStore extends ValueStore<'counter', number> {
   static {
-    checkCalls(CounterStore, COUNTER);
+    checkCalls(CounterStore, {
+      ...STORE,
+      add: rejects(ANY, new Defined('the amount'), WRITE),
+    });
   }
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
@@ -91,7 +99,12 @@ export class CounterStore extends ValueStore<'counter', number> {
  */
 export class SetStore extends ValueStore<'set', string[]> {
   static {
-    checkCalls(SetStore, SET);
+    checkCalls(SetStore, {
+      ...STORE,
+      has: rejects(ANY, ANY, READ),
+      add: rejects(ANY, ANY, WRITE),
+      remove: rejects(ANY, ANY, WRITE),
+    });
   }
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {
@@ -127,7 +140,11 @@ export class SetStore extends ValueStore<'set', string[]> {
  */
 export class MapStore<T = Json> extends ValueStore<'map', Record<string, T>> {
   static {
-    checkCalls(MapStore, MAP);
+    checkCalls(MapStore, {
+      ...STORE,
+      set: rejects(ANY, ANY, ANY, WRITE),
+      remove: rejects(ANY, ANY, WRITE),
+    });
   }
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {

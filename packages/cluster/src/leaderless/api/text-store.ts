@@ -1,8 +1,8 @@
-import { isBytes, shownValue } from '@quorate/patterns/base';
+import { ANY, isBytes, rejects, shownValue } from '@quorate/patterns/base';
 import { encodeCrdt, text } from '@quorate/patterns/crdt';
 import type { StoreHost } from '../store-host.ts';
 import { toBase64 } from './base64.ts';
-import { checkCalls, TEXT } from './signatures.ts';
+import { checkCalls, READ, STORE, WRITE } from './signatures.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
 
@@ -17,7 +17,14 @@ import { ValueStore } from './value-store.ts';
  */
 export class TextStore extends ValueStore<'text', string> {
   static {
-    checkCalls(TextStore, TEXT);
+    checkCalls(TextStore, {
+      ...STORE,
+      insert: rejects(ANY, ANY, ANY, WRITE),
+      remove: rejects(ANY, ANY, ANY, WRITE),
+      set: rejects(ANY, ANY, WRITE),
+      save: rejects(ANY, READ),
+      merge: rejects(ANY, ANY, WRITE),
+    });
   }
 
   constructor(host: StoreHost, name: string, options?: StoreOptions) {

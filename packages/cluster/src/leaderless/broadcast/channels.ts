@@ -1,12 +1,12 @@
 /** Pub/sub with at-most-once delivery to every reachable process. Messages are not stored. */
 
 import { sleep } from '@quorate/env/async';
-import { ByteReader, BytesError, InvariantError } from '@quorate/patterns/base';
+import { ANY, ByteReader, BytesError, InvariantError, rejects } from '@quorate/patterns/base';
 import { frozenJson, type Json, parseFrozen } from '@quorate/patterns/crdt';
 import { CoreError } from '../../protocol/errors.ts';
 import { BULK_QUEUED_BYTES_MAX } from '../../transport/index.ts';
 import type { Feed } from '../api/feed.ts';
-import { CHANNEL, checkCalls } from '../api/signatures.ts';
+import { checkCalls } from '../api/signatures.ts';
 import type { StoreHost } from '../store-host.ts';
 import { Broadcast, type BroadcastOptions } from './broadcast.ts';
 import { SPELLINGS, type Spelling, transcode, transcodeMessage } from './channel-encoding.ts';
@@ -144,7 +144,13 @@ function spellingIn(rest: ByteReader): Spelling {
  */
 export class Channel<T = Json> {
   static {
-    checkCalls(Channel, CHANNEL, 'channel');
+    checkCalls(
+      Channel,
+      {
+        publish: rejects(ANY),
+      },
+      'channel',
+    );
   }
 
   readonly #pubSub: PubSub;

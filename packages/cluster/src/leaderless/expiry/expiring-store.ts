@@ -1,9 +1,9 @@
 /** Options for writing a value that expires. */
 
-import { shownValue, wellFormedKey } from '@quorate/patterns/base';
+import { ANY, rejects, shownValue, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
-import { checkCalls, EXPIRING } from '../api/signatures.ts';
+import { checkCalls, STORE, WRITE } from '../api/signatures.ts';
 import type { StoreChange } from '../api/store.ts';
 import {
   expectCallOptions,
@@ -34,7 +34,13 @@ export interface ExpiringOptions extends WriteOptions {
  */
 export class ExpiringStore<T = Json> {
   static {
-    checkCalls(ExpiringStore, EXPIRING);
+    const expiring = { ...WRITE, ttlMs: true } as const;
+    checkCalls(ExpiringStore, {
+      ...STORE,
+      set: rejects(ANY, ANY, expiring),
+      setMany: rejects(ANY, expiring),
+      touch: rejects(ANY, expiring),
+    });
   }
 
   /** The store's name. */

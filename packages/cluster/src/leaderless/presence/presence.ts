@@ -3,11 +3,11 @@
  * decides for itself which entries count, from its own view of the membership.
  */
 
-import { Instant, wellFormedKey } from '@quorate/patterns/base';
+import { ANY, Instant, rejects, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
-import { checkCalls, ROOM } from '../api/signatures.ts';
+import { checkCalls } from '../api/signatures.ts';
 import { MapStore } from '../api/stores.ts';
 import { mapType, registerType, type States } from '../records/kinds.ts';
 import { PRESENCE } from '../records/records.ts';
@@ -228,7 +228,15 @@ export class Presences {
  */
 export class Presence<T = Json> {
   static {
-    checkCalls(Presence, ROOM, 'room');
+    checkCalls(
+      Presence,
+      {
+        join: rejects(ANY, ANY),
+        leave: rejects(ANY),
+        list: rejects(),
+      },
+      'room',
+    );
   }
 
   readonly #presences: Presences;
