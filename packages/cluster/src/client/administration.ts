@@ -1,4 +1,5 @@
 import type { ByteReader } from '@quorate/patterns/base';
+import { ANY, FILTER, rejects, throws } from '@quorate/patterns/base';
 import { writeMember, writeRemoval } from '../protocol/codec/admin-requests.ts';
 import {
   decodeReport,
@@ -25,6 +26,7 @@ import type { AuthInfo, UserChange, UserSubject } from '../protocol/users.ts';
 import { leaseId, list, text, wholeNumber } from './arguments.ts';
 import { type AskOptions, decodeMembers, type Requester } from './requester.ts';
 import type { ServerLink } from './server-link.ts';
+import { CALL, checkCalls, READ } from './signatures.ts';
 
 /** A chunk can wait for a range to elect a leader, or for the CRDT stores to synchronize. */
 const BACKUP_CHUNK_TIMEOUT_MS = 60_000;
@@ -40,6 +42,30 @@ const BACKUP_CHUNK_TIMEOUT_MS = 60_000;
  * console.log(members.map(({ name }) => name));
  */
 export class ClusterAdministration {
+  static {
+    checkCalls(ClusterAdministration, {
+      status: rejects(CALL),
+      health: rejects(CALL),
+      stopAdvice: rejects(CALL),
+      members: rejects(CALL),
+      addMember: rejects(ANY, { ...CALL, learner: true }),
+      promoteMember: rejects(ANY, CALL),
+      removeMember: rejects(ANY, { ...CALL, force: true }),
+      updateMember: rejects(ANY, CALL),
+      moveLeader: rejects(ANY, CALL),
+      alarm: rejects(ANY, CALL),
+      leases: rejects(CALL),
+      leaseStatus: rejects(ANY, { ...CALL, keys: true }),
+      keepLeaseAlive: rejects(ANY, CALL),
+      revokeLease: rejects(ANY, CALL),
+      changeUsers: rejects(ANY, CALL),
+      showUsers: rejects({ user: FILTER, role: FILTER }, CALL),
+      hash: rejects(ANY, CALL),
+      snapshot: throws(READ),
+      backup: throws({ ...CALL, without: true }),
+    });
+  }
+
   readonly #requester: Requester;
 
   /** @internal */

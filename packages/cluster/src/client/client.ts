@@ -1,5 +1,6 @@
 import type { Address } from '@quorate/env';
 import type { ByteReader } from '@quorate/patterns/base';
+import { ANY, Defined, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
 import { readResponse } from '../commands/responses.ts';
 import type { Command } from '../commands/table.ts';
 import type { Kv } from '../kv/kv.ts';
@@ -30,10 +31,13 @@ import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
 import { KvCalls } from './kv-calls.ts';
 import type { Lease } from './lease.ts';
 import {
+  DELETE_OPTIONS,
   type DeleteOptions,
   get,
+  PUT_OPTIONS,
   type PutOptions,
   put,
+  RANGE_OPTIONS,
   type RangeOptions,
   remove,
   type Transaction,
@@ -49,6 +53,7 @@ import { Semaphore } from './recipes/semaphore.ts';
 import { Sequence } from './recipes/sequence.ts';
 import { Settings, type SettingsOptions } from './recipes/settings.ts';
 import { Requester } from './requester.ts';
+import { ACQUIRE, CALL, checkCalls, READ } from './signatures.ts';
 import type { Watcher, WatchOptions } from './watcher.ts';
 
 const PAGE_SIZE = 1000;
@@ -93,6 +98,43 @@ export async function connected(client: Client): Promise<Client> {
  * console.log(entry && toText(entry.value));
  */
 export class Client implements KeyCalls, AsyncDisposable {
+  static {
+    checkCalls(Client, {
+      put: rejects(ANY, ANY, PUT_OPTIONS),
+      get: rejects(ANY, { ...READ, revision: true }),
+      range: rejects(ANY, { ...RANGE_OPTIONS, ...READ }),
+      scan: throws(ANY, { ...READ, pageSize: true, keysOnly: true, revision: true }),
+      delete: rejects(ANY, DELETE_OPTIONS),
+      add: rejects(ANY, new Defined('the amount'), CALL),
+      txn: rejects({ if: true, then: true, else: true }, CALL),
+      compact: rejects(ANY, CALL),
+      lease: rejects(ANY, { ...CALL, id: true }),
+      watch: throws(ANY, {
+        fromRevision: true,
+        previous: true,
+        without: FILTER,
+        progress: true,
+        bufferedMax: true,
+        signal: true,
+      }),
+      lock: rejects(ANY, ACQUIRE),
+      tryLock: rejects(ANY, ACQUIRE),
+      election: throws(ANY),
+      semaphore: throws(ANY, ANY),
+      barrier: throws(ANY),
+      doubleBarrier: throws(ANY, ANY),
+      sequence: throws(ANY),
+      settings: rejects(ANY, ANY, { ...CALL, onChange: true }),
+      kv: throws(),
+      unique: throws(),
+      reached: rejects(),
+      ready: rejects(),
+      close: rejects(),
+      to: INTERNAL,
+      drain: INTERNAL,
+    });
+  }
+
   /** Operator commands: members, alarms, users and backups. */
   readonly cluster: ClusterAdministration;
   readonly #requester: Requester;
@@ -380,7 +422,9 @@ export class Client implements KeyCalls, AsyncDisposable {
 
   /** Adds the oldest available revision to a `compacted` error. Revision 0 is the latest, which is never compacted. */
   #withCompactRevision<T>(answer: Promise<T>, revision: number, options: CallOptions | undefined): Promise<T> {
-    return revision === 0 ? answer : withCompactRevision(answer, revision, () => this.cluster.status(options));
+    return revision === 0
+      ? answer
+      : withCompactRevision(answer, revision, () => this.cluster.status(callOptionsOf(options ?? {})));
   }
 
   #range(request: RangeRequest, options: ReadOptions | undefined, what = 'range'): Promise<RangeResponse> {
@@ -411,3 +455,8 @@ function after(key: Uint8Array): Uint8Array {
 function decodeRange(reader: ByteReader): RangeResponse | CoreError {
   return readResponse(reader) as RangeResponse | CoreError;
 }
+
+const callOptionsOf = ({ signal, timeoutMs }: CallOptions): CallOptions => ({
+  signal,
+  ...(timeoutMs !== undefined && { timeoutMs }),
+});

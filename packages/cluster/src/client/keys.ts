@@ -1,4 +1,4 @@
-import { isBytes } from '@quorate/patterns/base';
+import { isBytes, objectionToOptions } from '@quorate/patterns/base';
 import { describeValue, invalidArgument } from './arguments.ts';
 
 /** A key or value. Strings are encoded as UTF-8. */
@@ -10,6 +10,7 @@ export type Bytes = string | Uint8Array;
  */
 export type Keys = Bytes | { readonly prefix: Bytes } | { readonly from: Bytes; readonly to?: Bytes };
 
+const BOUNDS = { from: true, to: true } as const;
 const encoder: TextEncoder = new TextEncoder();
 /** Keeps a leading byte-order mark, which is a valid start of a name or value. */
 const decoder: TextDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
@@ -72,6 +73,9 @@ export function toRange(keys: Keys): { readonly key: Uint8Array; readonly rangeE
     const expected = 'a key, { prefix } or { from, to }';
     throw invalidArgument(`keys must be ${expected}, not ${describeValue(keys)}`);
   }
+  const objection =
+    'prefix' in keys ? objectionToOptions(keys, { prefix: true }) : objectionToOptions(keys, BOUNDS, ['to']);
+  if (objection !== undefined) throw invalidArgument(`keys: ${objection}`);
   if ('prefix' in keys) {
     const prefix = bytesOf('prefix', keys.prefix);
     return prefix.length === 0 ? { key: ZERO, rangeEnd: ZERO } : { key: prefix, rangeEnd: prefixEnd(prefix) };

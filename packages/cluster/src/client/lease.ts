@@ -1,7 +1,8 @@
 import type { Env } from '@quorate/env';
 import { Renewal } from '@quorate/env/async';
-import { type Instant, withoutStack } from '@quorate/patterns/base';
+import { ANY, type Instant, rejects, throws, withoutStack } from '@quorate/patterns/base';
 import { CoreError } from '../protocol/errors.ts';
+import { checkCalls } from './signatures.ts';
 
 /**
  * The holder treats the lease as lost this fraction of the TTL early, to allow for clock drift and for stopping work.
@@ -40,6 +41,14 @@ export interface LeaseChannel {
  * await work({ signal: lease.signal });
  */
 export class Lease implements AsyncDisposable {
+  static {
+    checkCalls(Lease, {
+      assertAlive: throws(),
+      revoke: rejects(),
+      abandon: throws(ANY),
+    });
+  }
+
   /** The lease's id in the cluster. */
   readonly id: number;
   #ttlSeconds: number;

@@ -1,4 +1,6 @@
 /** Builders for the operations and comparisons of a transaction, and the options that they share with `Client`. */
+
+import { FILTER, type Names } from '@quorate/patterns/base';
 import type {
   Compare,
   CompareResult,
@@ -8,8 +10,10 @@ import type {
   TxnOperation,
   TxnRequest,
 } from '../protocol/requests.ts';
+import type { CallOptions } from '../protocol/statuses.ts';
 import { leaseId as checkedLeaseId, describeValue, invalidArgument, list, oneOf, wholeNumber } from './arguments.ts';
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
+import { CALL, checkOptions } from './signatures.ts';
 
 /** Options for writing a key. */
 export interface PutOptions {
@@ -69,6 +73,7 @@ export function leaseId(lease: PutOptions['lease']): number {
 
 /** Builds a transaction operation that sets a key's value. */
 export function put(key: Bytes, value: Bytes, options?: PutOptions): PutRequest {
+  checkOptions('put', options, PUT_OPTIONS);
   return {
     kind: 'put',
     key: bytesOf('key', key),
@@ -77,6 +82,21 @@ export function put(key: Bytes, value: Bytes, options?: PutOptions): PutRequest 
     prevKv: options?.previous ?? false,
   };
 }
+
+export const PUT_OPTIONS: Names<PutOptions & CallOptions> = { lease: true, previous: true, ...CALL };
+export const DELETE_OPTIONS: Names<DeleteOptions & CallOptions> = { previous: true, ...CALL };
+export const RANGE_OPTIONS: Names<RangeOptions> = {
+  limit: true,
+  revision: true,
+  order: true,
+  sortBy: true,
+  keysOnly: true,
+  countOnly: true,
+  minModRevision: FILTER,
+  maxModRevision: FILTER,
+  minCreateRevision: FILTER,
+  maxCreateRevision: FILTER,
+};
 
 const ORDERS = ['ascend', 'descend'] as const;
 const TARGETS = ['key', 'version', 'create', 'mod', 'value'] as const;
@@ -91,6 +111,7 @@ const NUMBERS = [
 
 /** Builds a transaction operation that reads a key or a range. */
 export function get(keys: Keys, options: RangeOptions = {}): RangeRequest {
+  checkOptions('get', options, RANGE_OPTIONS);
   const { order, sortBy, ...rest } = options;
   for (const name of NUMBERS) if (rest[name] !== undefined) wholeNumber(name, rest[name]);
   if (order !== undefined) oneOf('order', order, ORDERS);
@@ -106,6 +127,7 @@ export function get(keys: Keys, options: RangeOptions = {}): RangeRequest {
 
 /** Builds a transaction operation that deletes a key or a range. */
 export function remove(keys: Keys, options?: DeleteOptions): DeleteRangeRequest {
+  checkOptions('remove', options, DELETE_OPTIONS);
   return { kind: 'delete-range', ...toRange(keys), prevKv: options?.previous ?? false };
 }
 

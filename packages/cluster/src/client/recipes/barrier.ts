@@ -1,6 +1,8 @@
+import { rejects } from '@quorate/patterns/base';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText } from '../keys.ts';
 import { absent, put } from '../operations.ts';
+import { checkCalls, SIGNAL } from '../signatures.ts';
 import { firstDeletion } from './queue-entry.ts';
 import { retryTransient } from './retry.ts';
 
@@ -15,6 +17,14 @@ import { retryTransient } from './retry.ts';
  * await barrier.lower();
  */
 export class Barrier {
+  static {
+    checkCalls(Barrier, {
+      raise: rejects(),
+      lower: rejects(),
+      wait: rejects(SIGNAL),
+    });
+  }
+
   /** The key that exists while the barrier is raised. */
   readonly key: string;
   readonly #client: KeyCalls;

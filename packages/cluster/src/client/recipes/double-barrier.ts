@@ -1,7 +1,9 @@
+import { rejects } from '@quorate/patterns/base';
 import { wholeNumber } from '../arguments.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText } from '../keys.ts';
+import { checkCalls, SIGNAL } from '../signatures.ts';
 import { DEFAULT_TTL_SECONDS } from './holding.ts';
 import { enqueue, entryKey, firstDeletion, type QueueEntry, whileAlive } from './queue-entry.ts';
 import { isCompacted, retryTransient } from './retry.ts';
@@ -25,6 +27,12 @@ export interface EnterOptions {
  * await participation.leave();
  */
 export class DoubleBarrier {
+  static {
+    checkCalls(DoubleBarrier, {
+      enter: rejects({ ttlSeconds: true, signal: true }),
+    });
+  }
+
   /** The barrier's name, which is the prefix of its keys. */
   readonly name: string;
   /** The number of participants to wait for. */
@@ -79,6 +87,12 @@ export class DoubleBarrier {
 
 /** A participant's handle while it is inside a double barrier. */
 export class Participation {
+  static {
+    checkCalls(Participation, {
+      leave: rejects(SIGNAL),
+    });
+  }
+
   readonly #client: KeyCalls;
   readonly #line: WaitQueue;
   readonly #place: QueueEntry;

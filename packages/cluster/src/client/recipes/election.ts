@@ -1,7 +1,9 @@
+import { ANY, rejects, throws } from '@quorate/patterns/base';
 import type { KeyValue } from '../../protocol/requests.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { type Bytes, nameText, toText } from '../keys.ts';
 import { createRevision } from '../operations.ts';
+import { ACQUIRE, checkCalls, SIGNAL } from '../signatures.ts';
 import { type AcquireOptions, acquire, Holding } from './holding.ts';
 import { isCompacted, retryTransient } from './retry.ts';
 import { WaitQueue } from './wait-queue.ts';
@@ -22,6 +24,13 @@ export interface Leader {
 
 /** The handle of an elected leader. Leadership lasts until {@link resign} is called or `signal` aborts. */
 export class Leadership extends Holding {
+  static {
+    checkCalls<Omit<Leadership, keyof Holding>>(Leadership, {
+      proclaim: rejects(ANY, SIGNAL),
+      resign: rejects(),
+    });
+  }
+
   /** Changes the value that observers see. Rejects with `lease-lost` if leadership was lost. */
   async proclaim(value: Bytes, options?: { readonly signal?: AbortSignal }): Promise<void> {
     await this.place.announce(value, options?.signal);
@@ -41,6 +50,14 @@ export class Leadership extends Holding {
  * await runScheduler({ signal: leadership.signal });
  */
 export class Election {
+  static {
+    checkCalls(Election, {
+      campaign: rejects(ANY, ACQUIRE),
+      leader: rejects(SIGNAL),
+      observe: throws(SIGNAL),
+    });
+  }
+
   /** The election's name, which is the prefix of its keys. */
   readonly name: string;
   readonly #client: KeyCalls;

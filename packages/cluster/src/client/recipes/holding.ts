@@ -1,4 +1,4 @@
-import { withoutStack } from '@quorate/patterns/base';
+import { rejects, throws, withoutStack } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { Compare } from '../../protocol/requests.ts';
 import { LinkedSignal } from '../abort.ts';
@@ -7,6 +7,7 @@ import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import type { Bytes } from '../keys.ts';
 import type { Lease } from '../lease.ts';
+import { checkCalls } from '../signatures.ts';
 import { enqueue, entryKey, type QueueEntry } from './queue-entry.ts';
 import { isTransient, isTransientWithOwnLease, retryTransient } from './retry.ts';
 import { WaitQueue } from './wait-queue.ts';
@@ -31,6 +32,13 @@ export const DEFAULT_TTL_SECONDS = 10;
  * than the largest it has seen.
  */
 export class Holding implements AsyncDisposable {
+  static {
+    checkCalls(Holding, {
+      assertHeld: throws(),
+      release: rejects(),
+    });
+  }
+
   readonly #place: QueueEntry;
   readonly #ownsLease: boolean;
   readonly #released: AbortController = new AbortController();

@@ -1,6 +1,8 @@
+import { rejects } from '@quorate/patterns/base';
 import { wholeNumber } from '../arguments.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText } from '../keys.ts';
+import { ACQUIRE, checkCalls } from '../signatures.ts';
 import { type AcquireOptions, acquire, Holding, tryAcquire } from './holding.ts';
 
 /** One permit of a semaphore. Its `token` is unique, and larger than that of every caller that arrived earlier. */
@@ -15,6 +17,13 @@ export class Permit extends Holding {}
  * await runExport({ signal: permit.signal });
  */
 export class Semaphore {
+  static {
+    checkCalls(Semaphore, {
+      acquire: rejects(ACQUIRE),
+      tryAcquire: rejects(ACQUIRE),
+    });
+  }
+
   /** The semaphore's name, which is the prefix of its keys. */
   readonly name: string;
   /** The maximum number of concurrent holders. */

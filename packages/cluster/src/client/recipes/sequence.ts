@@ -1,8 +1,10 @@
+import { ANY, rejects, throws } from '@quorate/patterns/base';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import { wholeNumber } from '../arguments.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { type Bytes, nameText } from '../keys.ts';
 import { absent, get, type PutOptions, put, version } from '../operations.ts';
+import { checkCalls, SIGNAL } from '../signatures.ts';
 
 /** Numbers are padded to the width of the largest safe integer, so that keys sort numerically. */
 const DIGITS = 16;
@@ -17,6 +19,15 @@ const DIGITS = 16;
  * const invoiceNumber = await client.sequence('invoices').next();
  */
 export class Sequence {
+  static {
+    checkCalls(Sequence, {
+      next: rejects(SIGNAL),
+      current: rejects(SIGNAL),
+      append: rejects(ANY, { lease: true, previous: true, signal: true }),
+      keyOf: throws(ANY),
+    });
+  }
+
   /** The sequence's name, which is also its key. */
   readonly name: string;
   readonly #client: KeyCalls;
@@ -49,7 +60,8 @@ export class Sequence {
     value: Bytes,
     options?: PutOptions & { readonly signal?: AbortSignal | undefined },
   ): Promise<{ readonly number: number; readonly key: string; readonly revision: number }> {
-    let last = await this.current(options);
+    const call = { signal: options?.signal };
+    let last = await this.current(call);
     for (;;) {
       const number = last + 1;
       const key = this.keyOf(number);
@@ -59,11 +71,11 @@ export class Sequence {
           then: [put(this.name, ''), put(key, value, options)],
           else: [get(this.name)],
         },
-        options,
+        call,
       );
       if (succeeded) return { number, key, revision };
       const present = (responses[0] as RangeResponse).kvs[0]?.version ?? 0;
-      last = present === last ? await this.next(options) : present;
+      last = present === last ? await this.next(call) : present;
     }
   }
 

@@ -1,11 +1,12 @@
 import { callListener } from '@quorate/env/async';
-import { hintFor, isPlain } from '@quorate/patterns/base';
+import { ANY, hintFor, isPlain, rejects, throws } from '@quorate/patterns/base';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
 import { describeValue, invalidArgument } from '../arguments.ts';
 import type { KeyCalls } from '../key-calls.ts';
 import { nameText, toBytes, toText } from '../keys.ts';
 import { put, remove } from '../operations.ts';
+import { CALL, checkCalls } from '../signatures.ts';
 import { isCompacted, retryTransient } from './retry.ts';
 
 /** Options for `client.settings()`. */
@@ -35,6 +36,13 @@ interface Setting {
  * console.log(settings.values.pageSize);
  */
 export class Settings<T extends object> implements AsyncDisposable {
+  static {
+    checkCalls(Settings, {
+      set: rejects(ANY, CALL),
+      close: throws(),
+    });
+  }
+
   /** The name, which is the prefix of the settings' keys. */
   readonly name: string;
   readonly #client: KeyCalls;
@@ -52,7 +60,8 @@ export class Settings<T extends object> implements AsyncDisposable {
     options: SettingsOptions<T> = {},
   ): Promise<Settings<T>> {
     const settings = new Settings(client, name, defaults, options?.onChange);
-    const found = await client.range({ prefix: settings.#prefix }, options ?? undefined);
+    const { onChange: _, ...call } = options ?? {};
+    const found = await client.range({ prefix: settings.#prefix }, call);
     settings.#take(found);
     // Updates stop silently when the client closes, and `values` keeps the last known state.
     settings.#follow(found.revision).catch(() => {});
