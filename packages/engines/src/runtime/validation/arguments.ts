@@ -1,7 +1,16 @@
 /**
  * Validates arguments before they reach a backend. The rules are the same on all backends, so programs stay portable.
  */
-import { objectionToNames } from '@quorate/patterns/base';
+import {
+  guardClass,
+  guardMethods,
+  type KnownNames,
+  objectionToOptions,
+  type Refuse,
+  refusingWith,
+  type Signatures,
+  type SignatureTable,
+} from '@quorate/patterns/base';
 import { invalid, shown } from '../errors/engine-error.ts';
 import type { Warnings } from '../warnings.ts';
 
@@ -46,27 +55,71 @@ export function checkFunction(what: string, value: unknown): void {
   if (typeof value !== 'function') throw invalid(`${what} must be a function, not ${shown(value)}`);
 }
 
-export function checkSignal(signal: unknown): AbortSignal | undefined {
-  const { addEventListener, throwIfAborted } = Object(signal) as Partial<AbortSignal>;
-  if (signal === undefined || signal === null) return undefined;
-  if (typeof addEventListener === 'function' && typeof throwIfAborted === 'function') return signal as AbortSignal;
-  throw invalid(`signal must be an AbortSignal, not ${shown(signal)}`);
-}
-
 /** The names of all options in `O`. The compiler reports a missing one. */
 export type Names<O> = { readonly [Name in keyof Required<O>]: true };
 
-/** Rejects an unknown option and suggests the closest known name, so that a typo is not silently ignored. */
-export function checkKnown(call: string, options: object | undefined, known: Readonly<Record<string, true>>): void {
-  if (options !== undefined && (typeof options !== 'object' || options === null))
-    throw invalid(`${call}: options must be an object, not ${shown(options)}`);
-  if (known['signal'] === true) checkSignal((options as { readonly signal?: unknown } | undefined)?.signal);
-  for (const name in options) {
-    // Inherited properties are ignored, so that an `AbortController` can be passed as the options.
-    if (Object.hasOwn(known, name) || !Object.hasOwn(options, name)) continue;
-    if (options[name as never] === undefined) continue;
-    throw invalid(`${call}: ${objectionToNames([name], Object.keys(known))}`);
-  }
+/** Refuses an unknown option, or an invalid `signal`, outside a method. Methods declare their options instead. */
+export function checkKnown(call: string, options: object | undefined, known: KnownNames): void {
+  const objection = objectionToOptions(options, known);
+  if (objection !== undefined) throw invalid(`${call}: ${objection}`);
+}
+
+/** The signatures of a class or an interface, and the name that its refusals start with. */
+export interface Boundary {
+  readonly signatures: SignatureTable;
+  readonly refuse: Refuse;
+}
+
+/** @param subject The usual name of an instance, such as `queue`. Empty for the coordinator. */
+export function boundaryOf(subject: string, signatures: SignatureTable): Boundary {
+  const prefix = subject === '' ? '' : `${subject}.`;
+  return {
+    signatures,
+    refuse: refusingWith((method, objection) => invalid(`${prefix}${method}: ${objection}`)),
+  };
+}
+
+/** Like `boundaryOf`, but the compiler requires a row for each method of `T`, and a name for each option. */
+export const boundary = <T>(subject: string, signatures: Signatures<T>): Boundary =>
+  boundaryOf(subject, signatures as SignatureTable);
+
+/** Makes the methods of a class check their arguments. Call it in a static block. */
+export function checkCalls(owner: { readonly prototype: object }, { signatures, refuse }: Boundary): void {
+  guardClass(owner, signatures, refuse);
+}
+
+/** A class that only the coordinator hands to the application. */
+export interface ExposedClass {
+  /** Returns `result`. From the first call on, the methods of the class check their arguments. */
+  expose<T>(result: T): T;
+}
+
+/**
+ * Declares the signatures of a class from outside, so that the feature depends on nothing in them.
+ *
+ * @param reached The classes whose instances the application gets from this one.
+ */
+export function exposedClass<T>(
+  owner: { readonly prototype: object },
+  subject: string,
+  signatures: Signatures<T>,
+  ...reached: readonly ExposedClass[]
+): ExposedClass {
+  let isChecked = false;
+  return {
+    expose(result) {
+      if (isChecked) return result;
+      isChecked = true;
+      checkCalls(owner, boundary(subject, signatures));
+      for (const each of reached) each.expose(undefined);
+      return result;
+    },
+  };
+}
+
+/** Makes the methods of a new object check their arguments, and returns the object. */
+export function checked<T extends object>(target: T, { signatures, refuse }: Boundary): T {
+  return guardMethods(target, signatures, refuse);
 }
 
 /** Reads an option. A method is bound to its object, so that it can be called later. */
@@ -106,13 +159,20 @@ export function refuseMisread(name: string, given: unknown, isOn: boolean): void
   throw invalid(`${name} must be true or false, not ${shown(given)}`);
 }
 
+function warnOfIgnored(warnings: Warnings, given: unknown, advice: string): void {
+  if (typeof given !== 'object' || given === null) return;
+  warnings.once('QUORATE_OPTIONS', `${Object.keys(given).join(', ')}: ignored, because ${advice}`);
+}
+
+export function checkSignal(signal: unknown): AbortSignal | undefined {
+  const { addEventListener, throwIfAborted } = Object(signal) as Partial<AbortSignal>;
+  if (signal === undefined || signal === null) return undefined;
+  if (typeof addEventListener === 'function' && typeof throwIfAborted === 'function') return signal as AbortSignal;
+  throw invalid(`signal must be an AbortSignal, not ${shown(signal)}`);
+}
+
 /** Refuses an options object that was passed to a call that takes none. */
 export function refuseIgnored(given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null || Object.keys(given).length === 0) return;
   throw invalid(`${Object.keys(given).join(', ')}: not accepted, because ${advice}`);
-}
-
-function warnOfIgnored(warnings: Warnings, given: unknown, advice: string): void {
-  if (typeof given !== 'object' || given === null) return;
-  warnings.once('QUORATE_OPTIONS', `${Object.keys(given).join(', ')}: ignored, because ${advice}`);
 }

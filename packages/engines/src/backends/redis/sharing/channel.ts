@@ -1,11 +1,18 @@
 /** A pub/sub channel, on a channel of Redis. */
+
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedChannel } from '../../../ports/sharing.ts';
+import { checkCalls } from '../../../runtime/validation/arguments.ts';
 import type { Feeds } from './feeds.ts';
 import type { Publisher } from './publisher.ts';
+import { CHANNEL } from './signatures.ts';
 import type { StoreKeys } from './store-keys.ts';
 
 export class RedisChannel<T = Json> implements SharedChannel<T> {
+  static {
+    checkCalls(RedisChannel, CHANNEL);
+  }
+
   readonly name: string;
   readonly #storeKeys: StoreKeys;
   readonly #feeds: Feeds;

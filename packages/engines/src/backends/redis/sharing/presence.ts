@@ -1,15 +1,18 @@
 /** Presence: entries that expire unless the process that created them keeps renewing them. */
+
 import { after, waitAtMost } from '@quorate/env/async';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../../ports/sharing.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { checkCalls } from '../../../runtime/validation/arguments.ts';
 import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Feeds } from './feeds.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 import { KeyOrder } from './key-order.ts';
 import type { View } from './rejoin-grace.ts';
+import { ROOM } from './signatures.ts';
 import type { StoreKeys } from './store-keys.ts';
 import type { StoreParts } from './stores.ts';
 import { onceOnly, type Writer } from './writer.ts';
@@ -247,6 +250,10 @@ export class RedisPresences {
 }
 
 export class RedisPresence<T = Json> implements SharedPresence<T> {
+  static {
+    checkCalls(RedisPresence, ROOM);
+  }
+
   readonly name: string;
   readonly #presences: RedisPresences;
 

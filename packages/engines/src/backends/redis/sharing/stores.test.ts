@@ -1,15 +1,13 @@
 import { expect, test, vi } from 'vitest';
 import { redis } from '../index.ts';
 
-test.each([
-  [{ ttl: 5000 }, 1],
-  [5000, 1],
-  [{ ttlMs: 5000, copies: 2 }, 0],
-])('calls with the options %j raise %i warnings', async (options, times) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const store = redis({ call: async () => 1 }, { eviction: 'accept' }).store('codes', { type: 'expiring' });
-  for (const key of 'ab') await store.set(key, 1, options as never);
-  expect(warn).toHaveBeenCalledTimes(times);
+test('an expiry that would be ignored is refused, and the options of a node are accepted', async () => {
+  const shared = redis({ call: async () => 1 }, { eviction: 'accept' });
+  const codes = shared.store('codes', { type: 'expiring' });
+  await expect(codes.set('a', 1, { ttl: 5000 } as never)).rejects.toThrow('unknown "ttl" (did you mean "ttlMs"?)');
+  await expect(codes.set('a', 1, 5000 as never)).rejects.toThrow('options must be an object');
+  await expect(shared.store('plain').set('a', 1, { ttlMs: 5000 } as never)).rejects.toThrow('unknown "ttlMs"');
+  await codes.set('a', 1, { ttlMs: 5000, copies: 2 } as never);
 });
 
 test('a TTL is clamped to what the server can represent', async () => {

@@ -1,16 +1,17 @@
 /** Shared data on Redis. Each key of a store is one Redis key, and an index lists the keys that exist. */
 
-import { objectionToNames, textKey, wellFormedKey } from '@quorate/patterns/base';
+import { textKey, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { ExpiryOptions, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet, WatchableStore } from '../../../ports/sharing.ts'; // biome-ignore format: one import
 import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkAbove } from '../../../runtime/validation/arguments.ts';
+import { checkAbove, checkCalls } from '../../../runtime/validation/arguments.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Feeds } from './feeds.ts';
 import type { KeyOrder } from './key-order.ts';
+import { COUNTER, EXPIRING, MAP, REGISTER, STRING_SET } from './signatures.ts';
 import type { StoreKeys } from './store-keys.ts';
 import { announceExpired, Sweep } from './sweep.ts';
 import { onceOnly, type Writer } from './writer.ts';
@@ -81,9 +82,6 @@ const KEYS = orderedScriptOf(`
 local time = redis.call('time')
 return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(time[2] / 1000)), '+inf')`);
 
-/** Includes the options that apply only to embedded stores. */
-const OPTIONS = ['timeoutMs', 'session', 'copies', 'answers', 'waitForDisk', 'waitForPeers'];
-
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 
 /** What all the stores of one coordinator share. */
@@ -101,18 +99,16 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #run: Run;
-  readonly #warnings: Warnings;
   readonly #storeKeys: StoreKeys;
   readonly #feeds: Feeds;
   protected readonly order: KeyOrder;
   readonly #epoch: ConnectionEpoch;
   protected readonly writer: Writer;
 
-  constructor(name: string, storeKeys: StoreKeys, { env, run, warnings, feeds, writer, order, epoch }: StoreParts) {
+  constructor(name: string, storeKeys: StoreKeys, { env, run, feeds, writer, order, epoch }: StoreParts) {
     this.name = name;
     this.#env = env;
     this.#run = run;
-    this.#warnings = warnings;
     this.#storeKeys = storeKeys;
     this.#feeds = feeds;
     this.order = order;
@@ -126,7 +122,10 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     return getMany(keys, (key) => this.get(key, options));
   }
 
-  scan(prefix?: string, options?: SessionOption): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
+  scan(
+    prefix: string = '',
+    options?: SessionOption,
+  ): AsyncIterableIterator<[key: string, value: Exclude<V, undefined>]> {
     return scan(
       () => this.keys(prefix, options),
       (key) => this.get(key, options) as Promise<Exclude<V, undefined>>,
@@ -187,20 +186,9 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
 
   /** Applies `timeoutMs`. A call that times out stays queued, and may still take effect. */
   protected withinTimeout<R>(options: SessionOption | undefined, call: () => Promise<R>): Promise<R> {
-    if (options !== undefined) this.#warnOfUnused(options);
     const timeoutMs = options?.timeoutMs;
     if (timeoutMs === undefined) return call();
     return withTimeout(this.#env, checkAbove('timeoutMs', timeoutMs, 0), `store "${this.name}"`, call);
-  }
-
-  /** Without a warning, a value set with `{ ttl }` instead of `ttlMs` would silently never expire. */
-  #warnOfUnused(options: object): void {
-    const objection =
-      typeof options === 'object'
-        ? objectionToNames(Object.keys(options ?? {}), this.canExpire ? [...OPTIONS, 'ttlMs'] : OPTIONS)
-        : `options must be an object, not ${shown(options)}`;
-    if (objection === undefined) return;
-    this.#warnings.once('QUORATE_OPTIONS', `store "${this.name}": ${objection}`, { key: 'store options' });
   }
 
   protected async ask(
@@ -236,6 +224,10 @@ const valueOf = <T>(text: unknown): T | undefined =>
   text === null || text === undefined ? undefined : (JSON.parse(String(text)) as T);
 
 export class RedisRegister<T = Json> extends RedisStore<T | undefined> implements SharedRegister<T> {
+  static {
+    checkCalls(RedisRegister, REGISTER);
+  }
+
   override async get(key: string, options?: SessionOption): Promise<T | undefined> {
     return valueOf(await this.ask(GET, key, options));
   }
@@ -255,6 +247,10 @@ export class RedisRegister<T = Json> extends RedisStore<T | undefined> implement
 }
 
 export class RedisCounter extends RedisStore<number> implements SharedCounter {
+  static {
+    checkCalls(RedisCounter, COUNTER);
+  }
+
   override async get(key: string, options?: SessionOption): Promise<number> {
     return Number((await this.ask(GET, key, options)) ?? 0);
   }
@@ -269,6 +265,10 @@ export class RedisCounter extends RedisStore<number> implements SharedCounter {
 const mayBeThere = (name: string, what: string): boolean => !/\p{Surrogate}/u.test(textKey(name, what));
 
 export class RedisSet extends RedisStore<string[]> implements SharedSet {
+  static {
+    checkCalls(RedisSet, STRING_SET);
+  }
+
   override async get(key: string, options?: SessionOption): Promise<string[]> {
     return ((await this.ask(SET_GET, key, options)) as unknown[]).map(String).sort(byText);
   }
@@ -287,6 +287,10 @@ export class RedisSet extends RedisStore<string[]> implements SharedSet {
 }
 
 export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements SharedMap<T> {
+  static {
+    checkCalls(RedisMap, MAP);
+  }
+
   override async get(key: string, options?: SessionOption): Promise<Record<string, T>> {
     const found = ((await this.ask(MAP_GET, key, options)) as unknown[]).map(String);
     const entries = Array.from({ length: found.length / 2 }, (_, i) => [found[2 * i]!, found[2 * i + 1]!] as const);
@@ -303,6 +307,10 @@ export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements
 }
 
 export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implements SharedExpiring<T> {
+  static {
+    checkCalls(RedisExpiring, EXPIRING);
+  }
+
   protected override get canExpire(): boolean {
     return true;
   }

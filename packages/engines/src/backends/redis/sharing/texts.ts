@@ -1,9 +1,12 @@
 /** Collaborative texts. The server cannot merge them, so an edit is computed here and stored by compare-and-set. */
+
 import { createHash } from 'node:crypto';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { type ChangedPart, changedPart, decodeCrdt, encodeCrdt, type TextState, text } from '@quorate/patterns/crdt';
 import type { SessionOption, SharedTexts } from '../../../ports/sharing.ts';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
+import { checkCalls } from '../../../runtime/validation/arguments.ts';
+import { TEXTS } from './signatures.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
 
 /** ARGV: the digest of the old state, the new state, and 1 if the new text is empty and only records deletions. */
@@ -14,6 +17,10 @@ redis.call('set', KEYS[1], ARGV[4])
 if ARGV[5] ~= '1' then kept() end`);
 
 export class RedisTexts extends RedisStore<string> implements SharedTexts {
+  static {
+    checkCalls(RedisTexts, TEXTS);
+  }
+
   override async get(key: string, options?: SessionOption): Promise<string> {
     return text.value(await this.#read(key, options));
   }
