@@ -59,6 +59,7 @@ export type {
   QueueJobUpdate,
   QueueListOptions,
   QueueOptions,
+  QueueRedriveAllOptions,
   QueueResultOptions,
   QueueWorkOptions,
 } from './features/queue/options.ts';
@@ -310,6 +311,7 @@ export type {
 export type { EngineEnv } from './runtime/async/time.ts';
 export { EngineError, type EngineErrorCode, type EngineErrorReason } from './runtime/errors/engine-error.ts';
 export type { ErrorDetails } from './runtime/errors/error-details.ts';
+export type { WhenUsedOptions } from './runtime/identity.ts';
 export type { BackendOptions, CoordinatorOptions } from './runtime/options.ts';
 export type { StopOptions } from './runtime/stop-signal.ts';
 export type { OperationCall, OperationDetails, OperationKind } from './runtime/tracing/operation.ts';

@@ -43,7 +43,7 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     await pool.query('insert into orders values (1), (0), (2), (3)');
     const bills = shared.queue('bills', { schema: withAmount });
     const seen: unknown[] = [];
-    bills.work(({ data }) => void seen.push(data), QUICK);
+    bills.work(({ data }) => void seen.push(data), { ...QUICK, whenPoisoned: 'skip' });
     await expect.poll(() => seen, SOON).toEqual([{ amount: 1 }, { amount: 2 }, { amount: 3 }]);
     expect((await bills.list('dead')).jobs).toMatchObject([{ data: { amount: 0 } }]);
     const plain = async () =>
@@ -61,6 +61,57 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     expect((await queue.list('delayed')).jobs).toMatchObject([{ id: 'once', runAt: new Date('2999-01-01Z') }]);
   });
 
+  test('a used id with another payload is a dead letter of the intake, which holds back no other job', async () => {
+    const { shared, pool } = await open('used');
+    const queue = shared.queue('q');
+    await queue.add({ a: 1, b: 2 }, { id: 'x', key: 'k' });
+    await pool.query(`select quorate_add_job('q', '{"b": 2, "a": 1.0}', 'x', 'k'), quorate_add_job('q', '2', 'x', 'k'),
+      quorate_add_job('q', '3', 'x', 'k', when_used => 'ignore'), quorate_add_job('q', '4', key => 'k')`);
+    const seen: unknown[] = [];
+    queue.work(({ data }) => void seen.push(data), QUICK);
+    await expect.poll(() => seen, SOON).toEqual([{ a: 1, b: 2 }, 4]);
+    expect((await shared.queue('quorate/intake/q').list('dead')).jobs).toMatchObject([
+      { data: { payload: 2 }, error: expect.stringContaining('other content') },
+    ]);
+  });
+
+  test('quorate_append() and append() recognise the repeats of each other, and refuse other content', async () => {
+    const { shared, pool } = await open('repeats', false);
+    const stream = shared.stream('s');
+    const bodies = [
+      '{"b": [1.0, 1e15, 0.1, -1e-5, 1e-6, 1.5e-7, 1e-30, 1e-400, 0.10000000000000000555, 9007199254740991], "a": null}',
+      JSON.stringify({ 'a!': [], a: {}, 'a"': true, '\uffff': 1, '😀': 2, é: '\n\u0001\u007f\\/\u2028', 10: 0, 9: 0 }),
+      '"text"',
+    ];
+    const append = (id: string, body: string, more = '') =>
+      pool.query(`select quorate_append('s', 'é', $2, id => $1 ${more})`, [id, body]);
+    for (const [at, body] of bodies.entries()) {
+      const event = (id: string) => [{ id, key: 'é', body: JSON.parse(body) }];
+      await stream.append(event(`node-${at}`));
+      await append(`node-${at}`, body);
+      await append(`sql-${at}`, body);
+      await stream.append(event(`sql-${at}`));
+    }
+    await expect(append('node-0', '1')).rejects.toMatchObject({
+      code: '23505',
+      message: expect.stringMatching(/^mismatch/),
+    });
+    await append('node-0', '1', `, when_used => 'ignore'`);
+    await expect(stream.append([{ id: 'sql-0', key: 'é', body: 1 }])).rejects.toMatchObject({ code: 'mismatch' });
+    const uniqueIds = await Array.fromAsync(stream.read(), ({ uniqueId }) => uniqueId);
+    expect([...new Set(uniqueIds)]).toEqual(Array(6).fill(expect.stringMatching(/^[\da-f]{24}$/)));
+  });
+
+  test('a function that gets a new parameter keeps its grants', async () => {
+    const { shared, pool } = await open('regranted');
+    await pool.query(`create role billing; grant usage on schema regranted to billing; drop function quorate_add_job;
+      create function quorate_add_job(queue text, payload jsonb) returns text language sql as $$ select 'public must not have access' $$;
+      revoke all on function quorate_add_job from public; grant execute on function quorate_add_job to billing`);
+    await pool.query(shared.migration);
+    await pool.query(`set local role billing; select quorate_add_job('q', '1')`);
+    expect((await shared.queue('quorate/intake/q').counts()).waiting).toBe(1);
+  });
+
   test('signals follow the start in their transaction, and what cannot be delivered is a dead letter', async () => {
     const { shared, pool } = await open('runs');
     const orders = shared.workflow('örders', async (wf, input: unknown) => [
@@ -74,6 +125,8 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
       select quorate_start_run('örders', '№7', '"another input"');
       select quorate_signal('örders', '№7', 'paid', '1', dedupe_key => 'a');
       select quorate_signal('örders', '№7', 'paid', '2', dedupe_key => 'a');
+      select quorate_signal('örders', '№7', 'paid', '3', dedupe_key => 'a', when_used => 'ignore');
+      select quorate_start_run('örders', '№7', '"a third input"', when_used => 'ignore');
       select quorate_signal('örders', '№7', 'paid');
       select quorate_signal('örders', 'unknown', 'paid');
       commit`);
@@ -84,7 +137,7 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
       (await shared.queue('workflow-signals/örders').list('dead')).jobs.map(({ error }) => error).toSorted();
     await expect
       .poll(errors, SOON)
-      .toEqual([expect.stringContaining('does not exist'), expect.stringContaining('another input')]);
+      .toEqual(['does not exist', 'another input', 'other content'].map((text) => expect.stringContaining(text)));
     expect((await shared.queues()).map(({ name }) => name)).toContain('workflow-signals/örders');
   });
 
@@ -131,6 +184,7 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
       `quorate_add_job('q', to_jsonb(repeat('x', 1048576)))`,
       `quorate_add_job('q', '1', id => '')`,
       `quorate_add_job('q', '1', run_at => 'infinity')`,
+      `quorate_add_job('q', '1', when_used => 'skip')`,
       `quorate_start_run('a/b', '1')`,
       `quorate_start_run('w', repeat('é', 257))`,
       `quorate_signal('w', '1', null)`,

@@ -14,6 +14,7 @@ import { queueFailureCases } from './queue-failures.ts';
 import { queueIdentityCases } from './queue-identity.ts';
 import { queueManagementCases } from './queue-management.ts';
 import { queueOperationCases } from './queue-operations.ts';
+import { queueOrderCases } from './queue-order.ts';
 import { queueStoreCases } from './queue-store.ts';
 import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
@@ -24,6 +25,7 @@ import { storeCases } from './stores.ts';
 import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
+import { usedIdCases } from './used-ids.ts';
 import { valueCases } from './values.ts';
 import { workflowContinuationCases } from './workflow-continuation.ts';
 import { workflowDeploymentCases } from './workflow-deployments.ts';
@@ -54,6 +56,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...jobCases,
     ...listCases,
     ...dueCases,
+    ...usedIdCases.core,
     ...valueCases.core,
     fullCases.calls,
     fullCases.caches,
@@ -68,6 +71,8 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueCases,
     ...queueOperationCases,
     ...scheduleCases.queues,
+    ...queueOrderCases,
+    ...usedIdCases.queues,
     ...valueCases.queues,
     fullCases.queues,
     fullCases.schedules,
@@ -84,10 +89,11 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowWithoutCodeCases,
     ...scheduleCases.workflows,
     ...workflowStepCases,
+    ...usedIdCases.workflows,
     ...valueCases.workflows,
     fullCases.workflows,
   ],
-  streams: [...streamCases, ...valueCases.streams, fullCases.streams],
+  streams: [...streamCases, ...usedIdCases.streams, ...valueCases.streams, fullCases.streams],
   outboxes: [...outboxCases, ...valueCases.outboxes, fullCases.outboxes],
   actors: [...actorStoreCases, fullCases.actors],
   kv: kvCases,

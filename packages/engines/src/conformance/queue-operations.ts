@@ -75,7 +75,7 @@ export const queueOperationCases: readonly EngineCase[] = [
     // The second looks like a generated id.
     const ids = ['order 17/é', '0123456789abcdef01234567'];
     expectEqual(
-      await queue.addMany([...ids, ids[0]!].map((id, index) => ({ id, data: `${index}` }))),
+      await queue.addMany([...ids, ids[0]!].map((id, index) => ({ id, data: `${index % 2}` }))),
       [...ids, ids[0]],
       'the ids',
     );
@@ -84,7 +84,7 @@ export const queueOperationCases: readonly EngineCase[] = [
     expectEqual(seen, [`${ids[0]} 0`, `${ids[1]} 1`], 'the jobs that ran');
     for (const id of ids) {
       expectEqual(
-        [await queue.add('again', { id }), (await queue.get(id))?.state],
+        [await queue.add('again', { id, whenUsed: 'ignore' }), (await queue.get(id))?.state],
         [id, 'completed'],
         'a repeated add',
       );

@@ -8,4 +8,5 @@ export interface IntakeRequest {
   readonly id: string;
   readonly payload: unknown;
   readonly runAtMs: number | null;
+  readonly whenUsed?: 'refuse' | 'ignore';
 }

@@ -27,6 +27,9 @@ export const SUSPECT_CRASHES = 2;
 /** The prefix of the rate limits that workers use. A full server must still count them, or it could not be drained. */
 export const QUEUE_LIMIT_PREFIX = 'queue/';
 
+/** The prefix of the ordered key that a debounced job has unless the application sets one. */
+export const DEBOUNCE_KEY_PREFIX = 'quorate/debounce/';
+
 /** A listing counts in many queues concurrently, up to this limit. A store may merge such counts into one request. */
 export const MERGED_COUNT_MAX = 1000;
 
@@ -47,6 +50,11 @@ export interface NewQueueJob {
    * nothing and rejects with the reason `job-stopping`.
    */
   readonly replacesCancelled?: boolean | undefined;
+  /**
+   * For a named job: a text that identifies its content, and is kept for as long as its id. If the id is in use with
+   * another fingerprint, `add` stores nothing and rejects with a `UsedIdsError`. A job without one is never compared.
+   */
+  readonly fingerprint?: string | undefined;
   /** A positive integer. Only a claim that lists this version gets the job. Any claim gets a job without a version. */
   readonly version?: number | undefined;
   /** The payload as JSON text. */
@@ -274,6 +282,8 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly error: string | undefined;
   /** True if the payload or the result exceeds `valueMaxBytes`. Then `data` is `null`, and `result` is undefined. */
   readonly isAbridged?: boolean | undefined;
+  /** Set for a dead letter that has kept the slot of its key. */
+  readonly holdsKey?: true | undefined;
   /** Set if the job has terms. */
   readonly index?: JobIndexEntry | undefined;
 }

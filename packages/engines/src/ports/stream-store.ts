@@ -3,6 +3,7 @@
  * retries and retention are built on these in `features/stream`. See docs/decisions/0041-event-streams.md and
  * docs/decisions/0057-stream-life-cycle-and-versions.md.
  */
+import type { UsedIds } from './used-ids.ts';
 
 /** The most events that one request reads or trims. */
 export const STREAM_PAGE_MAX = 1000;
@@ -19,6 +20,8 @@ export interface NewStreamEvent {
   readonly id: string;
   /** If set, the store leaves the event out while it keeps a unique event with this id. */
   readonly isUnique?: true | undefined;
+  /** For a unique event: a text that identifies its content, and is kept with its id. */
+  readonly fingerprint?: string | undefined;
   /** The ordering key. */
   readonly key: string;
   /** From 0 to 2^31 − 1. The event's partition is the remainder of its division by the stream's partition count. */
@@ -54,14 +57,17 @@ export interface StreamAppend {
  * Why an append has stored nothing. It leaves the caller's transaction usable, unless the server has ended that.
  *
  * - `version`: the key has another version than the expected one.
+ * - `used`: unique events have ids that are stored with other fingerprints. It precedes `version`.
  * - `unversioned`: the stream has events without versions.
  * - `early`: the append that it follows has not been stored.
  */
 export type StreamRefusal =
-  { readonly kind: 'version'; readonly version: number | undefined } | { readonly kind: 'unversioned' | 'early' };
+  | { readonly kind: 'version'; readonly version: number | undefined }
+  | { readonly kind: 'used'; readonly used: UsedIds }
+  | { readonly kind: 'unversioned' | 'early' };
 
 /** A committed event that has been numbered. No number has gaps, so a reader can tell that events are missing. */
-export interface StoredStreamEvent extends Omit<NewStreamEvent, 'hash' | 'isUnique'> {
+export interface StoredStreamEvent extends Omit<NewStreamEvent, 'hash' | 'isUnique' | 'fingerprint'> {
   /** Counts the events of the stream, from 1. */
   readonly position: number;
   /** From 0. */

@@ -125,7 +125,7 @@ describe('the life cycle of streams', () => {
       () => accounts.append([...numbered(1), { key: 'other', body: 1 }], { expectedVersion: 0 }),
       () => accounts.append(numbered(1), { expectedVersion: -1 }),
       () => accounts.append([{ id: 'with a space', key: 'k', body: 1 }]),
-      () => accounts.append(['ann', 'bob'].map((key) => ({ id: 'transfer', key, body: 1 }))),
+      () => accounts.append(numbered(1), { whenUsed: 'skip' as never }),
       () => accounts.read({ key: undefined as never }).next(),
     ];
     for (const call of calls) await expect(call()).rejects.toMatchObject({ code: 'invalid-argument' });

@@ -2,7 +2,7 @@
 
 import type { Coordinator, ListOptions, MissedRunPolicy } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
-import { Command, type Option } from 'commander';
+import { Command, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { columns } from '../support/columns.ts';
 import { writeOutput } from '../support/output.ts';
@@ -26,6 +26,7 @@ export interface ListingFlags {
   readonly unencoded?: boolean;
   readonly fromStep?: string;
   readonly dedupeKey?: string;
+  readonly whenUsed?: 'refuse' | 'ignore';
   readonly id?: string;
   readonly idPrefix?: string;
   readonly input?: string;
@@ -99,6 +100,8 @@ export interface Listing {
   readonly examples: readonly string[];
   readonly actions?: readonly Action[];
   readonly options?: () => readonly Option[];
+  /** The flags of actions that the listing of one name accepts too. */
+  readonly flags?: readonly (keyof ListingFlags)[];
   /** The description of `--all`, which replaces the last argument of the actions that mention it there. */
   readonly allFlag?: string;
   /** The listing that `--lost` selects instead. */
@@ -122,6 +125,12 @@ export function parsedJson(json: string): unknown {
     throw new SettingsError(`the value must be JSON, such as '{"amount":20}', '"text"' or null, not ${json}`);
   }
 }
+
+export const whenUsedOption = (): Option =>
+  new Option(
+    '--when-used <what>',
+    'for an id or a dedupe key that was used with other content (default: refuse)',
+  ).choices(['refuse', 'ignore']);
 
 /** Formats a table cell. Times are shown to the second. */
 function shown(cell: Cell): string {
@@ -173,7 +182,7 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
   const limited = listing.actions?.find(({ hasLimit }) => hasLimit);
   if (limited !== undefined && flags.limit !== undefined && first !== limited.name)
     throw new SettingsError(`--limit applies only to quorate ${listing.name} ${usageOf(limited)}`);
-  const own = listing.actions?.find(({ name }) => name === first && args.length > 1)?.flags ?? [];
+  const own = (args.length === 1 ? listing : listing.actions?.find(({ name }) => name === first))?.flags ?? [];
   for (const action of listing.actions ?? [])
     for (const flag of action.flags ?? [])
       if (flag !== 'state' && flag !== 'limit' && flags[flag] !== undefined && !own.includes(flag))

@@ -7,7 +7,15 @@ import { columns } from '../support/columns.ts';
 import { withoutControls, writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, Progress } from '../support/terminal.ts';
-import { type Action, type Listing, type ListingFlags, listed, parsedJson, tableOf } from './engine-command.ts';
+import {
+  type Action,
+  type Listing,
+  type ListingFlags,
+  listed,
+  parsedJson,
+  tableOf,
+  whenUsedOption,
+} from './engine-command.ts';
 
 const FINISHED = ['completed', 'dead', 'cancelled'] as const;
 const STATES = ['waiting', 'delayed', 'running', ...FINISHED] as const;
@@ -29,13 +37,17 @@ async function listQueues(shared: Shared, time: ListOptions): ReturnType<Listing
 }
 
 async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['ask']> {
-  const { limit = LIMIT_DEFAULT } = flags;
+  const { limit = LIMIT_DEFAULT, key } = flags;
+  const filter = key === undefined ? {} : { key };
+  const states = key === undefined ? STATES : STATES.filter((each) => each !== 'completed' && each !== 'cancelled');
+  if (flags.state !== undefined && !states.some((each) => each === flags.state))
+    throw new SettingsError(`--key lists the jobs that are ${states.join(', ')}, not ${flags.state}`);
   const jobs: ListedJob[] = [];
-  for (const state of STATES.filter((each) => each === (flags.state ?? each))) {
+  for (const state of states.filter((each) => each === (flags.state ?? each))) {
     let left = limit;
     let cursor: string | undefined;
     do {
-      const page = await queue.list(state, { limit: Math.min(left, PAGE_MAX), cursor, valueMaxBytes: 0 });
+      const page = await queue.list(state, { ...filter, limit: Math.min(left, PAGE_MAX), cursor, valueMaxBytes: 0 });
       // Leave out the application's values, which may be confidential.
       for (const {
         data: _data,
@@ -52,7 +64,7 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
     } while (cursor !== undefined && left > 0);
     if (cursor !== undefined) writeError(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
   }
-  if (jobs.length === 0 && flags.state === undefined)
+  if (jobs.length === 0 && (flags.state ?? key) === undefined)
     writeError(`quorate: queue ${queue.name} has no jobs; quorate queues lists the queues\n`);
   return listed(['ID', 'STATE', 'KEY', 'PRIORITY', 'ATTEMPTS', 'ADDED', 'ERROR'], jobs, (job) => {
     const { id, state, key, priority, attempts, addedAt, error } = job;
@@ -145,16 +157,19 @@ const actions: readonly Action[] = [
   {
     name: 'redrive',
     arguments: ['<name>', '<id | --all>'],
-    description: 'run a dead letter again, with a fresh count of attempts',
+    description: 'run a dead letter again, with a fresh count of attempts; --all takes --key',
     isLong: true,
-    run: onQueue(async (queue, id) => {
+    flags: ['key'],
+    run: onQueue(async (queue, id, { key }) => {
+      if (id !== undefined && key !== undefined) throw new SettingsError('--key needs --all in place of an id');
       const count =
         id === undefined
-          ? await inBulk('redriving', (options) => queue.redriveAll(options))
+          ? await inBulk('redriving', (options) => queue.redriveAll({ ...options, ...(key !== undefined && { key }) }))
           : +(await queue.redrive(id));
       if (count > 0)
         return { message: `queue ${queue.name}: requeued ${pluralize(count, 'dead letter')}`, object: { id, count } };
-      if (id === undefined) throw new Error(`queue ${queue.name} has no dead letters`);
+      if (id === undefined)
+        throw new Error(`queue ${queue.name} has no dead letters${key === undefined ? '' : ` with the key ${key}`}`);
       throw new Error(`job ${id} is ${(await findJob(queue, id)).state}, and only a dead letter can be redriven`);
     }),
   },
@@ -229,16 +244,16 @@ const actions: readonly Action[] = [
   {
     name: 'add',
     arguments: ['<name>', '<json>'],
-    description: 'add a job with this payload; takes --id, --key, --priority and --delay',
-    flags: ['id', 'key', 'priority', 'delay', 'unencoded'],
-    run: onQueue(async (queue, json, { id: chosenId, key, priority, delay, unencoded }) => {
+    description: 'add a job with this payload; takes --id, --when-used, --key, --priority and --delay',
+    flags: ['id', 'whenUsed', 'key', 'priority', 'delay', 'unencoded'],
+    run: onQueue(async (queue, json, { id: chosenId, whenUsed, key, priority, delay, unencoded }) => {
       const data = parsedJson(json!);
       if (queue.name.startsWith('workflow/')) throw new SettingsError('use quorate workflows start to start a run');
       if (unencoded !== true && (await wouldExposeInput(queue, data)))
         throw new Error(
           `queue ${queue.name} uses a codec, but this command would store the payload in plain text: add the job from your application, or pass --unencoded`,
         );
-      const id = await queue.add(data, { id: chosenId, key, priority, delayMs: delay && delay * 1000 });
+      const id = await queue.add(data, { id: chosenId, whenUsed, key, priority, delayMs: delay && delay * 1000 });
       return { message: `queue ${queue.name}: added job ${id}`, object: { id } };
     }),
   },
@@ -298,13 +313,15 @@ export const queues: Listing = {
     new Option('--limit <count>', `the most jobs to list per state (default: ${LIMIT_DEFAULT})`).argParser(
       wholeNumber(1),
     ),
-    new Option('--key <key>', 'the key of the job to add, or of the jobs to cancel'),
+    new Option('--key <key>', 'the key of the job to add, or of the jobs to list, cancel or redrive'),
     new Option('--id <id>', 'the id of the job to add; nothing is added while it is in use'),
+    whenUsedOption(),
     new Option('--unencoded', 'store the payload in plain text, although the application uses a codec'),
     new Option('--priority <number>', 'the priority; a higher one runs first').argParser(wholeNumber(-1000, 1000)),
     new Option('--delay <seconds>', 'the delay, from now').argParser(delaySeconds),
   ],
   allFlag: 'redrive every dead letter, cancel every waiting and delayed job, or delete the queue',
+  flags: ['key'],
   actions,
   ask: (shared, name, time, flags) =>
     name === undefined ? listQueues(shared, time) : listJobs(shared.queue(name, time), flags),

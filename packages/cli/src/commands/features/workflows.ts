@@ -14,7 +14,15 @@ import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
 import { withoutControls, writeError, writeOutput } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
-import { type Action, type Listing, type ListingFlags, listed, parsedJson, tableOf } from './engine-command.ts';
+import {
+  type Action,
+  type Listing,
+  type ListingFlags,
+  listed,
+  parsedJson,
+  tableOf,
+  whenUsedOption,
+} from './engine-command.ts';
 import { FILTER_FLAGS, filterOf, filterOptions, hasFilter, refuseFilter } from './run-filters.ts';
 
 const STATES = ['stuck', 'running', 'queued', 'waiting', 'failed', 'cancelled', 'terminated', 'completed'] as const;
@@ -170,10 +178,10 @@ const request: Action = {
   arguments: ['<name>', '<id>', '<request>', '<json>'],
   description: 'send a value to a run, and print its reply, which may take a minute',
   isLong: true,
-  flags: ['unencoded', 'dedupeKey'],
+  flags: ['unencoded', 'dedupeKey', 'whenUsed'],
   run: onWorkflow(async (workflow, [id, name, json], flags) => {
     const value = await valueFor(workflow, id!, json!, flags);
-    const reply = await workflow.request(id!, name!, value, { dedupeKey: flags.dedupeKey });
+    const reply = await workflow.request(id!, name!, value, { dedupeKey: flags.dedupeKey, whenUsed: flags.whenUsed });
     return { message: withoutControls(toJsonText(reply) ?? 'undefined'), object: { id, request: name, reply } };
   }),
 };
@@ -235,9 +243,9 @@ const actions: readonly Action[] = [
     name: 'start',
     arguments: ['<name>', '<id>', '<json>'],
     description: 'start a run with this input, unless one with this id exists',
-    flags: ['key', 'tag'],
-    async run(shared, [name, id, json], time, { key, tag: tags }) {
-      const isNew = await shared.admin.workflow(name!, time).start(id!, parsedJson(json!), { key, tags });
+    flags: ['key', 'tag', 'whenUsed'],
+    async run(shared, [name, id, json], time, { key, tag: tags, whenUsed }) {
+      const isNew = await shared.admin.workflow(name!, time).start(id!, parsedJson(json!), { key, tags, whenUsed });
       return {
         message: `run ${id} of workflow ${name}: ${isNew ? 'started' : 'exists already'}`,
         object: { name, id, isNew },
@@ -248,9 +256,12 @@ const actions: readonly Action[] = [
     name: 'signal',
     arguments: ['<name>', '<id>', '<signal>', '<json>'],
     description: 'send a value to a run',
-    flags: ['unencoded', 'dedupeKey'],
+    flags: ['unencoded', 'dedupeKey', 'whenUsed'],
     run: onWorkflow(async (workflow, [id, signal, json], flags) => {
-      await workflow.signal(id!, signal!, await valueFor(workflow, id!, json!, flags), { dedupeKey: flags.dedupeKey });
+      await workflow.signal(id!, signal!, await valueFor(workflow, id!, json!, flags), {
+        dedupeKey: flags.dedupeKey,
+        whenUsed: flags.whenUsed,
+      });
       return { message: `run ${id} of workflow ${workflow.name}: sent ${signal}`, object: { id, signal } };
     }),
   },
@@ -327,6 +338,7 @@ export const workflows: Listing = {
     new Option('--after <position>', 'make output begin behind this chunk'),
     new Option('--from-step <name>', 'make redrive repeat this call and all later ones, such as charge or page#3'),
     new Option('--dedupe-key <key>', 'a run receives only the first signal or request with this key'),
+    whenUsedOption(),
     new Option('--unencoded', 'store the value of a signal in plain text, although the run is stored with a codec'),
   ],
   allFlag: 'cancel or redrive every run that matches the filters; redrive takes stuck runs, or --state failed',

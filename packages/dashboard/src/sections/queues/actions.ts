@@ -21,7 +21,7 @@ export function queueOf(shared: Shared, params: Params): Queue {
   const { action = 'redrive', each = action } = params;
   const isAllowed =
     isIntakeQueue(name) &&
-    ['redrive', 'delete', 'redrive-all', 'purge'].includes(action === 'selection' ? each : action);
+    ['redrive', 'redrive-key', 'delete', 'redrive-all', 'purge'].includes(action === 'selection' ? each : action);
   if (isInternalQueue(name) && !isAllowed)
     throw notFound(`The queue ${name} is internal. Use the page of its feature.`);
   return shared.queue(name);
@@ -63,6 +63,12 @@ const JOB_ACTIONS = {
     states: ['dead'],
     run: (_, queue, { id }) => queue.redrive(id),
     done: 'The job is due again.',
+    makesDue: true,
+  },
+  'redrive-key': {
+    states: ['dead'],
+    run: async (_, queue, { key }) => key !== undefined && (await queue.redriveAll({ key })) > 0,
+    done: 'The dead letters with this key are due again.',
     makesDue: true,
   },
   run: {

@@ -26,6 +26,7 @@ const SEARCH_MS_MAX = 350;
 /** A list shows only the start of a payload, so it does not read larger ones. */
 const LISTED_VALUE_MAX_BYTES = 4096;
 const ID_MAX_BYTES = 512;
+const HOLDS_KEY = 'Later jobs with the same key or debounce wait until you redrive or delete this dead letter.';
 
 interface Found extends Pick<Table, 'note' | 'next'> {
   readonly jobs: readonly QueueJobInfo[];
@@ -127,6 +128,7 @@ export async function jobView(queue: Queue, id: string): Promise<View> {
     actions: [...jobActions(queue.name, job), ...otherActions(queue.name, job)],
     blocks: [
       ...(obstacle === undefined ? [] : [notice(obstacle, 'warning')]),
+      ...(job.holdsKey ? [notice(HOLDS_KEY, 'warning')] : []),
       { kind: 'facts', facts },
       ...errorBlock('Last error', job.error, job.errorDetails),
       ...jsonBlock('Payload', job.data),
@@ -170,11 +172,12 @@ function jobActions(queue: string, job: QueueJobInfo): Action[] {
 
 /** The actions that only the view of one job has room for. */
 function otherActions(queue: string, job: QueueJobInfo): Action[] {
-  const { id, state, runAt } = job;
+  const { id, state, key, runAt } = job;
   if (state === 'running') return [];
   const params = { queue, job: id, seen: seenOf(job) };
   if (isFinished(state))
     return [
+      ...(state === 'dead' && key !== undefined ? [redriveKey(queue, key, params)] : []),
       { label: 'Delete', name: 'delete', params, confirm: `Delete job ${id} permanently?`, goTo: { queue, state } },
     ];
   const facts = [
@@ -186,6 +189,13 @@ function otherActions(queue: string, job: QueueJobInfo): Action[] {
     { label: 'Delay an hour', name: 'delay', params, confirm: `Delay job ${id} by an hour?`, facts },
   ];
 }
+
+const redriveKey = (queue: string, key: string, params: Params): Action => ({
+  label: 'Redrive its key',
+  name: 'redrive-key',
+  params,
+  confirm: `Run all dead letters of ${queue} with the key ${key} again?`,
+});
 
 function selectionActions(queue: string, state: QueueJobState): Action[] {
   const action = (label: string, each: string, confirm?: string): Action => ({

@@ -3,10 +3,21 @@ import type { Queue, QueueJobInfo } from '@quorate/engines';
 /** How many jobs of the key are read in each state. */
 const SEARCHED_JOBS = 100;
 
+/** No index has the keys of dead letters, so only the latest are searched. */
+const SEARCHED_DEAD_LETTERS = 1000;
+
+async function holderOf(queue: Queue, key: string): Promise<QueueJobInfo | undefined> {
+  const { jobs } = await queue.list('dead', { limit: SEARCHED_DEAD_LETTERS, valueMaxBytes: 0 });
+  return jobs.find((job) => job.holdsKey === true && job.key === key);
+}
+
 /** Explains what keeps a job that is due from starting. Returns undefined if nothing is known to. */
 export async function whyWaiting(queue: Queue, { id, key, addedAt }: QueueJobInfo): Promise<string | undefined> {
   if ((await queue.counts({ limit: 1 })).isPaused)
     return 'The queue is paused, so the job starts only after you resume it.';
+  const holder = key === undefined ? undefined : await holderOf(queue, key);
+  if (holder !== undefined)
+    return `Dead letter ${holder.id} has the same key, so this job starts only after you redrive or delete that one.`;
   if (key !== undefined)
     for (const state of ['running', 'delayed'] as const) {
       const { jobs } = await queue.list(state, { key, limit: SEARCHED_JOBS, valueMaxBytes: 0 });

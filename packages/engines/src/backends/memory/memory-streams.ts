@@ -25,8 +25,8 @@ interface Log {
   readonly byOffset: readonly Map<number, StoredStreamEvent>[];
   /** The positions of each key, in order. */
   readonly byKey: Map<string, number[]>;
-  /** The positions of the unique events, by id. */
-  readonly byId: Map<string, number>;
+  /** The unique events, by id. */
+  readonly byId: Map<string, { readonly position: number; readonly fingerprint: string }>;
   readonly appendIds: Set<string>;
   /** The same ids, by the position of their first event. */
   readonly appendAt: Map<number, string>;
@@ -45,7 +45,7 @@ function countBelow(sorted: readonly number[], value: number): number {
 
 const storedIn = (log: Log | undefined): Stored => ({
   isVersioned: log?.tail.head ? log.isVersioned : undefined,
-  hasId: (id) => log?.byId.has(id) === true,
+  fingerprintOf: (id) => log?.byId.get(id)?.fingerprint,
   versionOf: (key) => log?.byPosition.get(log.byKey.get(key)?.at(-1) ?? 0)?.version ?? 0,
 });
 
@@ -93,12 +93,12 @@ export class MemoryStreams implements StreamStore {
     }
     const now = this.#clock.wall();
     const { places, tail } = numbered(log.tail, events, () => now);
-    for (const [index, { id, isUnique, key, headers, body }] of events.entries()) {
+    for (const [index, { id, isUnique, fingerprint = '', key, headers, body }] of events.entries()) {
       const event = { id, key, headers, body, version: versions?.[index] ?? 0, ...places[index]! };
       log.byPosition.set(event.position, event);
       log.byOffset[event.partition]!.set(event.offset, event);
       if (!log.byKey.get(key)?.push(event.position)) log.byKey.set(key, [event.position]);
-      if (isUnique) log.byId.set(id, event.position);
+      if (isUnique) log.byId.set(id, { position: event.position, fingerprint });
     }
     log.tail = tail;
     log.isVersioned = versions !== undefined;
@@ -171,7 +171,7 @@ export class MemoryStreams implements StreamStore {
       const positions = byKey.get(event.key) ?? [];
       positions.splice(0, countBelow(positions, through + 1));
       if (positions.length === 0) byKey.delete(event.key);
-      if (byId.get(event.id) === position) byId.delete(event.id);
+      if (byId.get(event.id)?.position === position) byId.delete(event.id);
       appendIds.delete(appendAt.get(position) ?? '');
       appendAt.delete(position);
     }

@@ -53,6 +53,8 @@ export interface Tables {
   readonly streamSwap: string;
   readonly streamExchange: string;
   readonly streamRead: string;
+  /** See `streams/fingerprint.ts`. */
+  readonly canonical: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
   /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
@@ -113,6 +115,7 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     streamSwap: named('stream_swap'),
     streamExchange: named('stream_exchange'),
     streamRead: named('stream_read'),
+    canonical: named('canonical'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
     lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,

@@ -40,6 +40,7 @@ export interface Job {
   readonly version?: number | undefined;
   /** Set if its id was derived from a name. */
   readonly named?: true | undefined;
+  readonly fingerprint?: string | undefined;
   /** The number and the size of the signals in its inbox, and whether that refuses further ones. */
   readonly signals?: number | undefined;
   readonly signalBytes?: number | undefined;
@@ -150,6 +151,7 @@ export function storedOf(
     runAtMs: state === 'delayed' ? dueAtMs : undefined,
     startedAtMs: job.started,
     finishedAtMs: isFinished(state) ? dueAtMs : undefined,
+    ...(state === 'dead' && job.turn === 'slot' && { holdsKey: true }),
     ...(job.terms !== undefined && { index: indexEntryOf(job) }),
   };
 }

@@ -4,6 +4,7 @@
  *
  * It reads no clock and does no I/O of its own. Stores that cannot run it are compared with it on random operations.
  */
+
 import type {
   AddedIds,
   EndedJobState,
@@ -18,8 +19,9 @@ import type {
   QueueSettlement,
   UnclaimedCancellation,
 } from '../../ports/queue-store.ts';
-import { CLAIM_MAX, jobStopping, MAINTAIN_MAX } from '../support/queue-limits.ts';
+import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queue-limits.ts';
 import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queue-stages.ts';
+import { admit, idsToAdmit } from './admission.ts';
 import { hex, type Job } from './job.ts';
 import { dedupePrefix, type JobValues, rangeOf, turnPrefix } from './job-table.ts';
 import { dueBy, fitting, inStage, QueueReader } from './reading.ts';
@@ -40,9 +42,7 @@ export class QueueModel extends QueueReader {
   readonly #touchedKeys = new Set<string>();
 
   add(specs: readonly NewQueueJob[]): AddedIds {
-    const former = this.load(specs.filter((spec) => spec.replacesCancelled).map(({ id }) => id));
-    if (former.some(transitions.isStopping)) throw jobStopping();
-    this.#delete(former.filter(({ stage }) => stage === 'cancelled'));
+    this.#delete(admit(specs, this.load(idsToAdmit(specs))));
     const ids = specs.map((spec) => {
       if (this.table.get(spec.id) !== undefined) return spec.isNamed ? undefined : spec.id;
       const at = this.moment();

@@ -60,6 +60,7 @@ type StoredJob = EveryField<
   | 'id'
   | 'isNamed'
   | 'replacesCancelled'
+  | 'fingerprint'
   | 'version'
   | 'data'
   | 'options'
@@ -98,6 +99,7 @@ export function created(spec: StoredJob, at: Moment): Job {
     resultSize: undefined,
     version: spec.version,
     named: spec.isNamed || undefined,
+    fingerprint: spec.fingerprint,
     terms: termsText(spec.terms),
     ending: undefined,
   };
@@ -221,8 +223,9 @@ export const isStopping = (job: Job): boolean => job.stage === 'running' && job.
 /** Returns what is left of a job whose id outlives it, or undefined if the job is deleted entirely. */
 export function expired(job: Job, { keepIdsMs }: QueueRetention): Job | undefined {
   if (job.stage !== 'completed' || !job.named || keepIdsMs === undefined) return undefined;
-  const { id, seq, place, added, due } = job;
-  return { id, seq, place, stage: 'expired', added, due, size: 0, priority: 0, attempt: 0, crashes: 0, limit: 1 };
+  const { id, seq, place, added, due, fingerprint } = job;
+  const blank = { size: 0, priority: 0, attempt: 0, crashes: 0, limit: 1 };
+  return { id, seq, place, stage: 'expired', added, due, fingerprint, ...blank };
 }
 
 export const redriven = (job: Job, at: Moment): Job | undefined =>

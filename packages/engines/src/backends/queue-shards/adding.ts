@@ -2,7 +2,9 @@
  * Adds jobs to the shards of a queue. A job goes to the shard of its key, or else to the home of its chosen id or
  * dedupe key. If those two differ, a forwarding record at the home keeps other jobs from taking the same identity.
  */
-import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
+
+import { type AddedIds, DEBOUNCE_KEY_PREFIX, type NewQueueJob } from '../../ports/queue-store.ts';
+import { UsedIdsError } from '../../ports/used-ids.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { randomId } from '../../runtime/random-id.ts';
@@ -21,6 +23,8 @@ interface Entry {
   readonly home: number;
   /** The version of a forwarding record that has turned out to be out of date. */
   replaces?: string | undefined;
+  /** Set once its home has accepted its reservation. */
+  isReserved?: boolean;
   /** Set once the job is stored or has proved to be a duplicate. */
   outcome?: { readonly id: string | undefined };
 }
@@ -33,7 +37,9 @@ function entryOf(shards: ShardSet, job: NewQueueJob): Entry {
       ? undefined
       : (`dedupe ${dedupeKey}` as const);
   const home = identity && shards.homeOf(identity);
-  const shard = key === undefined ? (home ?? shards.ofId(id)) : shards.ofKey(key);
+  // The jobs that share the key of a debounce also share their home.
+  const shard =
+    key === undefined || key.startsWith(DEBOUNCE_KEY_PREFIX) ? (home ?? shards.ofId(id)) : shards.ofKey(key);
   const keepsId = isNamed || shard === shards.ofId(id);
   return { job: keepsId ? job : { ...job, id: shards.idIn(shard, id) }, shard, identity, home: home ?? shard };
 }
@@ -49,6 +55,8 @@ export class ShardedAdd {
   readonly #shards: ShardSet;
   readonly #entries: readonly Entry[];
   readonly #deadline: number;
+  /** The ids that the shards have refused. */
+  readonly #used = new Map<string, string>();
   #token: string | undefined;
 
   constructor(shards: ShardSet, jobs: readonly NewQueueJob[]) {
@@ -60,18 +68,54 @@ export class ShardedAdd {
   async run(): Promise<AddedIds> {
     const entries = this.#entries;
     const displaced = entries.filter(isDisplaced);
-    if (displaced.length > 0) await this.#reserve(displaced);
-    const open = entries.filter(isOpen);
-    await this.#shards.toEach(open, shardsOf(open), (name, own) => this.#store(name, own));
+    let open = entries;
+    // The probe of a debounce changes its twin.
+    let mayHaveAdded = displaced.some(({ job }) => job.replaces);
+    try {
+      if (displaced.length > 0) await this.#reserve(displaced);
+      open = entries.filter(isOpen);
+      const spansShards = open.some(({ shard }) => shard !== open[0]!.shard);
+      if (spansShards) await this.#compare(open.filter(({ job }) => job.fingerprint !== undefined));
+      mayHaveAdded ||= spansShards;
+      await this.#shards.toEach(open, shardsOf(open), (name, own) => this.#store(name, own));
+    } catch (error) {
+      if (this.#used.size === 0) throw error;
+      // Later calls would otherwise wait for these reservations. A record without a job is replaced or deleted.
+      await this.#endReservations(displaced.filter(({ isReserved }) => isReserved));
+      throw new UsedIdsError(this.#used, mayHaveAdded);
+    }
     if (displaced.length > 0) await this.#confirm(open.filter(isDisplaced));
     return entries.map(({ outcome }) => outcome!.id);
+  }
+
+  /** Rejects before any shard has stored a job if another would refuse an id. */
+  async #compare(entries: readonly Entry[]): Promise<void> {
+    const shards = this.#shards;
+    const { store } = shards;
+    const ids = entries.map(({ job }) => job.id);
+    const found = await shards.map(ids, homesOf(entries), (home, own) => store.locate(home, own));
+    const probes = entries.flatMap(({ job }, at) => (found[at] === undefined ? [] : { ...job, data: 'null' }));
+    const targets = found.filter((shard) => shard !== undefined);
+    await shards.toEach(probes, targets, (name, jobs) => this.#noteUsed(store.probe(name, jobs)));
+  }
+
+  #noteUsed<T>(request: Promise<T>): Promise<T> {
+    return request.catch((error: unknown) => {
+      if (error instanceof UsedIdsError) for (const [id, fingerprint] of error.used) this.#used.set(id, fingerprint);
+      throw error;
+    });
+  }
+
+  #endReservations(entries: readonly Entry[]): Promise<readonly boolean[]> {
+    const { store } = this.#shards;
+    return this.#shards.map(entries, homesOf(entries), (home, own) => store.confirm(home, this.#writes(own)));
   }
 
   async #store(name: string, entries: readonly Entry[]): Promise<void> {
     const { store } = this.#shards;
     for (let open = entries; open.length > 0; open = open.filter(isOpen)) {
       try {
-        const ids = await store.queues.add(name, jobsOf(open));
+        const ids = await this.#noteUsed(store.queues.add(name, jobsOf(open)));
         for (const [at, entry] of open.entries()) entry.outcome = { id: ids[at] };
       } catch (error) {
         if (!store.isForwarded(error)) throw error;
@@ -87,7 +131,8 @@ export class ShardedAdd {
       // The first round finds the records that are out of date, and the second replaces them.
       if (round > 1) await this.#pause();
       const found = await shards.map(left, homesOf(left), (home, own) => shards.store.reserve(home, this.#writes(own)));
-      left = left.filter((_, at) => found[at] !== undefined);
+      for (const [at, entry] of left.entries()) entry.isReserved = found[at] === undefined;
+      left = left.filter(({ isReserved }) => !isReserved);
       await this.#probe(
         left,
         found.filter((forward) => forward !== undefined),
@@ -100,7 +145,9 @@ export class ShardedAdd {
   async #probe(entries: readonly Entry[], forwards: readonly StoredForward[]): Promise<void> {
     const shards = this.#shards;
     const targets = forwards.map(({ shard }) => shard);
-    const ids = await shards.map(jobsOf(entries), targets, (name, jobs) => shards.store.probe(name, jobs));
+    const ids = await shards.map(jobsOf(entries), targets, (name, jobs) =>
+      this.#noteUsed(shards.store.probe(name, jobs)),
+    );
     for (const [at, entry] of entries.entries()) {
       if (ids[at] !== entry.job.id) entry.outcome = { id: ids[at] };
       else entry.replaces = forwards[at]!.isPending ? undefined : forwards[at]!.version;
@@ -111,13 +158,15 @@ export class ShardedAdd {
   async #confirm(entries: readonly Entry[]): Promise<void> {
     const shards = this.#shards;
     const { store } = shards;
-    const holds = await shards.map(entries, homesOf(entries), (home, own) => store.confirm(home, this.#writes(own)));
+    const holds = await this.#endReservations(entries);
     const late = entries.filter(({ job }, at) => job.isNamed && !holds[at]);
     await shards.toEach(late, shardsOf(late), async (name, own) => {
       const ids = own.map(({ job }) => job.id);
       await store.queues.cancel(name, ids);
       await store.queues.delete(name, ids);
     });
+    // The caller's next attempt is compared with the other job.
+    if (late.some(({ job }) => job.fingerprint !== undefined)) throw this.#contended();
     for (const entry of late) entry.outcome = { id: undefined };
   }
 
@@ -132,9 +181,13 @@ export class ShardedAdd {
   }
 
   async #pause(): Promise<void> {
-    const { env, queue } = this.#shards;
-    if (env.clock.monotonic() < this.#deadline) return sleep(env, POLL_MS);
-    const message = `another process is still adding a job with the same id or dedupeKey to queue ${queue}: try again`;
-    throw new EngineError('unavailable', message);
+    const { env } = this.#shards;
+    if (env.clock.monotonic() >= this.#deadline) throw this.#contended();
+    await sleep(env, POLL_MS);
+  }
+
+  #contended(): EngineError {
+    const message = `another process is still adding a job with the same id or dedupeKey to queue ${this.#shards.queue}: try again`;
+    return new EngineError('unavailable', message);
   }
 }

@@ -101,6 +101,15 @@ const MIGRATIONS: readonly Migration[] = [
   { version: 2, steps: [keyedTable('job_term', 'queue text not null, key text not null, primary key (queue, key)')] },
   // A script that can be rerun cannot add a column, so `quorate_migration` gets a second table.
   { version: 3, steps: [table('migration_writer', 'version integer primary key, oldest_writer integer not null')] },
+  {
+    version: 4,
+    steps: [
+      keyedTable(
+        'stream_fingerprint',
+        'stream text not null, position integer not null, fingerprint text not null, primary key (stream, position)',
+      ),
+    ],
+  },
 ];
 
 /** `pragma user_version` belongs to the application, so the version has a table. Files of version 1 may lack it. */

@@ -21,6 +21,8 @@ import type { Sql, SqliteDatabase } from './driver/connection.ts';
 import type { Runner } from './records.ts';
 
 const RECORD_KEY = 'stream = ? and name = ? and slot = ?';
+const FINGERPRINT = `select coalesce(fingerprint, '') as fingerprint
+  from quorate_stream_id left join quorate_stream_fingerprint using (stream, position) where stream = ? and id = ?`;
 const VERSION = `coalesce((select version from quorate_stream_version v where v.stream = e.stream and v.position = e.position), 0)`;
 /**
  * An unversioned stream indexes its keys once this many events have collected, and a search reads the newer events
@@ -63,13 +65,13 @@ export function appendEvents(sql: Sql, stream: string, append: StreamAppend): St
     order by position desc limit 1`;
   const { events, versions, refusal } = admit(append, {
     isVersioned: before.head === 0 ? undefined : before.isVersioned === true,
-    hasId: (id) => Boolean(sql.get('select 1 from quorate_stream_id where stream = ? and id = ?', stream, id)),
+    fingerprintOf: (id) => sql.get<{ fingerprint: string }>(FINGERPRINT, stream, id)?.fingerprint,
     versionOf: (key) => sql.get<{ version: number }>(lastVersion, stream, key)?.version ?? 0,
   });
   if (events.length === 0) return refusal;
   const { now } = sql;
   const { places, tail } = numbered(before, events, () => now);
-  for (const [index, { id, isUnique, key, headers, body }] of events.entries()) {
+  for (const [index, { id, isUnique, fingerprint, key, headers, body }] of events.entries()) {
     const { position, partition, offset, timeMs } = places[index]!;
     sql.run(
       `insert into quorate_stream_event (stream, position, part, part_pos, time, append_id, id, key, headers, body)
@@ -78,6 +80,7 @@ export function appendEvents(sql: Sql, stream: string, append: StreamAppend): St
     );
     if (versions) sql.run('insert into quorate_stream_version values (?, ?, ?)', stream, position, versions[index]!);
     if (isUnique) sql.run('insert into quorate_stream_id values (?, ?, ?)', stream, id, position);
+    if (fingerprint) sql.run('insert into quorate_stream_fingerprint values (?, ?, ?)', stream, position, fingerprint);
   }
   const indexed = indexKeys(sql, stream, before, tail.head, versions !== undefined);
   putTail(sql, stream, { ...tail, isVersioned: versions && true, indexed });
@@ -134,6 +137,7 @@ function trimEvents(sql: Sql, stream: string, through: number): void {
   const keys = `select stream, key, position from quorate_stream_event where ${old}`;
   sql.run(`delete from quorate_stream_key where (stream, key, position) in (${keys})`, ...bounds);
   sql.run(`delete from quorate_stream_version where ${old}`, ...bounds);
+  sql.run(`delete from quorate_stream_fingerprint where ${old}`, ...bounds);
   sql.run(`delete from quorate_stream_event where ${old}`, ...bounds);
 }
 

@@ -15,6 +15,7 @@ const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typ
   priority: STORED,
   isNamed: (job) => job.isNamed !== true,
   replacesCancelled: (job) => job.replacesCancelled !== true,
+  fingerprint: (job) => job.fingerprint === undefined,
   version: (job) => job.version === undefined,
   delayMs: (job) => job.delayMs === 0,
   runAtMs: (job) => job.runAtMs === undefined,

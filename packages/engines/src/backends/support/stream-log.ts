@@ -1,4 +1,5 @@
 /** How events are admitted, numbered and read, for the stream stores that do it in TypeScript. */
+
 import { countFitting } from '../../ports/outbox-store.ts';
 import type {
   NewStreamEvent,
@@ -7,6 +8,7 @@ import type {
   StreamRange,
   StreamRefusal,
 } from '../../ports/stream-store.ts';
+import { usedIdsAmong } from '../../ports/used-ids.ts';
 
 /** The counters of a stream. */
 export interface Tail {
@@ -24,7 +26,8 @@ export const emptyTail = (partitions: number): Tail => ({ head: 0, timeMs: 0, of
 export interface Stored {
   /** Undefined if the stream has no events. */
   readonly isVersioned: boolean | undefined;
-  hasId(id: string): boolean;
+  /** Returns undefined if no unique event has the id, and an empty text if it has no fingerprint. */
+  fingerprintOf(id: string): string | undefined;
   versionOf(key: string): number;
 }
 
@@ -36,10 +39,19 @@ export interface Admission {
   readonly refusal?: StreamRefusal;
 }
 
-/** Leaves out repeated events, checks the expected version, and gives the others theirs. */
+/** Compares and leaves out repeated events, checks the expected version, and gives the others theirs. */
 export function admit(append: StreamAppend, stored: Stored): Admission {
   if (append.isVersioned && stored.isVersioned === false) return { events: [], refusal: { kind: 'unversioned' } };
-  const events = append.events.filter(({ id, isUnique }) => !(isUnique && stored.hasId(id)));
+  let repeated: Map<string, string> | undefined;
+  const events = append.events.filter(({ id, isUnique }) => {
+    const fingerprint = isUnique ? stored.fingerprintOf(id) : undefined;
+    if (fingerprint === undefined) return true;
+    repeated ??= new Map();
+    repeated.set(id, fingerprint);
+    return false;
+  });
+  const used = repeated && usedIdsAmong(append.events, (id) => repeated!.get(id) || undefined);
+  if (used !== undefined) return { events: [], refusal: { kind: 'used', used } };
   if (events.length === 0 || !(stored.isVersioned ?? append.isVersioned)) return { events };
   const latest = new Map<string, number>();
   const versions = events.map(({ key }) => {

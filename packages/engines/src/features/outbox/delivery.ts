@@ -26,3 +26,7 @@ export interface Delivery<M = unknown> extends Message<M> {
  * false dead-letters the message immediately.
  */
 export type Deliver<M> = (delivery: Delivery<M>) => unknown;
+
+/** The id for a receiver. A stream's event has a `uniqueId` if its `id` is unique only within that stream. */
+export const outgoingIdOf = ({ id, uniqueId }: { readonly id: string; readonly uniqueId?: string }): string =>
+  uniqueId ?? id;

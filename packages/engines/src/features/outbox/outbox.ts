@@ -2,7 +2,7 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { OutboxMessage, OutboxStore } from '../../ports/outbox-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import type { Context } from '../../runtime/context.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
@@ -22,7 +22,7 @@ import { Election } from '../lock/election.ts';
 import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { checkInteger } from '../queue/options.ts';
+import { checkInteger, holdsKeys } from '../queue/options.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import { withErrors } from './dead-letter-errors.ts';
 import { outboxStoreOf, unblockKey } from './dead-letters.ts';
@@ -166,8 +166,7 @@ export class Outbox<Tx = never, M = unknown> {
       ...(concurrentMax !== undefined && { sendingMax: concurrentMax }),
       ...(retryDelayMs !== undefined && { delayMs: retryDelayMs }),
     };
-    if (![undefined, 'hold-key', 'skip'].includes(rest.whenPoisoned))
-      throw invalid(`whenPoisoned must be 'hold-key' or 'skip', not ${shown(rest.whenPoisoned)}`);
+    holdsKeys(rest);
     const [context, name] = [this.#context, this.name];
     const lock = new Lock(context, `outbox/${name}`, ttlMs === undefined ? {} : { ttlMs }, { isStandby: true });
     const config = {

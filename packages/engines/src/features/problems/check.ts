@@ -16,7 +16,7 @@ export interface Problem {
   readonly part?: string | undefined;
   /**
    * - `dead-letters`: jobs, events, messages or signals were given up.
-   * - `stuck`: runs, sagas or partitions wait for an operator.
+   * - `stuck`: runs, sagas, partitions or the keys of a queue wait for an operator.
    * - `failed`: runs have failed recently.
    * - `failing`: attempts keep failing.
    * - `late`: work has been due for over five minutes.

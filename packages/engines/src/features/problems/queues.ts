@@ -31,6 +31,7 @@ export const queuesCheck: Check = {
         state: `${isPaused ? 'Paused: ' : ''}${tally({ waiting, running, completed })}`,
         symptoms: [
           ...(await givenUp(inspection, queue, 'dead-letters', 'dead letter')),
+          ...(await heldKeys(inspection, queue)),
           ...(await backlog(inspection, queue, 'job')),
         ],
       });
@@ -57,6 +58,14 @@ async function firstJobs(
 ): Promise<readonly StoredQueueJob[]> {
   const list = () => queueStoreOf(context).list(queue, state, limit, undefined, 0);
   return (await withTimeout(context.env, timeoutMs, 'listing jobs', list)).jobs;
+}
+
+/** Reports the keys whose later jobs wait for a dead letter. It looks at the latest dead letters only. */
+async function heldKeys(inspection: Inspection, { name, dead }: QueueStatus): Promise<Symptom[]> {
+  if (dead === 0) return [];
+  const holders = (await firstJobs(inspection, name, 'dead', COUNT_MAX)).filter(({ holdsKey }) => holdsKey);
+  const error = inspection.context.values.inspectText(holders[0]?.error);
+  return symptom('error', 'stuck', holders.length, ['key', 'held by a dead letter'], error);
 }
 
 const hasWorker = async (inspection: Inspection, queue: string): Promise<boolean> =>

@@ -21,6 +21,7 @@ import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../runtime/validation/arguments.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
+import { visibleKeyOf } from './debounce-keys.ts';
 import { JobHistory } from './history.ts';
 import { COMPLETE_WITHIN, type QueueBatchHandler, type QueueHandler, type QueueJob } from './job.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
@@ -151,6 +152,11 @@ export class Attempt<Tx> implements HandlerRun {
     return this.#options.id ?? this.job.id;
   }
 
+  /** The key that the application has set. */
+  get key(): string | undefined {
+    return visibleKeyOf(this.job);
+  }
+
   get name(): string {
     return this.#config.name;
   }
@@ -187,9 +193,7 @@ export class Attempt<Tx> implements HandlerRun {
       // If the response is lost, the hook has to read whether the job was completed.
       return keepMs === 0 && onCompleted === undefined ? Object.assign(settlement, { isDiscarded: true }) : settlement;
     }
-    // A run of a workflow is only stuck, and goes on after a redrive.
-    if (settlement.kind === 'fail' && this.#config.handler.kind === 'outcome')
-      return { ...settlement, keepsSlot: true };
+    if (settlement.kind === 'fail' && this.#config.settings.holdsKeys) return { ...settlement, keepsSlot: true };
     const { dedupeKey } = this.#options;
     const hasNeverStarted = !this.#hasStarted && this.job.attempt === 1 && this.#options.errors === undefined;
     return settlement.kind === 'release' && dedupeKey !== undefined && hasNeverStarted
@@ -236,14 +240,14 @@ export class Attempt<Tx> implements HandlerRun {
   async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
     const { context } = this.#config;
     const { rateLimits, pins } = this.#shared;
-    const { crashes, key } = this.job;
+    const { crashes } = this.job;
     if (crashes >= CRASHES_MAX) {
       const text = `its worker crashed or stalled ${crashes} times`;
       this.#record(new EngineError('refused', text, { reason: 'job-failed' }));
       return this.#deadLetter(text);
     }
-    if (rateLimits.appliesTo(key)) {
-      const delayMs = await rateLimits.refusal(key);
+    if (rateLimits.appliesTo(this.key)) {
+      const delayMs = await rateLimits.refusal(this.key);
       if (delayMs !== undefined) return { kind: 'release', delayMs };
     }
     if (this.suspectTurn !== undefined) await this.suspectTurn.ready;
@@ -320,8 +324,8 @@ export class Attempt<Tx> implements HandlerRun {
 
   #callHandler(handler: QueueHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<unknown> {
     const { context, name, schema } = this.#config;
-    const { key, attempt, data } = this.job;
-    const { id } = this;
+    const { attempt, data } = this.job;
+    const { id, key } = this;
     const callOnce = async (): Promise<unknown> => {
       const decoded = context.values.decode(data);
       const payload = schema === undefined ? decoded : await validated(schema, decoded, 'the payload');
@@ -344,13 +348,13 @@ export class Attempt<Tx> implements HandlerRun {
 
   /** Its functions are bound, so that a handler can destructure it. */
   #view(data: unknown): QueueJob<unknown, unknown, Tx> {
-    const { key, attempt } = this.job;
+    const { attempt } = this.job;
     // V8 would name a function under a computed key at run time, which is slow.
     const readSignal = (): AbortSignal => this.signal;
     const completeWithin = (tx: Tx, result: unknown): void => this.#completeSynchronously(tx, result);
     const view: Omit<QueueJob<unknown, unknown, Tx>, 'signal'> & LazySignal = {
       id: this.id,
-      key,
+      key: this.key,
       attempt,
       data,
       progress: (value) => {

@@ -4,7 +4,7 @@ import type { FinishedJobState, QueueCounts, QueueJobState } from '../../ports/q
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { boundOption, checkFunction } from '../../runtime/validation/arguments.ts';
-import { keyedPage, readKeyed, type Target } from './keyed-jobs.ts';
+import { deadLettersOf, keyedPage, readKeyed, type Target } from './keyed-jobs.ts';
 import { FOREVER_MS, type QueueBulkOptions } from './options.ts';
 
 /** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
@@ -36,7 +36,8 @@ export class BulkChange {
     if (this.#onProgress !== undefined) checkFunction('onProgress', this.#onProgress);
   }
 
-  async redrive(): Promise<number> {
+  async redrive(key?: string): Promise<number> {
+    if (key !== undefined) return this.#redriveKey(key);
     const { name, store } = this.#target;
     return this.#inPages((await this.#begin(['dead'])).dead, (limit) => store.redrive(name, limit));
   }
@@ -90,6 +91,19 @@ export class BulkChange {
     }
     await this.#target.request(() => store.setPaused(name, false));
     return this.#done;
+  }
+
+  async #redriveKey(key: string): Promise<number> {
+    const { name, store } = this.#target;
+    const left = await deadLettersOf({ name, store, request: (send) => this.#request(send) }, key);
+    this.#total = left.length;
+    let redriven = 0;
+    while (left.length > 0) {
+      const ids = left.splice(0, PAGE_MAX);
+      redriven += await this.#request(() => store.redrive(name, ids));
+      this.#report(ids.length);
+    }
+    return redriven;
   }
 
   /** The jobs that have a slot come last, so that no other job gets it only to be cancelled. */

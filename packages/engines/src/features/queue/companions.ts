@@ -70,7 +70,7 @@ export class Standby {
     if (!this.#leaveStandby() || this.#context.shutdown.phase !== 'open') return;
     const context = this.#context;
     const { queue: name, concurrentMax } = this.#companion;
-    const common = workSettings(context.env, { ...this.#options, concurrentMax, keepMs: 0 });
+    const common = workSettings(context.env, { ...this.#options, concurrentMax, keepMs: 0, whenPoisoned: 'skip' });
     const settings = { ...common, isInternal: true };
     const handler = { kind: 'outcome', run: this.#companion.handler() } as const;
     const config = { context, name, store: queueStoreOf(context), schema: undefined, handler, settings };

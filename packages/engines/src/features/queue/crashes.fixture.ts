@@ -49,7 +49,10 @@ export async function runWithCrashes(seed: bigint): Promise<number> {
     const batchHandler = async (jobs: readonly QueueBatchJob<number, number>[]): Promise<void> => {
       await Promise.all(jobs.map((job) => handler(job).then(job.succeed, job.fail)));
     };
-    const [own, options] = [shared.queue<number, number>('q'), { ttlMs: TTL_MS, retryDelayMs: () => 50 }];
+    const [own, options] = [
+      shared.queue<number, number>('q'),
+      { ttlMs: TTL_MS, retryDelayMs: () => 50, whenPoisoned: 'skip' } as const,
+    ];
     if (node === nodes[0]) own.workBatches(batchHandler, { ...options, sizeMax: 3 });
     else own.work(handler, { ...options, concurrentMax: 3 });
   };

@@ -53,7 +53,7 @@ export class Hooks<Tx> {
     const job = {
       id: attempt.id,
       data: context.values.inspect(attempt.job.data),
-      key: attempt.job.key,
+      key: attempt.key,
       attempt: attempt.job.attempt,
     };
     const hook = (): unknown => {

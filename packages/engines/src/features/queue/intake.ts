@@ -8,6 +8,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { HeldJob } from './attempt.ts';
 import { type Companion, companionQueueOf } from './companions.ts';
 import { newJob, VALUE_MAX_BYTES } from './new-jobs.ts';
+import { withContent } from './used-ids.ts';
 
 const JOBS_AT_ONCE = 200;
 const RETRY_MS = 1000;
@@ -35,9 +36,10 @@ export function intakeCompanion(
   const move = async ({ job: { id: ownId, data, key, attempt } }: HeldJob): Promise<QueueOutcome> => {
     let job: NewQueueJob;
     try {
-      const { id, payload, runAtMs }: IntakeRequest = JSON.parse(data);
+      const { id, payload, runAtMs, whenUsed }: IntakeRequest = JSON.parse(data);
       const runAt = runAtMs === null ? undefined : new Date(runAtMs);
       job = newJob(env, values.encode('payload', payload, VALUE_MAX_BYTES), { id, key, runAt }, queue);
+      if (id !== ownId) job = withContent(values, job, payload, { whenUsed });
     } catch (error) {
       return isCallbackFailure(error) ? retry(attempt, error) : reject(ownId, error);
     }
@@ -48,7 +50,8 @@ export function intakeCompanion(
     } catch (error) {
       const isStopping = error instanceof EngineError && error.reason === 'job-stopping';
       if (isStopping) return { kind: 'release', delayMs: RETRY_MS };
-      if (error instanceof EngineError && error.reason === 'too-large') return reject(ownId, error);
+      if (error instanceof EngineError && (error.code === 'mismatch' || error.reason === 'too-large'))
+        return reject(ownId, error);
       return retry(attempt, error);
     }
   };

@@ -8,6 +8,7 @@ type Caller = 'schedule' | 'start' | 'child';
 /** `queue.add()` accepts every option. The compiler requires a row for each. */
 const CALLERS = {
   id: [],
+  whenUsed: ['start'],
   delayMs: ['start', 'child'],
   runAt: ['start'],
   key: ['schedule', 'start', 'child'],

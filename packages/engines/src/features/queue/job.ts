@@ -1,7 +1,9 @@
 /** The views of a job that the application gets. */
+
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import type { Values } from '../../runtime/values/values.ts';
+import { visibleKeyOf } from './debounce-keys.ts';
 import { historyIn } from './new-jobs.ts';
 import type { QueueDelay } from './options.ts';
 
@@ -129,6 +131,8 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
   readonly errors: readonly QueueAttemptError[];
   /** The lines from `job.log()`, oldest first. */
   readonly log: readonly QueueLogLine[];
+  /** True for a dead letter that holds back the later jobs of its ordered key or its debounce. */
+  readonly holdsKey?: true;
   /** True if `valueMaxBytes` has left out the payload and the result. `data` is then null. */
   readonly isAbridged?: true;
 }
@@ -141,7 +145,7 @@ export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<
     id,
     state: job.state,
     data: values.inspect(job.data) as D,
-    key: job.key,
+    key: visibleKeyOf(job),
     priority: job.priority,
     attempts: job.attempt,
     crashes: job.crashes,
@@ -155,6 +159,7 @@ export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<
     errorDetails: errors.at(-1)?.error,
     errors: errors.map(({ attempt, at, error }) => ({ attempt, at: new Date(at), ...error })),
     log: log.map(({ attempt, at, message }) => ({ attempt, at: new Date(at), message })),
+    ...(job.holdsKey === true && { holdsKey: true }),
     ...(job.isAbridged === true && { isAbridged: true }),
   };
 }

@@ -1,7 +1,12 @@
-/** Finds the unfinished jobs of one key. */
+/** Finds the unfinished jobs and the dead letters of one key. */
 import type { KeyedJobs, QueueJobState, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
 
 export const UNFINISHED: readonly QueueJobState[] = ['delayed', 'waiting', 'running'];
+
+/** The states that can be listed by key. */
+export const KEYED_STATES: readonly QueueJobState[] = [...UNFINISHED, 'dead'];
+
+const SCAN_PAGE = 1000;
 
 /** A page that may have large values has at most this many jobs, of up to 1 MiB each. */
 const LARGE_JOBS_MAX = 100;
@@ -29,6 +34,61 @@ export async function keyedPage(
   return { ids: jobs.filter((job) => job.key === key).map(({ id }) => id), next: next ? part + next : following };
 }
 
+/** Yields the jobs of a state in pages, without their values. */
+async function* pagesOf(
+  { name, store, request }: Target,
+  state: QueueJobState,
+): AsyncGenerator<readonly StoredQueueJob[]> {
+  let cursor: string | undefined;
+  do {
+    const page = await request(() => store.list(name, state, SCAN_PAGE, cursor, 0));
+    yield page.jobs;
+    cursor = page.next;
+  } while (cursor !== undefined);
+}
+
+/** Returns the ids of the key's dead letters, oldest first. No index has their keys, so it reads all of the queue's. */
+export async function deadLettersOf(target: Target, key: string): Promise<string[]> {
+  const ids = new Set<string>();
+  for await (const jobs of pagesOf(target, 'dead')) for (const job of jobs) if (job.key === key) ids.add(job.id);
+  return [...ids].reverse();
+}
+
+/**
+ * Like `keyedPage`, for dead letters. A cursor can only follow a page of the store, so a page with too many matches is
+ * read again, up to the last one that fits.
+ */
+async function deadPage(
+  { name, store, request }: Target,
+  key: string,
+  limit: number,
+  cursor: string | undefined,
+): Promise<KeyedJobs> {
+  for (let length = SCAN_PAGE; ;) {
+    const { jobs, next } = await request(() => store.list(name, 'dead', length, cursor, 0));
+    const matches = jobs.filter((job) => job.key === key);
+    if (matches.length <= limit) return { ids: matches.map(({ id }) => id), next };
+    length = jobs.indexOf(matches[limit]!);
+  }
+}
+
+/** Whether a job is running, or will start without an operator. */
+export async function hasJobsToWaitFor(target: Target): Promise<boolean> {
+  const { name, store, request } = target;
+  const { waiting, delayed, running, dead, isPaused } = await request(() => store.counts(name, 1));
+  if (isPaused || waiting + delayed + running === 0) return false;
+  return delayed + running > 0 || dead === 0 || !(await areAllHeld(target));
+}
+
+/** Whether every waiting job is behind a dead letter. */
+async function areAllHeld(target: Target): Promise<boolean> {
+  const held = new Set<string | undefined>();
+  for await (const jobs of pagesOf(target, 'dead')) for (const { key, holdsKey } of jobs) if (holdsKey) held.add(key);
+  if (held.size === 0) return false;
+  for await (const jobs of pagesOf(target, 'waiting')) if (jobs.some(({ key }) => !held.has(key))) return false;
+  return true;
+}
+
 /** Reads jobs in order, if they have the key and one of the states. */
 export async function readKeyed(
   { name, store, request }: Target,
@@ -52,8 +112,9 @@ export async function listKeyed(
   const { key, state } = filter;
   const { valueMaxBytes } = page;
   const limit = (valueMaxBytes ?? Infinity) > 65_536 ? Math.min(page.limit, LARGE_JOBS_MAX) : page.limit;
+  const pageOf = state === 'dead' ? deadPage : keyedPage;
   for (let { cursor } = page; ;) {
-    const { ids, next } = await keyedPage(target, key, limit, cursor);
+    const { ids, next } = await pageOf(target, key, limit, cursor);
     const jobs = await readKeyed(target, { key, states: [state] }, ids, valueMaxBytes);
     if (jobs.length > 0 || next === undefined) return { jobs, next };
     cursor = next;

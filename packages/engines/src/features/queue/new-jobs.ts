@@ -1,12 +1,15 @@
 /** Validates the jobs that the application adds, and converts them to their stored form. */
-import { type NewQueueJob, PRIORITY_MAX } from '../../ports/queue-store.ts';
+import { DEBOUNCE_KEY_PREFIX, type NewQueueJob, PRIORITY_MAX } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { comparesContent } from '../../runtime/identity.ts';
 import { checkAbove, checkFrom, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { Values } from '../../runtime/values/values.ts';
+import { debounceKeyOf } from './debounce-keys.ts';
 import { newJobId, storedIdOf } from './job-ids.ts';
 import { checkInteger, type QueueJobOptions } from './options.ts';
+import type { RequestedJob, UsedJobIds } from './used-ids.ts';
 
 /** The limit of a payload or a result, as JSON. */
 export const VALUE_MAX_BYTES: number = 2 ** 20;
@@ -73,6 +76,12 @@ export function newJob(env: EngineEnv, data: string, options: QueueJobOptions, q
   if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
   if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
   if (debounce && dedupeKey === undefined) throw invalid('debounce needs a dedupeKey');
+  if (debounce && (keyConcurrentMax ?? 1) > 1)
+    throw invalid('debounce handles the latest payload last, which needs an ordered key: remove keyConcurrentMax');
+  if (comparesContent(options) && options.whenUsed !== undefined && dedupeKey !== undefined)
+    throw invalid(`a dedupeKey merges jobs whatever their payloads: set an id for whenUsed: 'refuse'`);
+  if (key !== undefined && checkName(key, 'key').startsWith(DEBOUNCE_KEY_PREFIX))
+    throw invalid(`key must not start with ${DEBOUNCE_KEY_PREFIX}, which is reserved`);
   if (id !== undefined && dedupeKey !== undefined) throw invalid('set either id or dedupeKey, not both');
   if (id !== undefined && checkName(id, 'id') === '') throw invalid('id must not be empty');
   if (attemptsMax !== undefined) checkInteger('attemptsMax', attemptsMax, 1);
@@ -90,7 +99,7 @@ export function newJob(env: EngineEnv, data: string, options: QueueJobOptions, q
     options: (attemptsMax ?? runMaxMs ?? id ?? dedupeKey) === undefined ? undefined : JSON.stringify(stored),
     priority: checkPriority(options.priority ?? 0),
     ...dueOf(options),
-    key: key === undefined ? undefined : checkName(key, 'key'),
+    key: key ?? (debounce ? debounceKeyOf(dedupeKey!) : undefined),
     keyConcurrentMax: checkInteger('keyConcurrentMax', keyConcurrentMax ?? 1, 1, 1000),
     dedupeKey,
     replaces: debounce,
@@ -126,15 +135,19 @@ function timeOf(runAt: Date): number {
  * Merges the jobs that share an id or a dedupe key, as if they had been added one by one. `positions` has the index in
  * `distinct` for each of `jobs`.
  */
-export function toBatch(jobs: readonly NewQueueJob[]): { distinct: NewQueueJob[]; positions: number[] } {
-  const distinct: NewQueueJob[] = [];
+export function toBatch(
+  jobs: readonly RequestedJob[],
+  usedIds: UsedJobIds,
+): { distinct: RequestedJob[]; positions: number[] } {
+  const distinct: RequestedJob[] = [];
   const byIdentity = new Map<string, number>();
   const positions = jobs.map((job) => {
     const { dedupeKey, data, delayMs, runAtMs, replaces } = job;
     const identity = job.isNamed ? `id ${job.id}` : dedupeKey === undefined ? undefined : `dedupe ${dedupeKey}`;
     const twin = identity === undefined ? undefined : byIdentity.get(identity);
     if (twin !== undefined) {
-      if (replaces) distinct[twin] = { ...distinct[twin]!, data, delayMs, runAtMs, replaces };
+      if (job.isNamed) distinct[twin] = usedIds.merge(distinct[twin]!, job);
+      else if (replaces) distinct[twin] = { ...distinct[twin]!, data, delayMs, runAtMs, replaces };
       return twin;
     }
     if (identity !== undefined) byIdentity.set(identity, distinct.length);

@@ -6,6 +6,7 @@ import { backoff } from '../../runtime/async/retry.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { IDLE_POLL_MS } from '../../runtime/async/wait-loop.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { WhenUsedOptions } from '../../runtime/identity.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import {
   boundOption,
@@ -52,18 +53,18 @@ export interface QueueJobUpdate extends QueueDelay {
 }
 
 /** The options of one job. */
-export interface QueueJobOptions extends QueueDelay {
+export interface QueueJobOptions extends QueueDelay, WhenUsedOptions {
   /**
-   * The job's id, such as an order number. Nothing is added while the id is in use, so `add()` is idempotent. The id
-   * of a completed job stays in use for seven days, or for the worker's `keepMs` if that is set. Cancelling or deleting
-   * a job frees its id. By default the id is random.
+   * The job's id, such as an order number. Nothing is added while the id is in use, so `add()` is idempotent, and
+   * another payload or key is refused. The id of a completed job stays in use for seven days, or for the worker's
+   * `keepMs` if that is set. Cancelling or deleting a job frees its id. By default the id is random.
    */
   readonly id?: string | undefined;
   /** An integer from -1,000 to 1,000. A higher priority runs first, but never reorders an ordered key. Default 0. */
   readonly priority?: number | undefined;
   /**
    * Jobs with the same key run one at a time, in the order in which they were added. A delayed or retrying job holds
-   * back its key. A dead letter does not.
+   * back its key, and so does a dead letter.
    */
   readonly key?: string | undefined;
   /**
@@ -73,7 +74,10 @@ export interface QueueJobOptions extends QueueDelay {
   readonly keyConcurrentMax?: number | undefined;
   /** If a job with this value has not started yet, nothing is added, and its id is returned. */
   readonly dedupeKey?: string | undefined;
-  /** With `dedupeKey`: the existing job takes over the new payload and delay. Default false. */
+  /**
+   * With `dedupeKey`: the existing job takes over the new payload and delay. If that job has started, the new one waits
+   * for it, like a job with the same `key`. Default false.
+   */
   readonly debounce?: boolean | undefined;
   /** Overrides the worker's `attemptsMax` for this job. */
   readonly attemptsMax?: number | undefined;
@@ -148,6 +152,11 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
   readonly keepDeadMax?: number | undefined;
   /** Called when a job that this worker ran has been stored as completed. A crash in between skips the call. */
   readonly onCompleted?: ((job: QueueFinishedJob<D>, result: R) => unknown) | undefined;
+  /**
+   * What a dead letter does to the later jobs of its ordered key. With `hold-key`, they wait until it is redriven or
+   * deleted. With `skip`, they continue. Default `hold-key`.
+   */
+  readonly whenPoisoned?: 'hold-key' | 'skip' | undefined;
   /** Called with the last error when this worker has dead-lettered a job. A crash in between skips the call. */
   readonly onDeadLetter?: ((job: QueueFinishedJob<D>, error: unknown) => unknown) | undefined;
 }
@@ -160,12 +169,18 @@ export interface QueueBatchOptions<D = unknown, R = unknown> extends QueueWorkOp
   readonly concurrentMax?: number | undefined;
 }
 
-/** Options of {@link Queue.redriveAll} and the other methods that change up to 1,000 jobs per request. */
+/** Options of {@link Queue.purge} and the other methods that change up to 1,000 jobs per request. */
 export interface QueueBulkOptions {
   /** Called after each request with the number of jobs examined so far, and the number that were found at the start. */
   readonly onProgress?: ((done: number, total: number) => void) | undefined;
   /** Stops before the next request. The jobs that were already changed stay so. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of {@link Queue.redriveAll}. */
+export interface QueueRedriveAllOptions extends QueueBulkOptions {
+  /** Redrives only the dead letters with this key. */
+  readonly key?: string | undefined;
 }
 
 /** Options of {@link Queue.cancelAll}. */
@@ -228,6 +243,7 @@ const WORK_OPTIONS: Names<QueueWorkOptions> = {
   queueRateLimit: true,
   onCompleted: true,
   onDeadLetter: true,
+  whenPoisoned: true,
   signal: true,
 };
 
@@ -241,6 +257,8 @@ const RUNNING_MAX = 10_000;
 export interface WorkSettings
   extends Omit<QueueRetention, 'keepMs' | 'keepIdsMs'>,
     Pick<QueueWorkOptions, 'queueConcurrentMax' | 'queueRateLimit' | 'onCompleted' | 'onDeadLetter'> {
+  /** Whether a dead letter keeps the slot of its ordered key. */
+  readonly holdsKeys: boolean;
   /** The number of handler calls at once. */
   readonly concurrentMax: number;
   /** The number of jobs per handler call. */
@@ -289,6 +307,7 @@ function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings
   return {
     concurrentMax: checkInteger('concurrentMax', options.concurrentMax ?? 10, 1, RUNNING_MAX),
     sizeMax: 1,
+    holdsKeys: holdsKeys(options),
     attemptsMax: checkInteger('attemptsMax', options.attemptsMax ?? 20, 1),
     retryDelayMs,
     defaultDelayMs,
@@ -307,6 +326,12 @@ function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings
     onCompleted,
     onDeadLetter,
   };
+}
+
+/** Validates the `whenPoisoned` of a worker or a relay, and returns whether a dead letter holds its key. */
+export function holdsKeys({ whenPoisoned = 'hold-key' }: Pick<QueueWorkOptions, 'whenPoisoned'>): boolean {
+  if (whenPoisoned === 'hold-key' || whenPoisoned === 'skip') return whenPoisoned === 'hold-key';
+  throw invalid(`whenPoisoned must be 'hold-key' or 'skip', not ${shown(whenPoisoned)}`);
 }
 
 function checkQuota(name: string, quota: Quota | undefined): Quota | undefined {

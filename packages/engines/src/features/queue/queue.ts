@@ -7,36 +7,23 @@ import type {
   QueueJobState,
   QueueStore,
 } from '../../ports/queue-store.ts';
-import { retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { isTransient } from '../../runtime/errors/classify.ts';
-import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
-import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { Schedules } from '../schedule/schedules.ts';
-import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
 import { BulkChange, type BulkTarget, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
 import { withCompanions } from './companions.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
 import { JOB_OPTIONS } from './job-options.ts';
-import { listKeyed, UNFINISHED } from './keyed-jobs.ts';
-import {
-  addedId,
-  BATCH_MAX,
-  checkPriority,
-  dueOf,
-  newJob,
-  toBatch,
-  VALUE_MAX_BYTES,
-  withTraceContext,
-} from './new-jobs.ts';
+import { KEYED_STATES, listKeyed } from './keyed-jobs.ts';
+import { addedId, BATCH_MAX, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import {
   batchSettings,
   checkInteger,
@@ -53,6 +40,7 @@ import {
   type QueueJobUpdate,
   type QueueListOptions,
   type QueueOptions,
+  type QueueRedriveAllOptions,
   type QueueResultOptions,
   type QueueWorkOptions,
   type WorkSettings,
@@ -60,24 +48,23 @@ import {
 } from './options.ts';
 import { companionsOf } from './own-companions.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
+import { Producer } from './producer.ts';
 import { sharedLimitsOf } from './rate-limits.ts';
 import { Results } from './results.ts';
 import { storeKeepMs } from './retention.ts';
 import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
-import { declareShards, lacks, noTransactions, queueStoreOf } from './store.ts';
+import { declareShards, lacks, queueStoreOf } from './store.ts';
+import { withContent } from './used-ids.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 
 /** `delete()` delays its job for this long, to keep workers away. */
 const DELETION_MS = 60_000;
 
-const ADD = new Operation('queue.add');
-
 const ADD_OPTIONS = { ...JOB_OPTIONS.add, tx: true } as const;
 const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;
 const BULK_OPTIONS = { onProgress: true, signal: true } as const;
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
-const ADD_ATTEMPTS = 3;
 
 /**
  * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is
@@ -92,6 +79,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly #schema: QueueSchema | undefined;
   readonly #timeoutMs: number;
   readonly #hasShards: boolean;
+  readonly #producer: Producer<Tx>;
   #schedules: Schedules<In, Tx> | undefined;
 
   /** @internal */
@@ -102,6 +90,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     this.#store = queueStoreOf(context);
     this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
+    const request = <T>(send: () => Promise<T>, timeoutMs: number): Promise<T> => this.#request(send, timeoutMs);
+    this.#producer = new Producer({ context, name, store: this.#store, timeoutMs: this.#timeoutMs, request });
     this.#hasShards = declareShards(context, this.name, options.shards);
   }
 
@@ -113,7 +103,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Adds a job and returns its id. `data` is any value of up to 1 MiB.
+   * Adds a job and returns its id. `data` is any value of up to 1 MiB. Rejects with `mismatch` if its `id` is in use
+   * with another payload or key.
    *
    * @example
    * await emails.add({ to: 'bob@example.com' }, { delayMs: 60_000, key: 'bob' });
@@ -124,7 +115,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const { tx } = options;
     const [id] = await this.#inTurn([job], tx, async () => {
       if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
-      return this.#add([job], tx);
+      return this.#producer.add([job], tx);
     });
     return addedId(job, id);
   }
@@ -138,13 +129,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   async addMany(entries: readonly QueueEntry<In>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
     checkKnown('queue.addMany', options, { tx: true });
     const jobs = this.#newJobs(entries);
-    const { distinct, positions } = toBatch(jobs);
+    const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
     const { tx } = options;
     const ids = await this.#inTurn(distinct, tx, async () => {
       if (this.#schema !== undefined)
         for (const [index, job] of jobs.entries())
           await validated(this.#schema, this.#payloadOf(job), `entries[${index}].data`);
-      return distinct.length === 0 ? [] : this.#add(distinct, tx);
+      return distinct.length === 0 ? [] : this.#producer.add(distinct, tx);
     });
     return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
@@ -159,18 +150,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** @internal */
   addJobsWithin(tx: Tx, jobs: readonly NewQueueJob[]): string[] {
-    const { queues } = syncStoresOf(this.#context, tx);
-    const { distinct, positions } = toBatch(jobs);
-    const call = { engine: this.#context.backend.name, name: this.name, count: distinct.length, traceContext: {} };
-    const endTrace = ADD.isObserved ? ADD.begin(call) : undefined;
-    try {
-      const ids = queues.add(this.name, withTraceContext(distinct, call.traceContext));
-      endTrace?.();
-      return positions.map((position) => addedId(distinct[position]!, ids[position]));
-    } catch (error) {
-      endTrace?.(error);
-      throw error;
-    }
+    const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
+    const ids = this.#producer.addWithin(tx, distinct);
+    return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
 
   #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
@@ -187,7 +169,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   #newJob(what: string, data: unknown, options: QueueJobOptions): NewQueueJob {
     const { env, values } = this.#context;
-    return newJob(env, values.encode(what, data, VALUE_MAX_BYTES), options, this.name);
+    const job = newJob(env, values.encode(what, data, VALUE_MAX_BYTES), options, this.name);
+    return withContent(values, job, data, options);
   }
 
   #payloadOf({ data }: NewQueueJob): unknown {
@@ -197,34 +180,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** A call in a transaction waits for no other, which might need the transaction's connection or its locks. */
   #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
     return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.name, jobs) : [], add);
-  }
-
-  #add(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<AddedIds> {
-    if (!ADD.isObserved) return this.#write(jobs, tx);
-    const call = { engine: this.#context.backend.name, name: this.name, count: jobs.length, traceContext: {} };
-    return ADD.trace(call, () => this.#write(withTraceContext(jobs, call.traceContext), tx));
-  }
-
-  async #write(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<AddedIds> {
-    if (tx !== undefined) {
-      if (this.#store.completeWithin === undefined) throw noTransactions(this.#context);
-      return this.#store.add(this.name, jobs, tx);
-    }
-    const { clock } = this.#context.env;
-    const startedAt = clock.monotonic();
-    let mayBeAdded = false;
-    const retryIf = (error: unknown, failures: number): boolean => {
-      mayBeAdded ||= error instanceof EngineError && error.outcome === 'unknown';
-      if (error instanceof EngineError && error.reason === 'job-stopping')
-        return clock.monotonic() - startedAt < this.#timeoutMs;
-      return isTransient(error) && failures < ADD_ATTEMPTS;
-    };
-    // A large batch can take seconds, and repeating it meanwhile would only slow it down.
-    const timeoutMs = this.#timeoutMs * Math.ceil(jobs.length / PAGE_MAX);
-    const send = (): Promise<AddedIds> => this.#request(() => this.#store.add(this.name, jobs), timeoutMs);
-    return retry(this.#context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
-      throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
-    });
   }
 
   /**
@@ -271,7 +226,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** @internal */
   addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
-    return this.#inTurn(jobs, tx, () => this.#add(jobs, tx));
+    return this.#inTurn(jobs, tx, () => this.#producer.add(jobs, tx));
   }
 
   #startWorker(
@@ -417,10 +372,10 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#changeOne(id, (ids) => this.#store.redrive(this.name, ids));
   }
 
-  /** Makes all dead letters run again, and returns their number. */
-  async redriveAll(options: QueueBulkOptions = {}): Promise<number> {
-    checkKnown('queue.redriveAll', options, BULK_OPTIONS);
-    return this.#inBulk(options).redrive();
+  /** Makes all dead letters run again, or those of one `key`, and returns their number. */
+  async redriveAll(options: QueueRedriveAllOptions = {}): Promise<number> {
+    checkKnown('queue.redriveAll', options, { ...BULK_OPTIONS, key: true });
+    return this.#inBulk(options).redrive('key' in options ? checkName(options.key!, 'key') : undefined);
   }
 
   /** Deletes the completed, dead or cancelled jobs, which frees their ids, and returns their number. */
@@ -467,7 +422,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /**
    * Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. A
    * page ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice. With `key`, it
-   * lists only the jobs of that key, and the state must be `waiting`, `delayed` or `running`.
+   * lists only the jobs of that key, and the state must not be `completed` or `cancelled`.
    */
   async list(
     state: QueueJobState,
@@ -475,7 +430,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
     checkKnown('queue.list', options, { limit: true, cursor: true, valueMaxBytes: true, key: true });
     const key = options.key === undefined ? undefined : checkName(options.key, 'key');
-    checkState(state, key === undefined ? STATES : UNFINISHED);
+    checkState(state, key === undefined ? STATES : KEYED_STATES);
     const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);
     const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
     const valueMaxBytes =

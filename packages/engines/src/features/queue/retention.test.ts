@@ -24,7 +24,7 @@ test('by default a completed job is kept for an hour, and its chosen id for seve
   await box.advance(2 * HOUR_MS);
   expect(await queue.get('x')).toBeUndefined();
   await box.advance(6 * DAY_MS);
-  await queue.add('within the week', { id: 'x' });
+  await queue.add('within the week', { id: 'x', whenUsed: 'ignore' });
   await box.advance(DAY_MS);
   await queue.add('after the week', { id: 'x' });
   await box.advance(1000);

@@ -25,6 +25,7 @@ import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
 import { Hooks } from './hooks.ts';
+import { hasJobsToWaitFor } from './keyed-jobs.ts';
 import type { QueueEmptyOptions } from './options.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Results, type Status } from './results.ts';
@@ -323,8 +324,8 @@ export class Worker<Tx> implements QueueWorker {
     this.#claimAt = Math.min(this.#claimAt, this.#now + settings.pollMs);
     if (!isIdle || this.#hooks.running.size > 0) return;
     if (includeDelayed === true) {
-      const counts = await this.#request(() => store.counts(name, 1)).catch(() => undefined);
-      if (counts === undefined || (counts.waiting + counts.delayed + counts.running > 0 && !counts.isPaused)) return;
+      const hasWork = await hasJobsToWaitFor({ name, store, request: (send) => this.#request(send) }).catch(() => true);
+      if (hasWork) return;
     }
     this.#drain();
   }

@@ -8,7 +8,7 @@ import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { ActiveSagas } from './active-sagas.ts';
 import type { HeldSlot } from './held-slot.ts';
-import { type BegunEntry, type Claim, encode } from './journal.ts';
+import { type BegunEntry, type Claim, encode, stepKeyPrefixOf } from './journal.ts';
 import { planFor } from './plan.ts';
 import { type SagaResult, storeResult, storeStuck } from './results.ts';
 import { retain } from './retention.ts';
@@ -48,7 +48,9 @@ async function runToEnd<Tx, I, R>(
   }
   // The process that resumed it leaves this to the runner, so that it also happens if that process crashes.
   if (entries.some(({ kind }) => kind === 'resumed')) await journal.delete(keys.stuck(id));
-  if (inherited !== undefined) reporter.takenOver(id, log, entries);
+  const begun = entries[0] as BegunEntry<I>;
+  const keyPrefix = stepKeyPrefixOf(log, begun);
+  if (inherited !== undefined) reporter.takenOver(id, keyPrefix, entries);
   const turn = await definition.context.suspects.enter(unfinishedAttempts(entries), slot.lease.signal);
   const endTurn = (): void => turn?.[Symbol.dispose]();
   const end = await runSteps(slot, id, entries, findings, endTurn).finally(endTurn);
@@ -59,9 +61,10 @@ async function runToEnd<Tx, I, R>(
   } else if (end.kind !== 'superseded') {
     // It is unknown whether the attempts of earlier runners used `once`.
     for (const entry of entries)
-      if (entry.kind === 'started') findings.onceKeys.add(`${log}/${entry.step}/${entry.direction}/${entry.attempt}`);
-    const needsJournal = !(await storeResult(slot, id, end, (entries[0] as BegunEntry<I>).inputDigest));
-    await retain(slot, id, { onceKeys: [...findings.onceKeys], by: (entries[0] as Claim).by }, needsJournal);
+      if (entry.kind === 'started')
+        findings.onceKeys.add(`${keyPrefix}/${entry.step}/${entry.direction}/${entry.attempt}`);
+    const needsJournal = !(await storeResult(slot, id, end, begun.inputDigest));
+    await retain(slot, id, { onceKeys: [...findings.onceKeys], by: begun.by }, needsJournal);
   }
   await journal.delete(keys.open(slot.number, id));
   return end.kind === 'superseded' ? undefined : end;
@@ -134,7 +137,7 @@ async function runSteps<Tx, I, R>(
     isStopping: () => lease.signal.aborted && shutdown.closing.aborted,
   };
   const plan = planFor(definition, id, begun, lease, findings);
-  const end = await runSaga(plan, kernelContext, { id: log, input: begun.input });
+  const end = await runSaga(plan, kernelContext, { id: stepKeyPrefixOf(log, begun), input: begun.input });
   if (mustReread) return { kind: 'reread' };
   if (end.kind === 'completed' || end.kind === 'superseded') return end;
   const reason = journalled.findLastIndex(({ kind }) => kind === (end.kind === 'stuck' ? 'stuck' : 'turned'));

@@ -33,6 +33,8 @@ export interface BegunEntry<I> extends StepList {
   readonly input: I;
   /** Identifies the input. Older versions omitted it. */
   readonly inputDigest?: string | undefined;
+  /** Tells the keys of its steps from those of other sagas that have had its id. Older versions omitted it. */
+  readonly token?: string | undefined;
   /** See {@link Claim}. */
   readonly by: string;
   /** The writer's wall-clock time, for inspection only. Older versions omitted it. */
@@ -40,6 +42,10 @@ export interface BegunEntry<I> extends StepList {
   /** The option of that name, if it was set. For inspection only. */
   readonly warnAfterMs?: number | undefined;
 }
+
+/** Returns the start of the idempotency keys of a saga's steps. */
+export const stepKeyPrefixOf = (log: string, { token }: BegunEntry<unknown>): string =>
+  token === undefined ? log : `${log}/${token}`;
 
 const RETRY_MS = 100;
 const TIMEOUT_MAX_MS = 5 * REQUEST_TIMEOUT_MS;

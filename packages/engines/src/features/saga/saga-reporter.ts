@@ -74,12 +74,12 @@ export class SagaReporter {
   }
 
   /** If a journal that was taken over ends in an attempt without an outcome, counts it on behalf of its process. */
-  takenOver(id: string, log: string, entries: readonly SagaRecord<unknown, unknown>[]): void {
+  takenOver(id: string, keyPrefix: string, entries: readonly SagaRecord<unknown, unknown>[]): void {
     const last = entries.at(-1);
     if (last?.kind !== 'started') return;
     const { step, direction, attempt } = last;
     if (STEP.isObserved) {
-      const key = `${log}/${step}/${direction}/${attempt}`;
+      const key = `${keyPrefix}/${step}/${direction}/${attempt}`;
       const call = { engine: this.#context.backend.name, name: this.#name, step, direction, key, attempt };
       STEP.begin(call)(new Error(CRASHED));
     }

@@ -8,6 +8,7 @@ import { type Definition, replacementOf } from '../../runtime/declarations.ts';
 import { checkDurable } from '../../runtime/durability.ts';
 import { isTooLarge, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { comparesContent, type WhenUsedOptions } from '../../runtime/identity.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { digestOfValue } from '../../runtime/values/compare.ts';
@@ -28,11 +29,11 @@ import type { SagaWorker } from './worker.ts';
 export type { SagaOptions } from './saga-definition.ts';
 export type { StepVerdict, StuckSaga } from './verdict.ts';
 
-const RUN_OPTIONS: Names<SagaRunOptions> = { signal: true };
+const RUN_OPTIONS: Names<SagaRunOptions> = { signal: true, whenUsed: true };
 const RECOVER_OPTIONS: Names<RecoverOptions> = { signal: true, pollMs: true };
 
 /** Options of {@link Sagas.run}. */
-export interface SagaRunOptions {
+export interface SagaRunOptions extends WhenUsedOptions {
   /** Stops waiting for the result. The saga continues. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -106,7 +107,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
    * Starts the saga `id` unless it exists, and returns its result, which is the same for all callers. If this process
    * crashes, another instance resumes it. Steps and callers receive `input` and the results as stored copies.
    *
-   * Rejects with `mismatch` if the saga was started with another input.
+   * Rejects with `mismatch` if the saga was started with another input, unless `whenUsed` is `ignore`.
    *
    * `signal` and `close()` stop the wait, not the saga. After `close()`, this rejects with `closed` and `outcome:
    * 'unknown'`.
@@ -121,19 +122,20 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const json = input === undefined ? undefined : serialise('input', input, { maxBytes: RECORD_MAX_BYTES });
     const copy = (json === undefined ? undefined : deserialise(json)) as I;
     const digest = digestOfValue([copy]);
+    const expected = comparesContent(options) ? digest : undefined;
     const { closing, closed } = this.#context.shutdown;
     const wasClosing = closing.aborted;
     let mayHaveStarted = false;
     const findOrStart = async (): Promise<SagaResult<R> | undefined> => {
       const checking = checkDurable(this.#context);
       if (checking !== undefined) await orAborted(checking, signal);
-      const finding = this.#definition.limiter.run(() => findResult(this.#definition, id, digest));
+      const finding = this.#definition.limiter.run(() => findResult(this.#definition, id, expected));
       const found = await orAborted(wasClosing ? finding : orAborted(finding, closed), signal);
       mayHaveStarted = !wasClosing;
       const result = found ?? (await orAborted(this.#start(id, copy, digest), signal));
-      if (result === undefined)
+      if (result === undefined && expected !== undefined)
         await orAborted(
-          this.#definition.limiter.run(() => checkInput(this.#definition, id, digest)),
+          this.#definition.limiter.run(() => checkInput(this.#definition, id, expected)),
           signal,
         );
       return result;

@@ -129,6 +129,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
       kind: 'begun',
       input,
       inputDigest,
+      token: randomId(env),
       by,
       at: env.clock.wall(),
       warnAfterMs,

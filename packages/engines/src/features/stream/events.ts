@@ -1,10 +1,12 @@
 /** Events as the application sees them, and their conversion to and from the stored form. */
+
 import { kafkaHash } from '@quorate/patterns/partitioning';
 import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { comparesContent, storedFingerprint, type WhenUsedOptions, withRepeat } from '../../runtime/identity.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
@@ -12,22 +14,27 @@ import { readableError, readableText, type Values } from '../../runtime/values/v
 import { BATCH_MAX, VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
 
 /** One event for {@link Stream.append}. */
-export interface StreamEntry<E = unknown> {
+export interface StreamEntry<E = unknown> extends WhenUsedOptions {
   /** Chooses the partition. Every group receives the events of a key in order. */
   readonly key: string;
   /** Any JSON value of up to 1 MiB. */
   readonly body: E;
   /**
    * Up to 128 printable ASCII characters, without spaces. While the stream keeps an event that was given this id,
-   * another one is not appended. Default: a random id.
+   * a repeat is not appended, and one with another key or body is refused. Default: a random id.
    */
   readonly id?: string | undefined;
 }
 
 /** An event in a stream. */
-export interface StreamEvent<E = unknown> extends StreamEntry<E> {
-  /** A unique id that is the same in every delivery. */
+export interface StreamEvent<E = unknown> extends Omit<StreamEntry<E>, 'whenUsed'> {
+  /** An id that is unique within the stream, and the same in every delivery. */
   readonly id: string;
+  /**
+   * Set if the application has chosen `id`, which another stream or a later event may then have too. Pass
+   * `uniqueId ?? id` to other services as an idempotency key.
+   */
+  readonly uniqueId?: string;
   /** Counts the events of the whole stream, from 1 and without gaps. */
   readonly position: number;
   /** The partition of its key, from 0. */
@@ -78,13 +85,14 @@ export type StreamBatchHandler<E, Tx = never, Own extends Tx = Tx> = (
 
 /** The stored format of {@link NewStreamEvent.headers}. */
 interface Headers {
+  readonly uniqueId?: string;
   readonly trace?: Readonly<Record<string, string>>;
   readonly failure?: StreamEvent['failure'];
 }
 
 /** A larger trace context is dropped, because it is stored with every event. */
 const TRACE_MAX_LENGTH = 2048;
-const ENTRY_FIELDS = { key: true, body: true, id: true } as const;
+const ENTRY_FIELDS = { key: true, body: true, id: true, whenUsed: true } as const;
 const ID = /^[!-~]{1,128}$/;
 const FAILURE_FIELDS = ['error', 'errorDetails'];
 const NO_HEADERS: Headers = {};
@@ -102,59 +110,77 @@ function idsOf(env: EngineEnv): () => string {
   };
 }
 
+/** An event with the `whenUsed` that applies to it. */
+export interface RequestedEvent extends NewStreamEvent, WhenUsedOptions {}
+
+export const eventSubject =
+  (stream: string) =>
+  ({ id }: RequestedEvent): string =>
+    `event ${id} of stream ${stream} was appended`;
+
+/** @param defaults The options of the call. */
 export function newEvents(
   { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
+  stream: string,
   entries: readonly StreamEntry[],
-): NewStreamEvent[] {
+  defaults: WhenUsedOptions,
+): RequestedEvent[] {
+  comparesContent(defaults);
   if (!Array.isArray(entries)) throw invalid(`append() takes an array of { key, body }, not ${shown(entries)}`);
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
   const size = new BatchSize('the bodies of one append()');
   const nextId = idsOf(env);
-  let keysById: Map<string, string> | undefined;
-  const eventAt = (index: number): NewStreamEvent => {
+  const eventAt = (index: number): RequestedEvent => {
     const entry: StreamEntry = entries[index];
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
     const key = checkName(entry.key, `events[${index}].key`);
     const body = values.encode(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
     size.add(body);
-    const { id } = entry;
+    const { id, whenUsed = defaults.whenUsed } = entry;
+    comparesContent(entry);
     if (id === undefined) return { id: nextId(), key, hash: kafkaHash(key), body, headers: '' };
     if (typeof id !== 'string' || !ID.test(id))
       throw invalid(
         `events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`,
       );
-    keysById ??= new Map();
-    if ((keysById.get(id) ?? key) !== key)
-      throw invalid(`events[${index}] has the id ${id} of an event with another key: give each event its own id`);
-    keysById.set(id, key);
-    return { id, isUnique: true, key, hash: kafkaHash(key), body, headers: '' };
+    const fingerprint = storedFingerprint(values, key, entry.body);
+    const headers = `{"uniqueId":"${nextId()}"}`;
+    return { id, isUnique: true, fingerprint, whenUsed, key, hash: kafkaHash(key), body, headers };
   };
-  const events: NewStreamEvent[] = [];
+  const events: RequestedEvent[] = [];
   for (let index = 0; index < entries.length; index++) events.push(eventAt(index));
-  return withoutRepeats(events);
+  return withoutRepeats(values, stream, events);
 }
 
-/** Keeps the first of the events that were given the same id. */
-export function withoutRepeats(events: NewStreamEvent[]): NewStreamEvent[] {
+/** Keeps the first of the events that were given the same id. Throws `mismatch` if their contents differ. */
+export function withoutRepeats(values: Values, stream: string, events: RequestedEvent[]): RequestedEvent[] {
   if (!events.some(({ isUnique }) => isUnique)) return events;
-  const ids = new Set<string>();
-  return events.filter(({ id, isUnique }) => !isUnique || (!ids.has(id) && ids.add(id)));
+  const kept = new Map<string | RequestedEvent, RequestedEvent>();
+  for (const event of events) {
+    const identity = event.isUnique ? event.id : event;
+    const first = kept.get(identity);
+    kept.set(identity, first === undefined ? event : withRepeat(values, first, event, eventSubject(stream)));
+  }
+  return [...kept.values()];
 }
 
 /** JSON text in ASCII. A character that the database's encoding lacks would otherwise fail a write forever. */
 export const asciiJson = (value: unknown): string =>
   JSON.stringify(value).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
-export function withTrace(events: readonly NewStreamEvent[], trace: Record<string, string>): readonly NewStreamEvent[] {
+export function withTrace(events: readonly RequestedEvent[], trace: Record<string, string>): readonly RequestedEvent[] {
   const headers = asciiJson({ trace });
   if (Object.keys(trace).length === 0 || headers.length > TRACE_MAX_LENGTH) return events;
-  return events.map((event) => ({ ...event, headers }));
+  return events.map((event) => ({
+    ...event,
+    headers: event.headers === '' ? headers : asciiJson({ ...headersOf(event), trace }),
+  }));
 }
 
-export const headersOf = ({ headers }: StoredStreamEvent): Headers =>
+export const headersOf = ({ headers }: Pick<StoredStreamEvent, 'headers'>): Headers =>
   headers === '' ? NO_HEADERS : JSON.parse(headers);
 
-/** The copy of an event for the stream of dead letters. It keeps its id and its trace. */
+/** The copy of an event for the stream of dead letters. It keeps its ids and its trace. */
 export function deadLetterOf(
   values: Values,
   event: StoredStreamEvent,
@@ -177,8 +203,9 @@ const BLANK_EVENT = { id: '', key: '', body: null, position: 0, partition: 0, ve
 
 export function eventOf(values: Values, stored: StoredStreamEvent, body: unknown): StreamEvent {
   const { id, key, position, partition, version, timeMs } = stored;
-  const event = { ...BLANK_EVENT, id, key, body, position, partition, version, time: new Date(timeMs) };
-  const { failure } = headersOf(stored);
+  const plain = { ...BLANK_EVENT, id, key, body, position, partition, version, time: new Date(timeMs) };
+  const { uniqueId, failure } = headersOf(stored);
+  const event = uniqueId === undefined ? plain : { ...plain, uniqueId };
   if (failure === undefined) return event;
   const { error, errorDetails, ...others } = values.unpack(failure, FAILURE_FIELDS, 'inspect');
   const readable = { error: readableText(error), errorDetails: errorDetails && readableError(errorDetails) };

@@ -60,7 +60,7 @@ export class LateCommits extends MemoryStreams {
     const stored = rows('committed').flatMap((row) => row.append.events);
     const { events, refusal } = admit(append, {
       isVersioned: undefined,
-      hasId: (id) => stored.some((event) => event.id === id),
+      fingerprintOf: (id) => (stored.some((event) => event.id === id) ? '' : undefined),
       versionOf: (key) => stored.filter((event) => event.key === key).length,
     });
     if (events.length === 0) return refusal;

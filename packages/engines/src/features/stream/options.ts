@@ -1,9 +1,11 @@
 /** The options of streams, with their defaults and limits. */
+
 import { STREAM_PAGE_MAX } from '../../ports/stream-store.ts';
 import { backoff } from '../../runtime/async/retry.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { IDLE_POLL_MS } from '../../runtime/async/wait-loop.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { WhenUsedOptions } from '../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import {
@@ -48,7 +50,7 @@ export interface StreamOptions<In = unknown, E = In> {
 }
 
 /** Options of {@link Stream.append}. */
-export interface StreamAppendOptions<Tx = never> {
+export interface StreamAppendOptions<Tx = never> extends WhenUsedOptions {
   /** An open transaction of the application. The events are appended only if it commits. */
   readonly tx?: Tx | undefined;
   /**

@@ -48,7 +48,7 @@ import {
   type StreamStatus,
   statusOf,
 } from './status.ts';
-import { appendOf, type Call, throwIfRefused } from './storage/appender.ts';
+import { afterRefusal, appendOf, type Call } from './storage/appender.ts';
 import { type Handle, Handles } from './storage/handle.ts';
 import { noTransactions } from './storage/log.ts';
 import { PendingWrites } from './storage/pending-writes.ts';
@@ -97,13 +97,14 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * await accounts.append([{ key: 'ann', body: withdrawal }], { expectedVersion: 7 });
    */
   async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
-    checkKnown('stream.append', options, { tx: true, expectedVersion: true });
+    checkKnown('stream.append', options, { tx: true, expectedVersion: true, whenUsed: true });
     const call = this.#callOf(entries, options);
     if (call.events.length > 0) await this.#context.state(PendingWrites).track(this.#append(call, options.tx));
   }
 
-  #callOf(entries: readonly StreamEntry<In>[], { expectedVersion }: StreamAppendOptions<Tx>): Call {
-    const events = newEvents(this.#context, entries);
+  #callOf(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx>): Call {
+    const events = newEvents(this.#context, this.name, entries, options);
+    const { expectedVersion } = options;
     if (expectedVersion === undefined) return { events };
     checkInteger('expectedVersion', expectedVersion, 0);
     if (!this.#handle.log.settings.versioned)
@@ -143,14 +144,15 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const { log, upkeep } = this.#handle;
     if (log.store.swapWithin === undefined) throw noTransactions(this.#context);
     const append = appendOf(log, randomId(this.#context.env), false, call);
-    throwIfRefused(this.name, call, await log.store.append(this.name, append, tx));
+    const refusal = await log.store.append(this.name, append, tx);
+    if (refusal !== undefined) return this.#writeWithin(afterRefusal(log, call, refusal), tx);
     // On a single connection, the maintenance would become part of the application's transaction.
     if (tx !== this.#context.backend.transactions?.client) upkeep.afterAppendWithin();
   }
 
   /** @internal */
   appendWithin(tx: Tx, entries: readonly StreamEntry<In>[], options: Omit<StreamAppendOptions, 'tx'> = {}): void {
-    checkKnown('append', options, { expectedVersion: true });
+    checkKnown('append', options, { expectedVersion: true, whenUsed: true });
     const { log, upkeep } = this.#handle;
     const { streams } = syncStoresOf(this.#context, tx);
     if (streams === undefined) throw noTransactions(this.#context);
@@ -162,12 +164,11 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const traced = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
     const endTrace = APPEND.isObserved ? APPEND.begin(traced) : undefined;
     try {
-      const call = { events: withTrace(events, traced.traceContext), expectedVersion };
-      throwIfRefused(
-        this.name,
-        call,
-        streams.append(this.name, appendOf(log, randomId(this.#context.env), false, call)),
-      );
+      const write = (call: Call): void => {
+        const refusal = streams.append(this.name, appendOf(log, randomId(this.#context.env), false, call));
+        if (refusal !== undefined) write(afterRefusal(log, call, refusal));
+      };
+      write({ events: withTrace(events, traced.traceContext), expectedVersion });
       endTrace?.();
     } catch (error) {
       endTrace?.(error);

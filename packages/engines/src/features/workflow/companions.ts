@@ -1,5 +1,4 @@
 /** What the worker of a workflow serves beside its runs. */
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Companion } from '../queue/companions.ts';
 import { scheduleCompanion } from '../schedule/timers.ts';
 import { deadlineCompanion } from './deadline-timers.ts';
@@ -17,11 +16,8 @@ export function companionsOf(store: RunStore, start: StartRun): Companion[] {
       queue: store.queue,
       subject: `workflow ${store.workflow}`,
       unfinished: ['waiting', 'delayed', 'running', 'dead'],
-      start: (id, input, options) =>
-        start(id, context.values.decode(input), options).catch((error: unknown) => {
-          // An earlier attempt has started this time, before the schedule's input was changed.
-          if (!(error instanceof EngineError && error.code === 'mismatch')) throw error;
-        }),
+      // An earlier attempt may have started this time, before the schedule's input was changed.
+      start: (id, input, options) => start(id, context.values.decode(input), { ...options, whenUsed: 'ignore' }),
     }),
   ];
 }

@@ -1,7 +1,9 @@
 /** The options of workflows, with their defaults and limits. */
+
 import { VERSION_MAX } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { WhenUsedOptions } from '../../runtime/identity.ts';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import type { JobOptionsFor } from '../queue/job-options.ts';
 import { checkInteger, type QueueResultOptions, type QueueWorkOptions } from '../queue/options.ts';
@@ -55,16 +57,16 @@ export interface WorkflowStartOptions<Tx = never> extends JobOptionsFor<'start'>
 }
 
 /** Options of {@link WorkflowRuns.signal}. */
-export interface WorkflowSignalOptions<Tx = never> {
-  /** A run receives only the first signal of a name with this key, so that the sender can retry. */
+export interface WorkflowSignalOptions<Tx = never> extends WhenUsedOptions {
+  /** A run receives only the first signal of a name with this key. A repeat with another value is refused. */
   readonly dedupeKey?: string | undefined;
   /** An open transaction of the application. A worker delivers the signal after it has committed. */
   readonly tx?: Tx | undefined;
 }
 
 /** Options of {@link WorkflowRuns.request}. */
-export interface WorkflowRequestOptions extends QueueResultOptions {
-  /** A run receives only the first request of a name with this key. The others get its reply, for seven days. */
+export interface WorkflowRequestOptions extends QueueResultOptions, WhenUsedOptions {
+  /** A run receives only the first request of a name with this key. Its repeats get its reply, for seven days. */
   readonly dedupeKey?: string | undefined;
 }
 

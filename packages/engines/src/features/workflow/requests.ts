@@ -2,14 +2,15 @@
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError, isEngineError, shown } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
+import { comparesContent } from '../../runtime/identity.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFrom, checkSignal } from '../../runtime/validation/arguments.ts';
 import type { Reading } from '../../runtime/values/values.ts';
 import { ReadPacer } from '../queue/announcements.ts';
 import type { QueueResultOptions } from '../queue/options.ts';
 import type { WorkflowRequestOptions } from './options.ts';
+import { checkRepeatedSignal } from './storage/first-signals.ts';
 import { jobIdOf, type RunData, type Signal } from './storage/format.ts';
-import { wasReceived } from './storage/generations.ts';
 import { Replies, type Reply, replyAddressOf } from './storage/replies.ts';
 import type { RunStore } from './storage/run-store.ts';
 
@@ -73,12 +74,25 @@ export class Request {
       const job = await store.send(() => store.job(this.#jobId));
       const data: Partial<RunData> = JSON.parse(job?.data ?? '{}') ?? {};
       replyTo = replyAddressOf(data.token, this.#signal);
-      const earlier = job && (await store.send(() => this.#read(replyTo)));
+      const earlier = job && (await this.#earlierReply(replyTo));
       if (earlier !== undefined) return earlier;
-      if (wasReceived(data, this.#signal)) return { kind: 'unanswered' };
     }
     await this.#target.send({ ...this.#signal, replyTo });
     return this.#wait(replyTo);
+  }
+
+  /** Returns the outcome of the first request with this `dedupeKey`, if it has one. Rejects if its value was another. */
+  async #earlierReply(replyTo: string): Promise<Reply | undefined> {
+    const { store } = this.#target;
+    const first = await store.send(() => store.firstSignals.find(this.#jobId, this.#signal));
+    // A run replies before it restarts, so the reply is read last.
+    const reply = await store.send(() => this.#read(replyTo));
+    if (comparesContent(this.#options)) {
+      // A run forgets its oldest keys, which their replies may outlive.
+      const fingerprint = typeof reply?.fingerprint === 'string' ? reply.fingerprint : first?.fingerprint();
+      checkRepeatedSignal(store.workflow, this.#id, this.#signal, fingerprint);
+    }
+    return reply ?? (first?.isBeforeRestart ? { kind: 'unanswered' } : undefined);
   }
 
   async #wait(replyTo: string): Promise<Reply> {

@@ -3,6 +3,7 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
+import { comparesContent } from '../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
@@ -44,7 +45,9 @@ import {
   type WorkflowRunSummary,
 } from './run-info.ts';
 import { schemaOf, type WorkflowSignalArguments, type WorkflowSignalInput, type WorkflowSignals } from './schemas.ts';
+import { checkRepeatedSignal } from './storage/first-signals.ts';
 import { cancelMessage, jobIdOf, type RunLimits, type Signal, storable, storableInput } from './storage/format.ts';
+import { isKeyed, withFingerprint } from './storage/generations.ts';
 import type { PostResult } from './storage/inbox-writer.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
 import { snapshotOf } from './storage/snapshot.ts';
@@ -105,7 +108,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * `get()` still lists it. The default value is `true`.
    *
    * Rejects with `refused` and the reason `not-found` if there is no such run, `run-finished` once its function has
-   * ended, and `too-large` if it has been sent as many signals as its limits allow.
+   * ended, and `too-large` if it has been sent as many signals as its limits allow. Rejects with `mismatch` if the
+   * `dedupeKey` has been used with another value.
    *
    * @example
    * await orders.signal('order-7', 'payment', { amount: 20 }, { dedupeKey: webhook.id });
@@ -121,13 +125,13 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     value: unknown = true,
     options: WorkflowSignalOptions<Tx> = {},
   ): Promise<void> {
-    checkKnown('workflow.signal', options, { dedupeKey: true, tx: true });
-    const { dedupeKey, tx } = options;
+    checkKnown('workflow.signal', options, { dedupeKey: true, whenUsed: true, tx: true });
+    const { whenUsed, tx } = options;
     const jobId = this.jobId(id);
-    const signal = this.#signalMessage(name, value, dedupeKey);
+    const signal = this.#signalMessage(name, value, options);
     if (this.#signals !== undefined) await this.#validate(signal);
-    if (tx === undefined) return this.#send(id, signal, dedupeKey);
-    await this.store.signalQueue.add({ id, message: signal }, { tx, key: jobId });
+    if (tx === undefined) return this.#send(id, signal, options);
+    await this.store.signalQueue.add({ id, message: signal, whenUsed }, { tx, key: jobId });
   }
 
   /**
@@ -151,14 +155,14 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     value: unknown = true,
     options: WorkflowRequestOptions = {},
   ): Promise<unknown> {
-    checkKnown('workflow.request', options, { dedupeKey: true, waitMaxMs: true, signal: true });
+    checkKnown('workflow.request', options, { dedupeKey: true, whenUsed: true, waitMaxMs: true, signal: true });
     this.jobId(id);
-    const signal = this.#signalMessage(name, value, options.dedupeKey);
+    const signal = this.#signalMessage(name, value, options);
     if (this.#signals !== undefined) await this.#validate(signal);
     const target: RequestTarget = {
       store: this.store,
       reading: this.#limits === undefined ? 'inspect' : 'decode',
-      send: (message) => this.#send(id, message, options.dedupeKey),
+      send: (message) => this.#send(id, message, options),
       result: (wait) => this.result(id, wait),
     };
     return new Request(target, id, signal, options).make();
@@ -170,15 +174,23 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return validated(schemaOf(this.#signals, name)!, storable(what, value), what, 'workflow');
   }
 
-  async #send(id: string, signal: Signal, dedupeKey: string | undefined): Promise<void> {
+  async #send(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>): Promise<void> {
     const { store } = this;
     const jobId = this.jobId(id);
     const message = { ...signal, atMs: await this.#serverTime() };
-    const result = await store.send(async (isRepeat) => {
-      const sent = await store.signal(jobId, message, this.#limits);
-      const mayBeKnown = (sent === 'ended' || sent === 'full') && (isRepeat || dedupeKey !== undefined);
-      return mayBeKnown && (await store.hasSignal(jobId, message)) ? 'stored' : sent;
-    });
+    const [sent, isRepeat] = await store.send(
+      async (again) => [await store.signal(jobId, message, this.#limits), again] as const,
+    );
+    const isStored = sent === 'stored' || sent === 'stuck';
+    const compares = isKeyed(signal) && comparesContent(options);
+    const mayBeKnown = !isStored && (isRepeat || isKeyed(signal));
+    const find = async () => {
+      const found = await store.firstSignals.find(jobId, message);
+      return found && { fingerprint: compares ? found.fingerprint() : undefined };
+    };
+    const first = compares || mayBeKnown ? await store.send(find, isStored || isRepeat) : undefined;
+    checkRepeatedSignal(this.name, id, signal, first?.fingerprint);
+    const result = first === undefined ? sent : 'stored';
     if (result === 'full') {
       const text = `${this.#describe(id)} cannot be sent more signals, which may use half of its entriesMax and sizeMaxBytes: raise these limits, or start a new run`;
       throw new EngineError('refused', text, { reason: 'too-large' });
@@ -201,23 +213,25 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     value: unknown,
     options: Omit<WorkflowSignalOptions, 'tx'>,
   ): void {
-    checkKnown('within().signal', options, { dedupeKey: true });
+    checkKnown('within().signal', options, { dedupeKey: true, whenUsed: true });
     const key = this.jobId(id);
-    const message = this.#signalMessage(name, value, options.dedupeKey);
+    const message = this.#signalMessage(name, value, options);
     const schema = schemaOf(this.#signals, name);
     const what = `the signal ${shown(name)}`;
     if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
-    this.store.signalQueue.addWithin(tx, [{ data: { id, message }, key }]);
+    this.store.signalQueue.addWithin(tx, [{ data: { id, message, whenUsed: options.whenUsed }, key }]);
   }
 
-  #signalMessage(name: string, value: unknown, dedupeKey: string | undefined): Signal {
-    return {
+  #signalMessage(name: string, value: unknown, options: WorkflowSignalOptions<unknown>): Signal {
+    const { dedupeKey } = options;
+    comparesContent(options);
+    return withFingerprint({
       kind: 'signal',
       id: dedupeKey === undefined ? randomId(this.#context.env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
       name: checkName(name, 'the name of a signal'),
       value: storableInput('the value of a signal', value),
       atMs: this.#nowMs,
-    };
+    });
   }
 
   /**

@@ -80,7 +80,7 @@ test.each([
     await bills.start('b', restarts);
     await pass(1000);
     for (const value of ['ten', 10])
-      await shared.admin.workflow('bills').signal('b', 'payment', value, { dedupeKey: 'k' });
+      await shared.admin.workflow('bills').signal('b', 'payment', value, { dedupeKey: 'k', whenUsed: 'ignore' });
     expect(await bills.result('b')).toBeUndefined();
     expect((await bills.get('b'))!.signals).toMatchObject([{ name: 'payment', value: 'ten' }]);
     expect(warnings).toEqual([

@@ -1,6 +1,7 @@
 import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { comparesContent } from '../../runtime/identity.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { JOB_OPTIONS } from '../queue/job-options.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
@@ -81,7 +82,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
       await validated(schema, storable('the input', copy), 'the input', 'workflow');
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
     const [start] = await this.store.start([this.#newRun(id, copy, options, version)], options.tx);
-    if (start!.mismatch !== undefined) throw start!.mismatch;
+    if (start!.mismatch !== undefined && comparesContent(options)) throw start!.mismatch;
     return start!.isNew;
   }
 
@@ -91,7 +92,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     const { schema } = this.#definition;
     if (schema !== undefined) validateSynchronously(schema, storable('the input', input), 'the input', 'workflow');
     const { mismatch } = this.store.startWithin(tx, this.#newRun(id, storableInput('the input', input), options));
-    if (mismatch !== undefined) throw mismatch;
+    if (mismatch !== undefined && comparesContent(options)) throw mismatch;
   }
 
   #newRun(

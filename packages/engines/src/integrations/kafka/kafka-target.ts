@@ -4,7 +4,7 @@
  */
 
 import { kafkaHash } from '@quorate/patterns/partitioning';
-import type { Deliver } from '../../features/outbox/delivery.ts';
+import { type Deliver, outgoingIdOf } from '../../features/outbox/delivery.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
@@ -81,8 +81,13 @@ export function kafkaTarget<M = unknown>(
     );
   if (lacksSerializers(producer))
     throw invalid('create the Producer of @platformatic/kafka with { serializers: stringSerializers }');
-  return async ({ id, key, body, position }) => {
-    const message = { key, value: toJsonText(body), headers: { id, position: String(position) } };
+  return async (delivery) => {
+    const { key, body, position } = delivery;
+    const message = {
+      key,
+      value: toJsonText(body),
+      headers: { id: outgoingIdOf(delivery), position: String(position) },
+    };
     try {
       if ('sendBatch' in producer) expectWritten(await producer.send({ topic, messages: [message], acks: ACKS_ALL }));
       else {

@@ -2,7 +2,7 @@
 import { createHmac } from 'node:crypto';
 import { reasonOf } from '@quorate/patterns/base';
 import { retryAfterMs } from '@quorate/patterns/resilience';
-import type { Deliver, Delivery } from '../../features/outbox/delivery.ts';
+import { type Deliver, type Delivery, outgoingIdOf } from '../../features/outbox/delivery.ts';
 import { EngineError, invalid, shown, shownAddress } from '../../runtime/errors/engine-error.ts';
 import { discardBody } from '../../runtime/handlers/outcome.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
@@ -66,7 +66,8 @@ export function webhookTarget<M = unknown>(
   // A fixed receiver is validated now instead of at the first delivery.
   if (typeof to !== 'function') checkReceiver(to);
   return async (delivery) => {
-    const { id, body, signal } = delivery;
+    const { body, signal } = delivery;
+    const id = outgoingIdOf(delivery);
     const receiver = typeof to === 'function' ? await to(delivery) : to;
     const { url: given, keys } = checkReceiver(receiver);
     const allowsPrivate = receiver.allowPrivateAddresses ?? typeof to !== 'function';

@@ -158,7 +158,10 @@ export class JoinedStores implements TransactionalStore<Tx> {
       const stored = streams.inspect(stream);
       note.admission = admit(append, {
         isVersioned: stored.isVersioned,
-        hasId: (id) => stored.hasId(id) || own.some((event) => event.id === id),
+        fingerprintOf(id) {
+          const event = own.find((each) => each.id === id);
+          return stored.fingerprintOf(id) ?? (event && (event.fingerprint ?? ''));
+        },
         versionOf: (key) => stored.versionOf(key) + own.filter((event) => event.key === key).length,
       });
       return note.admission.refusal === undefined;

@@ -176,4 +176,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     ],
   },
   { version: 10, steps: [alteration(tables.migration, 'oldest_writer int', [])] },
+  { version: 11, steps: [tables.queueJob, tables.streamMark].map((name) => alteration(name, 'fingerprint blob', [])) },
 ];

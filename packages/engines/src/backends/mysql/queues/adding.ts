@@ -11,7 +11,7 @@ import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts
 import { dueAfter, hintAt, IN_LINE, scheduled } from './transitions.ts';
 
 const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
-terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
+fingerprint, terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
 
 /**
  * A transaction sees the rows that it has changed, even if they are newer than its snapshot. And the server counts a
@@ -19,13 +19,15 @@ terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
  */
 const COUNTED = 'duplicates = duplicates + 1';
 
-const ON_DUPLICATE = Object.entries({
+/** Overflows if the id has another fingerprint. That undoes the whole statement, and leaves a transaction usable. */
+const COMPARED = `${COUNTED} + ((~0 + ((fingerprint <> values(fingerprint)) is true)) = 0)`;
+
+const REPLACED_TWIN = Object.entries({
   data: 'values(data)',
   size: 'values(size)',
   ...scheduled('values(due_at)'),
 })
   .map(([column, value]) => `${column} = if(values(replaces) and id <> values(id), ${value}, ${column})`)
-  .concat(COUNTED)
   .join(',\n');
 
 /** It sorts after all UTF-8. Null would sort into the gap that a duplicate locks before its twin, and wait there. */
@@ -46,10 +48,12 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
 /** An upper bound for the SQL of a job apart from its strings, counted like bytes that are sent as hexadecimal. */
-const ROW_BYTES = 295;
+const ROW_BYTES = 298;
 
-export const sizeOfJob = (table: JobTable, { data, options, key, dedupeKey, terms }: NewQueueJob): number =>
-  ROW_BYTES + table.queue.length + bytesIn([data, options, key, dedupeKey, termsText(terms)]);
+export const sizeOfJob = (table: JobTable, job: NewQueueJob): number =>
+  ROW_BYTES +
+  table.queue.length +
+  bytesIn([job.data, job.options, job.key, job.dedupeKey, job.fingerprint, termsText(job.terms)]);
 
 /**
  * Returns statements of at most `maxBytes` of values each, with their parameters. If `isWithin`, the server rejects
@@ -71,6 +75,7 @@ type StoredJob = EveryField<
   | 'id'
   | 'isNamed'
   | 'replacesCancelled'
+  | 'fingerprint'
   | 'version'
   | 'data'
   | 'options'
@@ -109,11 +114,13 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
       ...payload,
       job.version ?? 0,
       Number(job.isNamed === true),
+      optionalBytes(job.fingerprint),
       optionalBytes(termsText(job.terms)),
       optionalBytes(job.terms && 'open'),
     ];
   });
-  const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? ON_DUPLICATE : COUNTED;
+  const counted = jobs.some(({ fingerprint }) => fingerprint !== undefined) ? COMPARED : COUNTED;
+  const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? `${REPLACED_TWIN},\n${counted}` : counted;
   const sql = `${INSERT} into ${table.tables.queueJob} (${COLUMNS}) values ${rows} on duplicate key update ${onDuplicate}`;
   return [sql, values];
 }

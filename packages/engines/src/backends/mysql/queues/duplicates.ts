@@ -2,7 +2,9 @@
  * Finds the jobs that need no `insert`. An insert locks the row that it collides with until its transaction ends, and
  * other adds would wait for that row, each on a connection of its own.
  */
+
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { UsedIdsError, usedIdsAmong } from '../../../ports/used-ids.ts';
 import { jobStopping } from '../../support/queue-limits.ts';
 import { hasEnded } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
@@ -49,18 +51,41 @@ export async function wouldWait(table: JobTable, jobs: readonly NewQueueJob[]): 
   return ids.length > 0 && (await table.query(sql, [ids]).catch(orLocked)) === 'locked';
 }
 
+async function readIds(
+  table: JobTable,
+  from: JobTable,
+  ids: readonly string[],
+  lock: string = '',
+): Promise<readonly Row[]> {
+  if (ids.length === 0) return [];
+  const given = byId(ids);
+  const sql = `${SELECT_BY_KEYS} id, stage, fingerprint, cancelling + 0 as is_cancelling from ${table.joined(given)} ${ALL} ${lock}`;
+  return (await from.query(sql, table.parameters(given))).rows;
+}
+
+function refuseUsed(jobs: readonly NewQueueJob[], rows: readonly Row[], mayHaveAdded: boolean = false): void {
+  const stored = new Map(rows.map(({ id, fingerprint }) => [String(id), fingerprint?.toString()]));
+  const used = usedIdsAmong(jobs, (id) => stored.get(id));
+  if (used !== undefined) throw new UsedIdsError(used, mayHaveAdded);
+}
+
+/** Throws a `UsedIdsError` if an insert has failed because of a job that `findExisting` could not see. */
+export async function explainFailedInsert(
+  table: JobTable,
+  jobs: readonly NewQueueJob[],
+  mayHaveAdded: boolean,
+): Promise<void> {
+  const ids = jobs.filter(({ fingerprint }) => fingerprint !== undefined).map(({ id }) => id);
+  refuseUsed(jobs, await readIds(table, table, ids, sharedLock(true)), mayHaveAdded);
+}
+
 /** Frees the ids of the cancelled jobs that are being replaced, and returns those that stay in use. */
 async function takenIds(
   table: JobTable,
   jobs: readonly NewQueueJob[],
   outside: JobTable | undefined,
 ): Promise<string[]> {
-  const read = async (from: JobTable, ids: readonly string[], lock: string = ''): Promise<readonly Row[]> => {
-    if (ids.length === 0) return [];
-    const given = byId(ids);
-    const sql = `${SELECT_BY_KEYS} id, stage, cancelling + 0 as is_cancelling from ${table.joined(given)} ${ALL} ${lock}`;
-    return (await from.query(sql, table.parameters(given))).rows;
-  };
+  const read = (from: JobTable, ids: readonly string[], lock?: string) => readIds(table, from, ids, lock);
   const idsOf = (rows: readonly Row[]): string[] => rows.map(({ id }) => String(id));
   const replacing = new Set(jobs.filter((job) => job.replacesCancelled).map(({ id }) => id));
   const found = await read(
@@ -78,10 +103,12 @@ async function takenIds(
   if (current.some((row) => String(row['stage']) === 'running' && Number(row['is_cancelling']) === 1))
     throw jobStopping();
   const cancelled = idsOf([...former, ...current].filter(({ stage }) => String(stage) === 'cancelled'));
-  await table.update({ given: byId(cancelled), where: `stage = 'cancelled'` }, REPLACED);
   const existing = new Set(idsOf(current));
   const free = new Set([...cancelled, ...idsOf(unfinished).filter((id) => !existing.has(id))]);
-  return idsOf(found).filter((id) => !free.has(id));
+  const taken = found.filter(({ id }) => !free.has(String(id)));
+  refuseUsed(jobs, taken);
+  await table.update({ given: byId(cancelled), where: `stage = 'cancelled'` }, REPLACED);
+  return idsOf(taken);
 }
 
 /**

@@ -1,15 +1,18 @@
 /** Decides which jobs of an `add` are inserted, when, and in how many statements. */
+
 import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
 import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
+import { isOutOfRange } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import { VALUES_MAX_BYTES } from '../statement-size.ts';
 import type { MysqlTransactions } from '../transactions.ts';
 import { idsAfterInsertion, insertions, sizeOfJob } from './adding.ts';
-import { debounceTwins, findExisting, wouldWait } from './duplicates.ts';
+import { debounceTwins, explainFailedInsert, findExisting, wouldWait } from './duplicates.ts';
 import { insertTerms } from './job-index.ts';
 import { JobTable } from './job-table.ts';
 
@@ -48,7 +51,10 @@ export class Producer {
       return count;
     };
     const isAtomic = statements.length <= 1 && indexed.length === 0;
-    const count = await (isAtomic ? insert(query) : this.#inTransaction(insert));
+    const count = await (isAtomic ? insert(query) : this.#inTransaction(insert)).catch(async (error: unknown) => {
+      if (isOutOfRange(error)) await explainFailedInsert(table, fresh, false);
+      throw error;
+    });
     // Each row that an insert has collided with counts twice.
     return idsOf(table, jobs, kept, count === fresh.length);
   }
@@ -65,10 +71,19 @@ export class Producer {
     const table = new JobTable(queryWithin(tx), tables, queue);
     const briefly: Query = (...request) => withTimeout(env, OUTSIDE_MAX_MS, 'reading jobs', () => query(...request));
     const outside = new JobTable(briefly, tables, queue);
-    const kept = new Map([...(await findExisting(table, jobs, outside)), ...(await debounceTwins(table, jobs))]);
+    const existing = await findExisting(table, jobs, outside);
+    const debounced = await debounceTwins(table, jobs);
+    const kept = new Map([...existing, ...debounced]);
     const fresh = jobs.filter(({ id }) => !kept.has(id));
-    for (const [sql, values] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)))
-      await writeWithin(tx, collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql, values);
+    for (const [index, [sql, values]] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)).entries()) {
+      const statement = collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql;
+      await writeWithin(tx, statement, values).catch(async (error: unknown) => {
+        // `writeWithin` takes any overflow for a missing transaction.
+        if (error instanceof EngineError && error.code === 'invalid-argument')
+          await explainFailedInsert(table, fresh, index > 0 || debounced.size > 0);
+        throw error;
+      });
+    }
     await insertTerms(table, withTerms(fresh));
     return idsOf(table, jobs, kept, false);
   }

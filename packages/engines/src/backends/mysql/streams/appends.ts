@@ -125,15 +125,19 @@ export class MysqlAppends {
   /** Locks the marks, decides on the append, and leaves the marks as they will be once its events are inserted. */
   async #mark(query: Query, stream: string, append: StreamAppend, hasVersions: boolean): Promise<Admission> {
     const marks = this.#tables.streamMark;
-    const insert = `${INSERT} into ${marks} (stream, kind, name, version) values ? on duplicate key update version =`;
+    const insert = `${INSERT} into ${marks} (stream, kind, name, version, fingerprint) values ? on duplicate key update`;
     const named = 'stream = ? and kind = ? and name in (?)';
+    const fingerprints = new Map<string, string>();
     const lock = async (kind: string, names: readonly string[]): Promise<Map<string, number>> => {
       const found = new Map<string, number>();
       for (const part of inOrder(names)) {
-        await query(`${insert} version`, [part.map((name) => [bytes(stream), kind, bytes(name), 0])]);
-        const select = `select name, version from ${marks} ${BY_KEY} where ${named} ${ALL} for update`;
-        for (const { name, version } of (await query(select, [bytes(stream), kind, part.map(bytes)])).rows)
+        await query(`${insert} version = version`, [part.map((name) => [bytes(stream), kind, bytes(name), 0, null])]);
+        const select = `select name, version, fingerprint from ${marks} ${BY_KEY} where ${named} ${ALL} for update`;
+        for (const { name, version, fingerprint } of (await query(select, [bytes(stream), kind, part.map(bytes)]))
+          .rows) {
           found.set(String(name), Number(version));
+          if (fingerprint !== null) fingerprints.set(String(name), String(fingerprint));
+        }
       }
       return found;
     };
@@ -143,13 +147,20 @@ export class MysqlAppends {
     const ids = await lock('id', uniqueIds(append.events));
     const admission = admit(append, {
       isVersioned: hasVersions,
-      hasId: (id) => ids.get(id) !== 0,
+      fingerprintOf: (id) => (ids.get(id) === 0 ? undefined : (fingerprints.get(id) ?? '')),
       versionOf: (key) => keys.get(key)!,
     });
+    const given = new Map(admission.events.map(({ id, fingerprint }) => [id, fingerprint && bytes(fingerprint)]));
     const settle = async (kind: string, locked: typeof keys, versions: Map<string, number>): Promise<void> => {
       for (const part of inOrder([...versions.keys()]))
-        await query(`${insert} values(version)`, [
-          part.map((name) => [bytes(stream), kind, bytes(name), versions.get(name)]),
+        await query(`${insert} version = values(version), fingerprint = values(fingerprint)`, [
+          part.map((name) => [
+            bytes(stream),
+            kind,
+            bytes(name),
+            versions.get(name),
+            (kind === 'id' && given.get(name)) || null,
+          ]),
         ]);
       const unused = [...locked].flatMap(([name, version]) => (version === 0 && !versions.has(name) ? name : []));
       for (const part of inOrder(unused))

@@ -1,6 +1,6 @@
 /**
  * The tables of event streams. A mark of the kind `key` has the version of a key. One of the kind `id` has the id of a
- * unique event, with version 1. An event's `partitions` creates its stream if that is missing.
+ * unique event, with version 1 and its fingerprint. An event's `partitions` creates its stream if that is missing.
  */
 export const STREAM_COLUMNS = {
   stream: 'name varbinary(600) primary key, last bigint not null, last_ms bigint not null, offsets blob not null',

@@ -7,6 +7,7 @@ import { batchedJobsFunction, batchSchema } from '../queues/batches.ts';
 import { intakeFunctions } from '../queues/functions.ts';
 import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
+import { canonicalFunction } from '../streams/fingerprint.ts';
 import { streamFunctions } from '../streams/functions.ts';
 import { sqlAppendFunction } from '../streams/sql-append.ts';
 import { streamPlaceSchema, streamSchema } from '../streams/tables.ts';
@@ -114,6 +115,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 9, steps: streamSchema(tables) },
   { version: 10, steps: [...queueVersionSchema(tables), ...batchSchema(tables), ...streamPlaceSchema(tables)] },
   { version: 11, steps: [columns(tables.migration, ['oldest_writer int'])] },
+  { version: 12, steps: [tables.queueJob, tables.streamId].map((name) => columns(name, ['fingerprint text'])) },
 ];
 
 /**
@@ -125,5 +127,6 @@ export const routinesFor = (tables: Tables): readonly MigrationStep[] => [
   batchedJobsFunction(tables),
   ...streamFunctions(tables),
   ...intakeFunctions(tables),
+  canonicalFunction(tables),
   sqlAppendFunction(tables),
 ];

@@ -41,6 +41,13 @@ export const checkJson = (parameter: string, maxBytes: number): string =>
     ),
   ].join('\n');
 
+/** The parameter for the option `whenUsed`. */
+export const WHEN_USED = "when_used text default 'refuse'";
+export const checkWhenUsed: string = check(
+  `when_used in ('refuse', 'ignore')`,
+  "when_used must be 'refuse' or 'ignore'",
+);
+
 /** An expression for 24 random hexadecimal digits. PostgreSQL 12 lacks `gen_random_uuid()`. */
 export const RANDOM_ID: string = `left(encode(sha256(${utf8(`concat_ws(' ', random(), random(), clock_timestamp(), pg_backend_pid())`)}), 'hex'), 24)`;
 
@@ -54,8 +61,9 @@ export const notify = (topic: string): string => `if current_setting('max_prepar
 end if;`;
 
 /**
- * Creates the function beside the tables, unless it is up to date. Grants that were added later stay. A restore without
- * privileges opens every function to `public`, so the function also checks that itself.
+ * Creates the function beside the tables, unless it is up to date. Grants that were added later stay, also if its
+ * parameters have changed. A restore without privileges opens every function to `public`, so the function also checks
+ * that itself.
  */
 export function routine(tables: Tables, { name, parameters, returns, variables, body }: Routine): FunctionStep {
   const signature = `${name}(${parameters.map((each) => each.split(' ')[1]).join(', ')})`;
@@ -74,6 +82,8 @@ end`;
   const stored = `replace(replace(${quoteLiteral(source.replaceAll('\n', '\n      '))},
       '"${PLACEHOLDER}"', ${home}), '${OWN_NAME}', quote_literal(${ownName}))`;
   const functions = functionsNamed(tables.record.replace(/quorate_record$/, name));
+  // A function of the application may have the same name, but does not have this message.
+  const earlier = `${functions} and oid <> to_regprocedure(own_name) and strpos(prosrc, 'public must not have access') > 0`;
   return {
     name: `function ${name}`,
     exists: `exists (select from ${functions})`,
@@ -90,6 +100,11 @@ end`;
     for command in select 'public' where former is null union all
       select oid::regrole::text from (${WEB_ROLES}) web where former is null
     loop execute format('revoke all on function %s from %s', own_name, command); end loop;
+    for command in
+      select format('grant execute on function %s to %s%s', own_name, grantee::regrole, case when is_grantable then ' with grant option' end)
+      from (select proacl from ${earlier}) earlier, aclexplode(proacl) where grantee <> 0
+    loop execute command; end loop;
+    for command in select format('drop function %s', oid::regprocedure) from ${earlier} loop execute command; end loop;
   end;`,
   };
 }

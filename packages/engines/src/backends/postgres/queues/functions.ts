@@ -9,12 +9,14 @@ import {
   check,
   checkJson,
   checkText,
+  checkWhenUsed,
   notify,
   RANDOM_ID,
   ROUTINE_TABLES,
   type Routine,
   routine,
   utf8,
+  WHEN_USED,
 } from '../migrations/routines.ts';
 import type { Tables } from '../schema.ts';
 import { epochMs, NOW } from './fragments.ts';
@@ -39,6 +41,7 @@ const digest = (text: string): string => `encode(sha256(${utf8(text)}), 'hex')`;
  * The key is the id of the run's job, as for a signal from a transaction. So all requests for one run keep their order.
  */
 const OF_RUN = `${check(`char_length(workflow) between 1 and 100 and strpos(workflow, '/') = 0`, 'workflow must have 1 to 100 characters and no "/"')}
+${checkWhenUsed}
 intake := 'workflow-signals/' || workflow;
 line := left(${digest(`${digest(`'workflow/' || workflow`)} || ',' || ${digest('id')}`)}, 24);`;
 
@@ -51,6 +54,7 @@ const ROUTINES: readonly Routine[] = [
       'id text default null',
       'key text default null',
       'run_at timestamptz default null',
+      WHEN_USED,
     ],
     returns: 'text',
     variables: VARIABLES,
@@ -60,26 +64,34 @@ ${checkJson('payload', PAYLOAD_MAX_BYTES)}
 ${optional('id', checkText('id', NAME_MAX_BYTES))}
 ${optional('key', checkText('key', NAME_MAX_BYTES))}
 ${optional('run_at', check(`run_at >= 'epoch' and run_at < '9999-12-31'`, 'run_at must be between the years 1970 and 9999'))}
+${checkWhenUsed}
 intake := '${INTAKE_PREFIX}' || queue;
 line := key;
-message := json_build_object('id', coalesce(id, job_id), 'payload', payload, 'runAtMs', ${epochMs('run_at')});
+message := json_build_object('id', coalesce(id, job_id), 'payload', payload, 'runAtMs', ${epochMs('run_at')}, 'whenUsed', when_used);
 ${ENQUEUE}
 return coalesce(id, job_id);`,
   },
   {
     name: 'quorate_start_run',
-    parameters: ['workflow text', 'id text', 'input jsonb default null'],
+    parameters: ['workflow text', 'id text', 'input jsonb default null', WHEN_USED],
     returns: 'void',
     variables: VARIABLES,
     body: `${checkText('id', NAME_MAX_BYTES)}
 ${optional('input', checkJson('input', RUN_VALUE_MAX_BYTES))}
 ${OF_RUN}
-message := json_build_object('id', id, 'start', case when input is null then json_build_object() else json_build_object('input', input) end);
+message := json_build_object('id', id, 'whenUsed', when_used, 'start', case when input is null then json_build_object() else json_build_object('input', input) end);
 ${ENQUEUE}`,
   },
   {
     name: 'quorate_signal',
-    parameters: ['workflow text', 'id text', 'name text', "value jsonb default 'true'", 'dedupe_key text default null'],
+    parameters: [
+      'workflow text',
+      'id text',
+      'name text',
+      "value jsonb default 'true'",
+      'dedupe_key text default null',
+      WHEN_USED,
+    ],
     returns: 'void',
     variables: VARIABLES,
     body: `${checkText('id', 65_536)}
@@ -87,7 +99,7 @@ ${checkText('name', NAME_MAX_BYTES)}
 ${checkJson('value', RUN_VALUE_MAX_BYTES)}
 ${optional('dedupe_key', checkText('dedupe_key', NAME_MAX_BYTES))}
 ${OF_RUN}
-message := json_build_object('id', id, 'message', json_build_object(
+message := json_build_object('id', id, 'whenUsed', when_used, 'message', json_build_object(
   'kind', 'signal', 'id', coalesce('key ' || dedupe_key, job_id), 'name', name, 'value', value, 'atMs', ${epochMs(NOW)}));
 ${ENQUEUE}`,
   },

@@ -1,4 +1,5 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
+
 import { LruMap } from '@quorate/patterns/resilience';
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type {
@@ -32,6 +33,7 @@ import type {
   UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
+import { UsedIdsError } from '../../../ports/used-ids.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
@@ -148,6 +150,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       ? this.#insert(jobs, insertion)
       : queryWithin(tx, this.#warnings)(...insertion));
     if (row?.['stopping'] === true) throw jobStopping();
+    if (!isNull(row?.['used'])) throw new UsedIdsError(new Map(listIn<[string, string]>(row?.['used'])));
     if (tx === undefined) this.#wakeups.notify(queue);
     else this.#wakeups.notifyAfterTransaction(queue);
     const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
@@ -177,6 +180,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const statement = this.#sql.add({
       mayCollide: jobs.some(mayCollide),
       replacesCancelled: jobs.some((job) => job.replacesCancelled),
+      hasFingerprints: jobs.some((job) => job.fingerprint !== undefined),
       lockTimeoutMs: isWithin ? undefined : timeoutMs,
       isIndexed,
     });

@@ -12,7 +12,9 @@ const exceeds = (valueMaxBytes: number | string | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
 
 /** Needs the columns `abridged` and `batched`. */
-const storedColumns = (tables: Tables): string => `id, key, attempt + batched::int as attempt, crashes, priority,
+const storedColumns = (
+  tables: Tables,
+): string => `id, key, attempt + batched::int as attempt, crashes, priority, keeps_slot,
   options::text as options, progress::text as progress, error::text as error,
   abridged, case when abridged then 'null' else data::text end as data, case when not abridged then result::text end as result,
   case when batched then 'running' when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end as state,

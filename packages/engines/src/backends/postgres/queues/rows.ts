@@ -23,6 +23,7 @@ type StoredJob = EveryField<
   | 'id'
   | 'isNamed'
   | 'replacesCancelled'
+  | 'fingerprint'
   | 'version'
   | 'data'
   | 'options'
@@ -51,6 +52,7 @@ export const rowOfJob = (job: StoredJob, offsetUs: number): object => ({
   version: job.version,
   named: job.isNamed,
   replaces_cancelled: job.replacesCancelled,
+  fingerprint: job.fingerprint,
   terms: termsText(job.terms),
 });
 
@@ -63,6 +65,7 @@ export interface StoredRow
   readonly started: number | null;
   readonly due: number;
   readonly abridged: boolean;
+  readonly keeps_slot: boolean;
   readonly entry: readonly [terms: string, phase: JobPhase, position: string] | null;
   readonly cursor?: string;
 }
@@ -86,6 +89,7 @@ export const storedOf = (row: StoredRow): StoredQueueJob => ({
   result: row.result ?? undefined,
   error: row.error === null ? undefined : JSON.parse(row.error),
   ...(row.abridged && { isAbridged: true }),
+  ...(row.keeps_slot && { holdsKey: true }),
   ...(row.entry !== null && { index: entryOf(...row.entry) }),
 });
 

@@ -56,6 +56,8 @@ export interface AddShape {
   readonly mayCollide: boolean;
   /** Whether some take the place of a cancelled job. It implies `mayCollide`. */
   readonly replacesCancelled: boolean;
+  /** Whether some have a fingerprint. It implies `mayCollide`. */
+  readonly hasFingerprints: boolean;
   /** How long to wait for a row lock. Undefined in a transaction of the application. */
   readonly lockTimeoutMs: number | undefined;
   /** Whether a job has terms. `$4` is then their prefix. */
@@ -83,7 +85,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. The lock of a plain
    * duplicate is shared, and blocks no other `add`.
    */
-  add({ mayCollide, replacesCancelled, lockTimeoutMs, isIndexed }: AddShape): string {
+  add({ mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed }: AddShape): string {
     const job = this.#tables.queueJob;
     const ifReplaced = (column: string, value: string): string =>
       `${column} = case when excluded.id in (select id from given where replaces) then ${value} else twin.${column} end`;
@@ -101,25 +103,39 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     const isWanted = replacesCancelled
       ? `(${isNew} or id in (select id from former)) and not ${IS_STOPPING} and (select count(*) from freed) >= 0`
       : isNew;
-    return `with ${replacesCancelled ? `${this.#freeIds(lockTimeoutMs)},` : ''} given as (
+    const unlessUsed = hasFingerprints ? 'and not exists (table used)' : '';
+    return `with ${hasFingerprints ? `${this.#usedIds()},` : ''} ${replacesCancelled ? `${this.#freeIds(lockTimeoutMs, unlessUsed)},` : ''} given as (
   select *, ${dueAt('delay', 'run_at')} as due_at from rows from (
     json_to_recordset($2::text::json) as (
       id text, key text, key_limit int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int,
-      version bigint, named boolean, terms text),
+      version bigint, named boolean, fingerprint text, terms text),
     json_array_elements($3::text::json)
-  ) with ordinality as jobs (id, key, key_limit, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, terms, data, n)
-  ${mayCollide ? `where ${isWanted}` : ''}
+  ) with ordinality as jobs (id, key, key_limit, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, fingerprint, terms, data, n)
+  ${mayCollide ? `where ${isWanted} ${unlessUsed}` : ''}
 ), ${mayCollide ? `twins as materialized (${twins}),` : ''} added as (
-  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_limit, dedupe_key, size, data, options, version, named, terms)
+  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_limit, dedupe_key, size, data, options, version, named, fingerprint, terms)
   select id, $1::text, case when key is null then ${stateAt('due_at')} else 'waiting-key' end,
     due_at + case when key is null and due_at <= ${NOW} then offset_us else 0 end * interval '1 microsecond',
-    priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true, terms
+    priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true, fingerprint, terms
   from given ${onConflict}
   ${CHANGED}, dedupe_key, named, seq, added_at, terms
 ), ${isIndexed ? `indexed as (${termInsertion(this.#tables, '$4::text', 'added')}),` : ''} ${hintsFor(this.#tables, 'added')}
 select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept,
   ${mayCollide ? '(select json_agg(id) from added where named)::text' : 'null'} as named,
-  ${replacesCancelled ? IS_STOPPING : 'false'} as stopping`;
+  ${replacesCancelled ? IS_STOPPING : 'false'} as stopping,
+  ${hasFingerprints ? '(select json_agg(array[id, fingerprint]) from used)::text' : 'null'} as used`;
+  }
+
+  /**
+   * Finds the ids that have another fingerprint. If a concurrent statement takes an id first, the insertion violates
+   * the primary key, and the next attempt finds that job.
+   */
+  #usedIds(): string {
+    return `used as materialized (
+  select jobs.id, stored.fingerprint from json_to_recordset($2::text::json) as jobs (id text, fingerprint text, replaces_cancelled boolean),
+    lateral (select fingerprint, state from ${this.#tables.queueJob} where id = jobs.id offset 0) stored
+  where stored.fingerprint <> jobs.fingerprint and (replaces_cancelled and state = 'cancelled') is not true
+)`;
   }
 
   /**
@@ -128,7 +144,7 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
    * Above `read committed`, the snapshot may show a job that has been cancelled since. Such a row has an `xmax`, and
    * locking it fails with a serialization failure, so that the new job is not dropped as its duplicate.
    */
-  #freeIds(lockTimeoutMs: number | undefined): string {
+  #freeIds(lockTimeoutMs: number | undefined, unlessUsed: string): string {
     const job = this.#tables.queueJob;
     const ids = `id = any (array(
     select id from json_to_recordset($2::text::json) as jobs (id text, replaces_cancelled boolean) where replaces_cancelled))`;
@@ -140,7 +156,7 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
   select id, state from ${job} where ${ids} and (select count(*) from changed) >= 0
     and (state = 'cancelled' or state = 'running' and cancelling)
 ), freed as (
-  delete from ${job} where ${idIn('former')} and state = 'cancelled' and not ${IS_STOPPING} and ${this.#lockTimeout(lockTimeoutMs)} returning 1
+  delete from ${job} where ${idIn('former')} and state = 'cancelled' and not ${IS_STOPPING} ${unlessUsed} and ${this.#lockTimeout(lockTimeoutMs)} returning 1
 )`;
   }
 

@@ -30,13 +30,15 @@ export const streamFunctions = (tables: Tables): MigrationStep[] => [
 ];
 
 /**
- * Each list has an element for each event. Ids are separated by spaces. Headers and bodies are separated by `chr(1)`,
- * which JSON text cannot contain. The other lists are array literals. The elements of `unique_list` are true or null,
- * and it is null if all would be. The function parses the lists, because its caller's statement is planned every time.
+ * Each list has an element for each event. Ids are separated by spaces. Headers, bodies and fingerprints are
+ * separated by `chr(1)`, which JSON text cannot contain. The other lists are array literals. The elements of
+ * `unique_list` are true or null, and it is null if all would be. The function parses the lists, because its caller's
+ * statement is planned every time.
  */
 const APPEND_SIGNATURE = `(
     stream_name text, id_list text, unique_list text, key_list text, hash_list text, header_list text, body_list text,
-    request_id text default null, partition_count int default 16, is_versioned boolean default null, expected_version bigint default null
+    request_id text default null, partition_count int default 16, is_versioned boolean default null, expected_version bigint default null,
+    fingerprint_list text default null
   ) returns text`;
 
 /** The most events in one pending row. */
@@ -44,7 +46,7 @@ const PENDING_MAX = 128;
 
 /**
  * It reads after it has waited for a key, and undoes its ids after a conflict. It returns null, the key's version if
- * that is not the expected one, or -1 if the stream is not versioned.
+ * that is not the expected one, -1 if the stream is not versioned, or JSON with the used ids and their fingerprints.
  */
 const APPEND = `  declare
     ids text[] := string_to_array(id_list, ' ');
@@ -54,7 +56,7 @@ const APPEND = `  declare
     is_repeat boolean[];
     first_new bigint := 1;
     versions bigint[];
-    refusal bigint;
+    refusal text;
     new_seqs bigint[];
     new_hashes int[];
   begin
@@ -75,12 +77,24 @@ const APPEND = `  declare
     end if;
     if first_new is not null and unique_list is not null then
       with given as (
-        select * from unnest(ids, unique_list::boolean[]) with ordinality as given (id, is_unique, n)
+        select * from unnest(ids, unique_list::boolean[], string_to_array(fingerprint_list, chr(1), ''))
+          with ordinality as given (id, is_unique, fingerprint, n)
       ), added as (
-        insert into quorate_stream_id select stream_name, id from given where is_unique order by id on conflict do nothing returning id
+        insert into quorate_stream_id select stream_name, id, fingerprint from given where is_unique order by id
+          on conflict do nothing returning id
       )
       select array(table added), array_agg(is_unique is not null and id not in (table added) order by n) into new_ids, is_repeat from given;
       first_new := array_position(is_repeat, false);
+      if true = any (is_repeat) then
+        select json_agg(array[id, stored]) into refusal
+          from unnest(ids, is_repeat, string_to_array(fingerprint_list, chr(1), '')) as given (id, is_known, own),
+            lateral (select fingerprint from quorate_stream_id i where stream = stream_name and i.id = given.id offset 0) found (stored)
+          where is_known and stored <> own;
+      end if;
+      if refusal is not null then
+        first_new := null;
+        delete from quorate_stream_id where stream = stream_name and id = any (new_ids);
+      end if;
     end if;
     if has_versions and first_new is not null then
       select array_agg(version order by n) into versions from (

@@ -8,13 +8,16 @@ import {
   check,
   checkJson,
   checkText,
+  checkWhenUsed,
   notify,
   RANDOM_ID,
   ROUTINE_TABLES,
   routine,
   utf8,
+  WHEN_USED,
 } from '../migrations/routines.ts';
 import type { Tables } from '../schema.ts';
+import { fingerprintSql } from './fingerprint.ts';
 
 const STREAM_NAME_MAX_BYTES = 240;
 const BODY_MAX_BYTES = 2 ** 20;
@@ -46,13 +49,22 @@ ${checkJson('body', BODY_MAX_BYTES)}
 ${check(`body -> '$quorate' is null`, 'body must not have the field $quorate')}
 ${check(`id is null or id collate "C" ~ '^[!-~]{1,128}$'`, 'id must have 1 to 128 printable ASCII characters and no space')}
 ${check('expected_version is null or expected_version >= 0', 'expected_version must not be negative')}
+${checkWhenUsed}
 if starts_with(${LATEST_BODY}, '{"$quorate":1.0,"encodedValue"') then
   raise exception using errcode = '0A000', message = 'the stream is stored with a codec, which SQL cannot apply: call quorate_add_job(), and append in its handler';
 end if;
 ${HASH}
-refusal := ${streamAppend}(stream, event_id, case when id is not null then '{true}' end, array[key]::text, array[hash]::text, '',
-  body::text, is_versioned => nullif(expected_version is not null, false), expected_version => expected_version);
-${check('refusal is distinct from -1', 'expected_version needs a versioned stream')}
+if id is not null then
+  fingerprint := ${fingerprintSql(ROUTINE_TABLES, 'key', 'body')};
+  headers := format('{"uniqueId":"%s"}', ${RANDOM_ID});
+end if;
+refusal := ${streamAppend}(stream, event_id, case when id is not null then '{true}' end, array[key]::text, array[hash]::text, headers,
+  body::text, is_versioned => nullif(expected_version is not null, false), expected_version => expected_version, fingerprint_list => fingerprint);
+if starts_with(refusal, '[') then
+  if when_used = 'ignore' then return id; end if;
+  raise exception using errcode = '23505', message = format('mismatch: event %s was appended with other content: use a new id for new work', id);
+end if;
+${check(`refusal is distinct from '-1'`, 'expected_version needs a versioned stream')}
 if refusal is not null then
   raise exception using errcode = '23505', message = format('version-conflict: key %s is at version %s, not %s', key, refusal, expected_version);
 end if;
@@ -68,9 +80,10 @@ export const sqlAppendFunction = (tables: Tables): MigrationStep =>
       'body jsonb',
       'id text default null',
       'expected_version bigint default null',
+      WHEN_USED,
     ],
     returns: 'text',
     variables: `event_id text := coalesce(id, ${RANDOM_ID}); bytes bytea := ${utf8('key')};
-  whole int := length(bytes) / 4 * 4; hash bigint; word bigint; refusal bigint;`,
+  whole int := length(bytes) / 4 * 4; hash bigint; word bigint; refusal text; fingerprint text; headers text := '';`,
     body: BODY,
   });

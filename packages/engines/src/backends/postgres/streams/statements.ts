@@ -62,7 +62,7 @@ export class StreamStatements {
     this.create = `insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[$2::int])
 where not exists (select from ${stream} where name = $1) on conflict do nothing`;
     // It has no casts, because planning them for every call would cost a large part of a single append.
-    this.append = `select ${tables.streamAppend}($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) as refusal`;
+    this.append = `select ${tables.streamAppend}($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) as refusal`;
     this.unnumbered = `select ${tables.streamUnnumbered}($1::text) as found`;
     this.number = `select ${tables.streamNumber}($1::text, $2::text::bigint[], $3::text::bigint[], $4::text::bigint, $5::text::bigint,
   $6::text::bigint[], $7::text::json, $8::text::int[], $9::text::bigint[], string_to_array($10::text, ' ', '')) as done`;

@@ -84,6 +84,9 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
       append.partitions,
       append.isVersioned ? true : null,
       expectedVersion === undefined ? null : String(expectedVersion),
+      events.some(({ fingerprint }) => fingerprint)
+        ? events.map(({ fingerprint }) => fingerprint).join(SEPARATOR)
+        : null,
     ];
     let refusal: unknown;
     try {
@@ -93,6 +96,8 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
       if (expectedVersion !== undefined && isConcurrentUpdate(error)) return { kind: 'version', version: undefined };
       throw error;
     }
+    if (typeof refusal === 'string' && refusal.startsWith('['))
+      return { kind: 'used', used: new Map(JSON.parse(refusal)) };
     if (!isNull(refusal))
       return refusal === '-1' ? { kind: 'unversioned' } : { kind: 'version', version: Number(refusal) };
     if (tx === undefined) wakeups.notify(streamTopic(stream));

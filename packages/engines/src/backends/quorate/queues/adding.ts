@@ -5,12 +5,14 @@
  * the batch, and its chunks are then turned into jobs in order. If the process fails, `maintain` finishes a committed
  * batch and deletes any other.
  */
+
 import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
+import { UsedIdsError } from '../../../ports/used-ids.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { admit, idsToAdmit, usedIdsOf } from '../../queue-model/admission.ts';
 import type { Job } from '../../queue-model/job.ts';
 import { created, debounced, isStopping } from '../../queue-model/transitions.ts';
-import { jobStopping } from '../../support/queue-limits.ts';
 import { type Reply, text } from '../client.ts';
 import { BUNDLE_JOBS, canBundle, positioned, scanIndex } from './bundles.ts';
 import { copyOf, isSmall } from './copies.ts';
@@ -68,16 +70,18 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
   const [backlog, earlier, former] = await Promise.all([
     scanIndex(directory, BACKLOG, { limit: 0 }),
     specs.length > 1 ? directory.get(`batch/${batchId}`) : undefined,
-    table.load(specs.filter((spec) => spec.replacesCancelled).map(({ id }) => id)),
+    table.load(idsToAdmit(specs)),
   ]);
-  if (earlier === undefined && former.some(({ job }) => isStopping(job))) throw jobStopping();
+  // A repeated call must finish its batch, even if one of its jobs has been cancelled since.
+  const existing = former.map(({ job }) => job).filter((job) => earlier === undefined || !isStopping(job));
+  const replaced = new Set(admit(specs, existing));
   if (earlier === undefined && backlog.count + specs.length > backlogMax)
     throw new EngineError(
       'unavailable',
       `Quorate: the queue has ${backlog.count} unfinished jobs and dead letters, and queueBacklogMax is ${backlogMax}: add workers, purge dead letters or raise the limit`,
       { reason: 'overloaded', outcome: 'not-applied' },
     );
-  await table.tryDelete(former.filter(({ job }) => job.stage === 'cancelled'));
+  await table.tryDelete(former.filter(({ job }) => replaced.has(job)));
   const { revision } = earlier === undefined ? backlog : (JSON.parse(earlier.value) as Batch);
   const additions = specs.map((spec, index) => ({
     job: created(spec, { now, position: positionOf(revision, index) }),
@@ -95,7 +99,24 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     const chunks = requests.map(({ length }) => additions.splice(0, length));
     await addBatch(table, batchId, { revision, until: now + BATCH_MS, isCommitted: false }, chunks, twins);
   }
+  const known = new Set(existing.filter((job) => !replaced.has(job)).map(({ id }) => id));
+  const overtaken = specs.filter(
+    ({ id, fingerprint }) => fingerprint !== undefined && !twins.has(id) && !known.has(id),
+  );
+  if (overtaken.length > 0) await checkOvertaken(table, overtaken, specs.length > 1);
   return specs.map(({ id, isNamed }) => twins.get(id) ?? (isNamed ? undefined : id));
+}
+
+/** Compares the jobs whose ids another producer has taken between the read and the write. */
+async function checkOvertaken(table: JobTable, specs: readonly NewQueueJob[], hasOthers: boolean): Promise<void> {
+  const found = await table.load(idsToAdmit(specs)).catch((error: unknown) => {
+    throw hasOthers && error instanceof EngineError ? asUnknown(error) : error;
+  });
+  const used = usedIdsOf(
+    specs,
+    found.map(({ job }) => job),
+  );
+  if (used !== undefined) throw new UsedIdsError(used, hasOthers);
 }
 
 const requestsOf = (insertions: readonly Insertion[]): Change[][] => inRequests(insertions.map((each) => each.change));

@@ -22,7 +22,8 @@ type Copy = readonly [
   options?: string | null,
   named?: true | null,
   version?: number | null,
-  terms?: string,
+  terms?: string | null,
+  fingerprint?: string,
 ];
 
 export interface CopiedJob extends StoredJob {
@@ -33,10 +34,10 @@ export const isSmall = ({ size, options }: Job): boolean => size + (options?.len
 
 /** Returns the value for the index entry of a job that has just been created, or undefined if it gets no copy. */
 export function copyOf(job: Job, data: string): string | undefined {
-  const { added, priority, options, named, version, terms } = job;
+  const { added, priority, options, named, version, terms, fingerprint } = job;
   const isPlain = job.stage === 'ready' && job.due === added && job.limit === 1 && job.dedupe === undefined;
   if (!isPlain || !isSmall(job)) return undefined;
-  const copy = [added, priority, data, options, named, version, terms];
+  const copy = [added, priority, data, options, named, version, terms, fingerprint];
   while (copy.at(-1) === undefined) copy.pop();
   return JSON.stringify(copy);
 }
@@ -44,7 +45,7 @@ export function copyOf(job: Job, data: string): string | undefined {
 /** Returns the job as it was when its entry was written, or undefined if the entry has no copy. */
 export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJob | undefined {
   if (value === '') return bundled;
-  const [added, priority, data, options, named, version, terms] = JSON.parse(value) as Copy;
+  const [added, priority, data, options, named, version, terms, fingerprint] = JSON.parse(value) as Copy;
   const job = created(
     {
       id: idIn(key),
@@ -61,6 +62,7 @@ export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJ
       dedupeKey: undefined,
       replaces: false,
       replacesCancelled: undefined,
+      fingerprint,
     } satisfies Record<keyof NewQueueJob, unknown>,
     { now: added, position: placeIn(key) },
   );

@@ -56,7 +56,7 @@ export async function tryAppend(
   const stored = new Map(keys.map((key, at) => [key, found[at]]));
   const admission = admit(append, {
     isVersioned: kind.isVersioned,
-    hasId: (id) => stored.get(`id/${id}`) !== undefined,
+    fingerprintOf: (id) => stored.get(`id/${id}`)?.value,
     versionOf: (key) => Number(stored.get(versionKey(key))?.value ?? 0),
   });
   // An earlier copy of this append may be the reason for a refusal or a conflict.
@@ -99,11 +99,11 @@ function writesOf(
   const latest = new Map<string, number>();
   const parts: Pending['events'][number][][] = [];
   let length = Number.POSITIVE_INFINITY;
-  for (const [at, { id, isUnique, key, hash, headers, body }] of events.entries()) {
+  for (const [at, { id, isUnique, fingerprint = '', key, hash, headers, body }] of events.entries()) {
     const version = versions?.[at];
     const bodyAt = body.length > SMALL_BODY_LENGTH ? `${append.id}/${at}` : undefined;
     if (bodyAt !== undefined) writes.push(directory.put(`body/${bodyAt}`, body));
-    if (isUnique) writes.push(directory.put(`id/${id}`, ''));
+    if (isUnique) writes.push(directory.put(`id/${id}`, fingerprint));
     if (version !== undefined) latest.set(key, version);
     if (length > PENDING_MAX_LENGTH || parts.at(-1)!.length === PENDING_EVENTS_MAX) {
       parts.push([]);

@@ -6,7 +6,8 @@
  * - `log/<position>` and `part/<partition>/<offset>`: an {@link Entry}.
  * - `key/<key>/<position>`: empty.
  * - `body/<append>/<n>`: the body of a large event. Earlier releases stored every body, at `body/<partition>/<offset>`.
- * - `append/<id>`, `id/<id>`: exist for as long as the first event of that append, and the unique event.
+ * - `append/<id>`, `id/<id>`: exist for as long as the first event of that append, and the unique event. The value
+ *   of the latter is the event's fingerprint, or empty.
  * - `version/<key>`: its version. `kind`: `versioned` or `plain`, as the first append has decided.
  * - `guard`: written by each append that depends on ids or versions.
  * - `record/<set>/<slot>`: `<version> <value>`.

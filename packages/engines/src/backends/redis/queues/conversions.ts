@@ -1,12 +1,22 @@
 /** Converts between the types of the queue port and the JSON of the scripts. */
-import type { ClaimedQueueJob, NewQueueJob, QueueSettlement, StoredQueueJob } from '../../../ports/queue-store.ts';
+
+import type {
+  AddedIds,
+  ClaimedQueueJob,
+  NewQueueJob,
+  QueueSettlement,
+  StoredQueueJob,
+} from '../../../ports/queue-store.ts';
+import { UsedIdsError } from '../../../ports/used-ids.ts';
 import { timeKey } from '../../queue-model/job.ts';
 import type { EveryField } from '../../support/every-field.ts';
 import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
+import { jobStopping } from '../../support/queue-limits.ts';
 import { isBareCompletion } from '../../support/queue-short-paths.ts';
 import { isFinished, publicState } from '../../support/queue-stages.ts';
 import type { Attach } from './attachments.ts';
 import { type JobRecord, SEQ_DIGITS, versionText } from './layout.ts';
+import type { AddReply } from './scripts.ts';
 
 export interface Found {
   readonly now: number;
@@ -39,6 +49,7 @@ export const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
       result,
       error: job.error === undefined ? undefined : JSON.parse(job.error),
       ...(isAbridged && { isAbridged }),
+      ...(state === 'dead' && job.turn === 'slot' && { holdsKey: true }),
       ...(job.terms !== undefined && { index: entryOf(job.terms, job.phase!, timeKey(job.added) + job.ref) }),
     };
   });
@@ -49,6 +60,7 @@ type StoredJob = EveryField<
   | 'id'
   | 'isNamed'
   | 'replacesCancelled'
+  | 'fingerprint'
   | 'version'
   | 'data'
   | 'options'
@@ -76,8 +88,16 @@ export const inputOfJob = (job: StoredJob, attach: Attach): object => ({
   version: job.version && versionText(job.version),
   named: job.isNamed || undefined,
   replacesCancelled: job.replacesCancelled,
+  fingerprint: job.fingerprint,
   terms: termsText(job.terms),
 });
+
+/** Returns what `QueueStore.add` does for the reply of its script, or throws its refusal. */
+export function addedIn({ twins, used, isStopping }: AddReply, jobs: readonly NewQueueJob[]): AddedIds {
+  if (isStopping) throw jobStopping();
+  if (used !== undefined) throw new UsedIdsError(new Map(Object.entries(used)));
+  return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);
+}
 
 /** Returns false if it would repeat the previous settlement, as most do in a batch. */
 export function inputOfSettlement(

@@ -97,6 +97,7 @@ export interface JobRecord {
   readonly offer?: string;
   /** Set if its id was derived from a name. */
   readonly named?: true;
+  readonly fingerprint?: string;
   /** The number and the size of the signals in its inbox, and whether that refuses further ones. */
   readonly signals?: number;
   readonly signalBytes?: number;

@@ -36,7 +36,7 @@ import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
 import { isCancelled, keyRangeOf, positionIn, termsText } from '../../support/job-index.ts';
 import { pageOf } from '../../support/journal-pages.ts';
-import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
+import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { isFinished, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
@@ -45,7 +45,15 @@ import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import type { Attach } from './attachments.ts';
 import { type Call, callOf, channelOf, type Input, wholeName } from './calls.ts';
 import { EXCHANGE, EXTEND } from './claim-scripts.ts';
-import { claimedIn, type Found, inputOfJob, inputOfRecords, inputOfSettlement, storedOf } from './conversions.ts';
+import {
+  addedIn,
+  claimedIn,
+  type Found,
+  inputOfJob,
+  inputOfRecords,
+  inputOfSettlement,
+  storedOf,
+} from './conversions.ts';
 import { QueueDirectory } from './directory.ts';
 import * as index from './job-index.ts';
 import * as journals from './journals.ts';
@@ -108,10 +116,10 @@ export class RedisQueues implements QueueStore {
   async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     if (isOnePlainJob(jobs) && jobs[0]!.priority === 0) return this.#addPlain(queue, jobs[0]!);
     const input = (attach: Attach): object => jobs.map((job) => inputOfJob(job, attach));
-    const { isNew, twins, isStopping } = await this.#change<scripts.AddReply>(scripts.ADD, queue, input);
-    if (isStopping) throw jobStopping();
-    await this.#directory.register(queue, isNew);
-    return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);
+    const reply = await this.#change<scripts.AddReply>(scripts.ADD, queue, input);
+    const ids = addedIn(reply, jobs);
+    await this.#directory.register(queue, reply.isNew);
+    return ids;
   }
 
   async #addPlain(queue: string, { id, data, options }: NewQueueJob): Promise<AddedIds> {

@@ -35,7 +35,8 @@ local function delete(stage, refs, keepsIds)
       end
       setTurn(job, nil)
     end
-    if job and job.named and keepsIds then move({ref = job.ref, added = job.added, due = job.due, size = 0}, 'expired', job.due)
+    if job and job.named and keepsIds then
+      move({ref = job.ref, added = job.added, due = job.due, size = 0, fingerprint = job.fingerprint}, 'expired', job.due)
     else gone[#gone + 1] = id end
   end
   deleteFields(LISTS, records)
@@ -80,22 +81,26 @@ export interface AddReply {
   readonly isNew: boolean;
   readonly twins?: Readonly<Record<string, string | false>>;
   readonly isStopping?: true;
+  readonly used?: Readonly<Record<string, string>>;
 }
 
 /**
  * Input: the jobs. Returns whether the queue is new, and by their id the twins of the duplicates, or false for a named
- * job that exists. Returns only `isStopping` if a job has to replace one that is still running. A job with `isProbe` is
- * treated only as a duplicate, and never stored.
+ * job that exists. Returns only `isStopping` if a job has to replace one that is still running, and only `used` if ids
+ * have other fingerprints. A job with `isProbe` is treated only as a duplicate, and never stored.
  */
 export const ADD: Script = queueScript(`${DELETION}
-local existing, twins, cancelled = load(map(input, function(new) return new.id end)), {}, {}
+local existing, twins, cancelled, used = load(map(input, function(new) return new.id end)), {}, {}, {}
 for i, new in ipairs(input) do
   local identity = FORWARDS and not new.isProbe and (new.named and 'id ' .. new.id or new.dedupe and 'dedupe ' .. new.dedupe)
   if identity and redis.call('hexists', FORWARDS, identity) == 1 then return redis.error_reply('FORWARDED to another shard') end
   local job = new.replacesCancelled and existing[i]
   if job and job.stage == 'running' and job.cancelling then return cjson.encode({isStopping = true}) end
   if job and job.stage == 'cancelled' then cancelled[#cancelled + 1], existing[i] = job.ref, false end
+  local stored = new.fingerprint and existing[i] and existing[i].fingerprint
+  if stored and stored ~= new.fingerprint then used[new.id] = stored end
 end
+if next(used) then return cjson.encode({used = used}) end
 if cancelled[1] then
   -- A full server must refuse this script, which it does only if the first write is not a deletion.
   redis.call('hset', META, 'position', position)
@@ -118,7 +123,7 @@ for i, new in ipairs(input) do
     local seq = nextPosition()
     local job = {ref = string.format('%0${SEQ_DIGITS}x', seq) .. new.id, added = now, size = #data,
       priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe,
-      version = new.version, named = new.named}
+      version = new.version, named = new.named, fingerprint = new.fingerprint}
     loaded[new.id] = job
     if new.terms then setTerms(job, new.terms) end
     write(DATA, new.id, data)

@@ -10,13 +10,12 @@ import {
   type StoredForward,
   shardNamed,
 } from '../../queue-shards/shard-store.ts';
-import { jobStopping } from '../../support/queue-limits.ts';
 import { codeOf, type Run } from '../client.ts';
 import type { RedisDue } from '../due.ts';
 import { listenOnShard, type RedisSubscriber } from '../subscriber.ts';
 import type { Attach } from './attachments.ts';
 import { type Call, callOf } from './calls.ts';
-import { type Found, inputOfJob, storedOf } from './conversions.ts';
+import { addedIn, type Found, inputOfJob, storedOf } from './conversions.ts';
 import { queueKey, SEQ_DIGITS } from './layout.ts';
 import { ADD, type AddReply, LIST } from './scripts.ts';
 import * as scripts from './shard-scripts.ts';
@@ -67,9 +66,7 @@ export class RedisShards implements ShardStore {
 
   async probe(shard: string, jobs: readonly NewQueueJob[]): Promise<readonly (string | undefined)[]> {
     const input = (attach: Attach): object => jobs.map((job) => ({ ...inputOfJob(job, attach), isProbe: true }));
-    const { twins, isStopping } = await this.#call<AddReply>(ADD, shard, input);
-    if (isStopping) throw jobStopping();
-    return jobs.map(({ id }) => (twins?.[id] ?? id) || undefined);
+    return addedIn(await this.#call<AddReply>(ADD, shard, input), jobs);
   }
 
   async reserve(home: string, writes: readonly ForwardWrite[]): Promise<readonly (StoredForward | undefined)[]> {

@@ -10,7 +10,7 @@
  * - `part:<partition>:<n>`: a string with the positions of 1,024 offsets, each padded with spaces to 16 bytes.
  * - `key:<key>`: a list of the key's latest positions. A full one is renamed to `key<last position>:<key>`, and that
  *   position is added to the sorted set `keys:<key>`.
- * - `version:<key>`, `id:<id>`: the version of a key, and the mark of a unique event.
+ * - `version:<key>`, `id:<id>`: the version of a key, and the fingerprint of a unique event, or 1 if it has none.
  * - `producer:<producer>`: the number of its last append. It is written when another producer replaces `append`.
  *
  * Format 1 had the keys `events`, `order` and `appends` instead of all but the first two.

@@ -10,9 +10,10 @@ export const CREATE: Script = streamScript(`return call('hsetnx', TAIL, 'offsets
 
 /**
  * ARGV: the wake-up channel, the stream, the append's id, the id that it follows, the partition count, whether it is
- * versioned, the expected version, JSON with each event's hash, key and unique id or false, and each event's text and
- * large body. Returns `stored`, `created`, a refusal, or the version that conflicts. A refusal or a conflict precedes
- * the first write, and a full server refuses only that write. Its wake-up has the partition and offset of its last event.
+ * versioned, the expected version, JSON with each event's hash, key and unique id or false, JSON with the fingerprints
+ * by id, and each event's text and large body. Returns `stored`, `created`, a refusal, JSON with the used ids, or the
+ * version that conflicts. These precede the first write, and a full server refuses only that write. Its wake-up has the
+ * partition and offset of its last event.
  */
 export const APPEND: Script = streamScript(`${UNLESS_OUTDATED}${WRITER}
 local id, follows, expected = ARGV[3], ARGV[4], tonumber(ARGV[7])
@@ -24,10 +25,16 @@ if last and tonumber(last, 16) >= tonumber(number, 16) then return 'stored' end
 if follows ~= '' and follows ~= producer .. (last or '') then return 'early' end
 if not head then isVersioned = ARGV[6] == '1'
 elseif ARGV[6] == '1' and not isVersioned then return 'unversioned' end
+local fingerprints, used = ARGV[9] ~= '' and cjson.decode(ARGV[9]) or {}, {}
+for eventId, fingerprint in pairs(fingerprints) do
+  local first = call('get', named('id', eventId))
+  if first and first ~= '1' and first ~= fingerprint then used[eventId] = first end
+end
+if next(used) then return cjson.encode(used) end
 head, time = tonumber(head) or 0, format('%d', math.max(tonumber(time) or 0, nowMs()))
 local offsets, marker, versions, ids = cjson.decode(stored or zeros(tonumber(ARGV[5]))), id, {}, {}
 local first, count, partition, fields = head + 1, #offsets, nil, nil
-local given, i = cjson.decode(ARGV[8]), 9
+local given, i = cjson.decode(ARGV[8]), 10
 for at = 1, #given, 3 do
   local hash, key, eventId, text = given[at], given[at + 1], given[at + 2], ARGV[i]
   local body = byte(text, -1) == 0 and ARGV[i + 1]
@@ -51,7 +58,7 @@ end
 if head < first then return 'stored' end
 flush()
 for key, version in pairs(versions) do call('set', named('version', key), format('%d', version)) end
-for _, eventId in ipairs(ids) do call('set', named('id', eventId), '1') end
+for _, eventId in ipairs(ids) do call('set', named('id', eventId), fingerprints[eventId] or '1') end
 if previous and previous ~= '-' and not isSameProducer then
   call('set', named('producer', string.sub(previous, 1, 16)), string.sub(previous, 17))
 end

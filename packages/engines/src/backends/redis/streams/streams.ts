@@ -126,8 +126,13 @@ export class RedisStreams implements StreamStore {
     const { follows = '', partitions, isVersioned, expectedVersion = '' } = append;
     const args = [this.#channel, stream, append.mayRepeat ? append.id : '-', follows, String(partitions)];
     const given: unknown[] = [];
-    for (const { id, isUnique, key, hash } of append.events) given.push(hash, key, isUnique ? id : false);
+    const fingerprints: [string, string][] = [];
+    for (const { id, isUnique, fingerprint, key, hash } of append.events) {
+      given.push(hash, key, isUnique ? id : false);
+      if (fingerprint !== undefined) fingerprints.push([id, fingerprint]);
+    }
     args.push(isVersioned ? '1' : '', String(expectedVersion), JSON.stringify(given));
+    args.push(fingerprints.length === 0 ? '' : JSON.stringify(Object.fromEntries(fingerprints)));
     for (const { id, isUnique, key, headers, body } of append.events) {
       const start = `${isUnique ? 'u' : '-'} ${id} ${key}\0${headers}\0`;
       if (body.length > SMALL_BODY_LENGTH) args.push(start, body);
@@ -135,6 +140,7 @@ export class RedisStreams implements StreamStore {
     }
     const reply = await this.#call(scripts.APPEND, stream, args);
     if (reply === 'early' || reply === 'unversioned') return { kind: reply };
+    if (reply.startsWith('{')) return { kind: 'used', used: new Map(Object.entries(JSON.parse(reply))) };
     if (reply !== 'stored' && reply !== 'created') return { kind: 'version', version: Number(reply) };
     this.#local.notify(stream);
     await this.#directory.register(stream, reply === 'created');

@@ -53,6 +53,7 @@ function jobOf(fields: ReturnType<JSON['parse']>): EveryField {
     journalFrom: next(),
     inboxFrom: next(),
     outputFrom: next(),
+    fingerprint: next(),
   };
 }
 

@@ -9,9 +9,10 @@ import {
 import { retry } from '../../../runtime/async/retry.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
+import { asRepeats } from '../../../runtime/identity.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { byteLength } from '../../../runtime/values/size.ts';
-import { withoutRepeats } from '../events.ts';
+import { eventSubject, type RequestedEvent, withoutRepeats } from '../events.ts';
 import type { Log } from './log.ts';
 import type { Upkeep } from './upkeep.ts';
 
@@ -22,12 +23,14 @@ const EVENT_OVERHEAD = 256;
 /** A shorter body may be escaped in a request, so it counts four times, like the rest of its event. */
 const LARGE_BODY_LENGTH = 4096;
 
-const sizeOf = ({ key, body, headers }: NewStreamEvent): number =>
-  4 * (EVENT_OVERHEAD + key.length + headers.length) +
+const sizeOf = ({ key, body, headers, fingerprint = '' }: NewStreamEvent): number =>
+  4 * (EVENT_OVERHEAD + key.length + headers.length + fingerprint.length) +
   (body.length < LARGE_BODY_LENGTH ? 4 * body.length : byteLength(body));
 
 /** One call of `append()`. */
-export type Call = Pick<StreamAppend, 'events' | 'expectedVersion'>;
+export interface Call extends Pick<StreamAppend, 'expectedVersion'> {
+  readonly events: readonly RequestedEvent[];
+}
 
 interface QueuedCall extends Call {
   /** The number of outages before the call was made. */
@@ -50,8 +53,10 @@ export const appendOf = <Tx>(log: Log<Tx>, id: string, mayRepeat: boolean, call:
   events: call.events,
 });
 
-export function throwIfRefused(stream: string, call: Call, refusal: StreamRefusal | undefined): void {
-  if (refusal === undefined) return;
+/** Returns the call to send again after a refusal, or throws the error for it. */
+export function afterRefusal<Tx>({ context, name: stream }: Log<Tx>, call: Call, refusal: StreamRefusal): Call {
+  if (refusal.kind === 'used')
+    return { ...call, events: asRepeats(context.values, call.events, refusal.used, eventSubject(stream)) };
   const outcome = 'not-applied';
   if (refusal.kind !== 'version') {
     const message = `stream ${stream} has events without versions: remove the option versioned, or use a new stream`;
@@ -170,8 +175,9 @@ export class Appender<Tx> {
     const isCurrent = ({ outages }: QueuedCall): boolean => outages === this.#outages;
     let mayBeStored = false;
     if (previous !== undefined) {
-      const early = calls.every(isCurrent) ? this.#attempt(merged(calls), id, previous.id) : Promise.resolve('unsent');
-      const [result] = await Promise.allSettled([early, previous.errors]);
+      const sendEarly = async () =>
+        calls.every(isCurrent) ? this.#attempt(this.#merged(calls), id, previous.id) : 'unsent';
+      const [result] = await Promise.allSettled([sendEarly(), previous.errors]);
       if (result.status === 'fulfilled' && result.value === undefined) return new Map();
       mayBeStored = result.status === 'rejected' && hasUnknownOutcome(result.reason);
     }
@@ -185,7 +191,7 @@ export class Appender<Tx> {
   /** Returns the errors of the calls that failed. */
   async #writeEach(calls: readonly Call[], id: string, mayBeStored: boolean): Promise<Map<Call, unknown>> {
     try {
-      if (calls.length > 0) await this.#write(merged(calls), id, mayBeStored);
+      if (calls.length > 0) await this.#write(this.#merged(calls), id, mayBeStored);
       return new Map();
     } catch (error) {
       if (isTransient(error)) {
@@ -211,7 +217,7 @@ export class Appender<Tx> {
         throw mayBeStored && error instanceof EngineError ? asUnknown(error) : error;
       },
     );
-    throwIfRefused(this.#log.name, call, refusal);
+    if (refusal !== undefined) await this.#write(afterRefusal(this.#log, call, refusal), id, mayBeStored);
   }
 
   async #attempt(call: Call, id: string, follows?: string): Promise<StreamRefusal | undefined> {
@@ -228,10 +234,10 @@ export class Appender<Tx> {
       void this.#upkeep.run();
     }
   }
-}
 
-function merged(calls: readonly Call[]): Call {
-  const events: NewStreamEvent[] = [];
-  for (const call of calls) for (const event of call.events) events.push(event);
-  return { events: withoutRepeats(events) };
+  #merged(calls: readonly Call[]): Call {
+    const events: RequestedEvent[] = [];
+    for (const call of calls) for (const event of call.events) events.push(event);
+    return { events: withoutRepeats(this.#log.context.values, this.#log.name, events) };
+  }
 }

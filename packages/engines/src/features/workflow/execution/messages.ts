@@ -38,6 +38,8 @@ export class Messages {
   readonly unread: UnreadSignals = new UnreadSignals();
   /** The signals of this generation, without repeats and without their values, by position. */
   readonly signals: Map<number, Signal> = new Map();
+  /** The fingerprints of the requests among them, by `replyTo`. */
+  readonly fingerprints: Map<string, string> = new Map();
   /** The part of the inbox's totals that the signals of this generation account for. */
   readonly totals = { count: 0, sizeBytes: 0 };
   /** By the id of the restart. */
@@ -94,8 +96,10 @@ export class Messages {
       (message.kind === 'result' && (message.epoch ?? 0) !== epochOf(message.call));
     // The kernel cannot recognise the repeat of a signal that its schema has rejected.
     const isRepeat = message.kind === 'signal' && this.unread.has(message);
-    if (message.kind === 'signal' && !isIgnored && !isRepeat)
+    if (message.kind === 'signal' && !isIgnored && !isRepeat) {
       this.signals.set(position, { ...message, value: undefined });
+      if (message.replyTo && message.fingerprint) this.fingerprints.set(message.replyTo, message.fingerprint);
+    }
     this.unread.addMessage(message, isIgnored);
     if (isIgnored || isRepeat || checked === undefined) return { kind: 'ignored', id: '', atMs: message.atMs };
     if (checked.kind === 'terminate') throw new Terminated();

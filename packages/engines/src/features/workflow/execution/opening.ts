@@ -19,7 +19,8 @@ export async function startFunction(
   const { format, id, deadline } = data;
   if (deadline !== undefined) host.kernel.setDeadline(deadline.atMs, deadlineError(name, id, deadline.ms));
   host.nowMs = () => Math.floor(context.serverClock.now());
-  host.sendReply = (replyTo, reply) => store.reply(jobId, replyTo, reply);
+  host.sendReply = (replyTo, reply) =>
+    store.reply(jobId, replyTo, { ...reply, fingerprint: journal.messages.fingerprints.get(replyTo) });
   host.pauses = whenFailed === 'stuck';
   let { input } = context.values.unpack(data, ['input']);
   // The schema belongs to the current version. Its output is recorded, so that it need not be the same twice.

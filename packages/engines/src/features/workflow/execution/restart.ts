@@ -60,7 +60,7 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
     count: (data.restart?.count ?? 0) + 1,
     journal: journalFrom,
     inbox: inboxFrom,
-    ...remembered(data, received),
+    ...remembered(context.values, data, received),
   };
   const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
   const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };

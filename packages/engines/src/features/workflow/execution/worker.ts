@@ -95,7 +95,7 @@ function runWorker(
   };
 
   const receive = (id: string, data: RelayedSignal | RelayedStart): Promise<void> =>
-    'start' in data ? start(data.id, data.start.input, {}) : relay(store, id, data);
+    'start' in data ? start(data.id, data.start.input, { whenUsed: data.whenUsed }) : relay(store, id, data);
 
   const workers = [
     store.jobQueue.workOn(
@@ -117,6 +117,7 @@ function runWorker(
         // What SQL has stored is not encoded.
         keepMs: 0,
         keepDeadMs: options.keepMs,
+        whenPoisoned: 'skip',
       }),
     );
   const onDrain = { handleEvent: (): void => draining.abort() };

@@ -33,10 +33,14 @@ export const FORMAT = 3;
 export const VALUE_MAX_BYTES: number = 2 ** 19;
 
 export type Entry = WorkflowEntry<ErrorDetails>;
-export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }>;
+export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> & {
+  /** Identifies the value of a signal with a `dedupeKey`. Earlier releases omitted it. */
+  readonly fingerprint?: string | undefined;
+};
 export type CallEntry = WorkflowCallEntry<ErrorDetails>;
 export type Message = (
-  | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'ignored' }>
+  | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'ignored' | 'signal' }>
+  | Signal
   | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number }
 ) & { readonly proof?: Proof | undefined };
 export type Cancellation = Extract<Message, { kind: 'cancel' }>;
@@ -112,6 +116,8 @@ export interface Parent extends Partial<Epoch> {
 export interface Restart extends Epoch {
   /** Tells its copies of signals from those of attempts that were never stored. */
   readonly id: string;
+  /** Identifies the input that the run was started with. Earlier releases omitted it. The codec applies to it. */
+  readonly inputFingerprint?: string | undefined;
   /** The number of restarts so far. */
   readonly count: number;
   /** The first records of the journal and of the inbox. Entries count the positions of messages from there. */
@@ -120,6 +126,8 @@ export interface Restart extends Epoch {
   /** The digests of the signals that were received last, with and without a `dedupeKey`. */
   readonly keyed: string;
   readonly unkeyed: string;
+  /** The fingerprints of the last signals of `keyed`, in the same order. The codec applies to it. */
+  readonly fingerprints?: string | undefined;
 }
 
 export interface Redrive extends Epoch {

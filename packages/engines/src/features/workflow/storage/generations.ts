@@ -2,14 +2,18 @@
  * What a restart or a redrive leaves of the lists of a run. A generation is the part of a run between two restarts. See
  * docs/decisions/0053-workflow-restarts-and-redrives.md.
  */
+
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { type Message, messageKey, type RunData, type Signal } from './format.ts';
+import { contentFingerprint, FINGERPRINT_LENGTH } from '../../../runtime/identity.ts';
+import type { Values } from '../../../runtime/values/values.ts';
+import { type Message, messageKey, type Restart, type RunData, type Signal } from './format.ts';
 
 /** This many signals with a `dedupeKey` are remembered across restarts. */
 const KEYED_MAX = 1000;
 /** Other signals are repeated only by Quorate, within seconds. */
 const UNKEYED_MAX = 200;
 const DIGEST_LENGTH = 12;
+const NO_FINGERPRINT = '-'.repeat(FINGERPRINT_LENGTH);
 
 type Generation = Pick<RunData, 'restart' | 'redrive'>;
 
@@ -20,24 +24,59 @@ export function listStartsOf(job: { readonly data: string }): { readonly journal
 
 export const nextEpochOf = ({ restart, redrive }: Generation): number => (redrive?.epoch ?? restart?.epoch ?? 0) + 1;
 
-const isKeyed = ({ id }: Pick<Signal, 'id'>): boolean => id.startsWith('key ');
+/** Whether the signal has a `dedupeKey`. */
+export const isKeyed = ({ id }: Pick<Signal, 'id'>): boolean => id.startsWith('key ');
+
+/** Gives a signal with a `dedupeKey` the fingerprint of its value. */
+export const withFingerprint = (signal: Signal): Signal =>
+  isKeyed(signal) ? { ...signal, fingerprint: contentFingerprint(undefined, signal.value) } : signal;
 
 /** The dot keeps a search from matching across two digests. */
-const digestOf = (signal: Signal): string => `${fingerprintOf([messageKey(signal)]).slice(0, DIGEST_LENGTH)}.`;
+export const digestOf = (signal: Signal): string => `${fingerprintOf([messageKey(signal)]).slice(0, DIGEST_LENGTH)}.`;
 
 /** Whether an earlier generation has received this signal. */
 export const wasReceived = ({ restart }: Generation, signal: Signal): boolean =>
   restart?.[isKeyed(signal) ? 'keyed' : 'unkeyed'].includes(digestOf(signal)) === true;
 
-/** Returns the digests that the next generation needs. */
-export function remembered({ restart }: Generation, received: readonly Signal[]): { keyed: string; unkeyed: string } {
+/** Returns the fingerprint of the input that a run was started with, unless a restart has lost it. */
+export const startFingerprintOf = (values: Values, data: Pick<RunData, 'restart' | 'input'>): string | undefined =>
+  data.restart === undefined
+    ? contentFingerprint(undefined, values.unpack(data, ['input']).input)
+    : values.unpack(data.restart, ['inputFingerprint']).inputFingerprint;
+
+const fingerprintsOf = (values: Values, restart: Restart | undefined): string =>
+  (restart && values.unpack(restart, ['fingerprints']).fingerprints) ?? '';
+
+/** Returns the fingerprint of a signal for which `wasReceived` holds, if it had one. */
+export function receivedFingerprint(values: Values, { restart }: Generation, signal: Signal): string | undefined {
+  if (!isKeyed(signal)) return undefined;
+  const { keyed } = restart!;
+  const fromEnd = (keyed.length - keyed.indexOf(digestOf(signal))) / (DIGEST_LENGTH + 1);
+  const fingerprints = fingerprintsOf(values, restart);
+  const at = fingerprints.length - fromEnd * FINGERPRINT_LENGTH;
+  const fingerprint = at < 0 ? NO_FINGERPRINT : fingerprints.slice(at, at + FINGERPRINT_LENGTH);
+  return fingerprint === NO_FINGERPRINT ? undefined : fingerprint;
+}
+
+/** Returns what the next generation needs to know of the start and the received signals, as it is stored. */
+export function remembered(
+  values: Values,
+  data: Pick<RunData, 'restart' | 'input'>,
+  received: readonly Signal[],
+): Pick<Restart, 'keyed' | 'unkeyed' | 'fingerprints' | 'inputFingerprint'> {
+  const { restart } = data;
   const extended = (before: string = '', signals: readonly Signal[], countMax: number): string =>
     (before + signals.slice(-countMax).map(digestOf).join('')).slice(-countMax * (DIGEST_LENGTH + 1));
   const unkeyed = received.filter((signal) => !isKeyed(signal));
-  return {
-    keyed: extended(restart?.keyed, received.filter(isKeyed), KEYED_MAX),
+  const keyed = received.filter(isKeyed);
+  const added = keyed.map(({ fingerprint = NO_FINGERPRINT }) => fingerprint).join('');
+  const fields = {
+    inputFingerprint: startFingerprintOf(values, data),
+    keyed: extended(restart?.keyed, keyed, KEYED_MAX),
     unkeyed: extended(restart?.unkeyed, unkeyed, UNKEYED_MAX),
+    fingerprints: (fingerprintsOf(values, restart) + added).slice(-KEYED_MAX * FINGERPRINT_LENGTH) || undefined,
   };
+  return values.pack(fields, ['fingerprints', 'inputFingerprint']);
 }
 
 /**

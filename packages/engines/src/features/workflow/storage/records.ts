@@ -1,4 +1,4 @@
-/** Converts entries and messages to the JSON that is stored, and back. Only their values and errors are encoded. */
+/** Converts entries and messages to the JSON that is stored, and back. Only the application's data is encoded. */
 
 import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
 import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
@@ -15,7 +15,7 @@ export const BATCH: { itemsMax: number; sizeMax: number; defer: (task: () => voi
 
 type Item = Entry | Note | Message | Outcome;
 
-const FIELDS = ['value', 'error'];
+const FIELDS = ['value', 'error', 'fingerprint'];
 
 /** Returns an object for `JSON.stringify`. */
 export function packItem<T extends Item>(values: Values, item: T): T {

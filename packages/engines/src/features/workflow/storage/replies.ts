@@ -18,7 +18,7 @@ const REPLY_KEEP_MS = 7 * 86_400_000;
 const REPLIES_PER_READ = 100;
 
 /** `unanswered` means that the run has received the request, and has restarted without replying. */
-export type Reply = Outcome | { readonly kind: 'unanswered' };
+export type Reply = (Outcome | { readonly kind: 'unanswered' }) & Pick<Signal, 'fingerprint'>;
 
 const prefixOf = (jobId: string): string => `workflow-replies/${jobId}/`;
 

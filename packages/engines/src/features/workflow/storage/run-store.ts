@@ -16,14 +16,15 @@ import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { WhenUsedOptions } from '../../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { isSameValue } from '../../../runtime/values/compare.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
 import { Queue } from '../../queue/queue.ts';
 import { syncStoresOf } from '../../transactions/sync-stores.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
+import { FirstSignals } from './first-signals.ts';
 import {
   type Cancellation,
   DEFAULT_LIMITS,
@@ -32,7 +33,6 @@ import {
   isNote,
   jobIdOf,
   type Message,
-  messageKey,
   type Note,
   outcomeOf,
   queueOf,
@@ -44,7 +44,7 @@ import {
   type Signal,
   signalQueueOf,
 } from './format.ts';
-import { isObsolete, isStrayCopy, listStartsOf, wasReceived } from './generations.ts';
+import { isObsolete, listStartsOf, startFingerprintOf } from './generations.ts';
 import { InboxWriter, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
 import { BATCH, itemsIn, itemText } from './records.ts';
@@ -75,7 +75,7 @@ export interface Records {
 }
 
 /** The payload of a job of the signal queue. `id` is that of the run. */
-export interface RelayedSignal {
+export interface RelayedSignal extends WhenUsedOptions {
   readonly id: string;
   readonly message: Signal;
 }
@@ -108,6 +108,7 @@ export class RunStore {
   readonly receipts: Receipts = new Receipts((id, from) => this.records(id, 'inbox', from));
   /** Calls its listeners when a run may have replied to a request. */
   readonly replyHints: Announcements;
+  readonly firstSignals: FirstSignals;
   readonly timers: DeadlineTimers;
   readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
   readonly #reads: Batcher<JournalRead, Records>;
@@ -132,6 +133,11 @@ export class RunStore {
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
     this.#reads = new Batcher({ ...batch, send: (reads) => this.#load(reads) });
     this.#payloads = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readPayloads(ids) });
+    this.firstSignals = new FirstSignals({
+      values: context.values,
+      page: (id, from) => this.read({ id, list: 'inbox', from }),
+      dataOf: async (id) => fieldsIn(await this.#payloads.add(id)),
+    });
     this.#inboxes = new InboxWriter({
       env: context.env,
       timeoutMs,
@@ -179,10 +185,11 @@ export class RunStore {
   /** The token shows whose run it is, even if an earlier attempt of the same call has added it. */
   #startOf(job: NewQueueJob, stored: string | undefined): Start {
     if (stored === undefined || stored === job.data) return { isNew: true };
-    const { id, input, token } = runDataOf(this.context.values, job, 'decode');
-    const existing = runDataOf(this.context.values, { data: stored }, 'decode');
-    // A restart has replaced the input that it was started with.
-    if (existing.restart !== undefined || isSameValue(input, existing.input))
+    const { values } = this.context;
+    const { id, input, token } = runDataOf(values, job, 'decode');
+    const existing = fieldsIn(stored);
+    const first = startFingerprintOf(values, existing);
+    if (first === undefined || first === startFingerprintOf(values, { input }))
       return { isNew: existing.token === token };
     const message = `run ${id} of workflow ${this.workflow} was started with another input: use a new id for new work`;
     return { isNew: false, mismatch: new EngineError('mismatch', message) };
@@ -314,15 +321,6 @@ export class RunStore {
    */
   signal(id: string, signal: Signal, limits: RunLimits | undefined, isLate: boolean = false): Promise<PostResult> {
     return this.#write(id, signal, { limits, isLate });
-  }
-
-  /** Whether the inbox has this signal, or one that it repeats. */
-  async hasSignal(id: string, signal: Signal): Promise<boolean> {
-    const data = fieldsIn(await this.#payloads.add(id));
-    if (wasReceived(data, signal)) return true;
-    for await (const message of this.items(id, 'inbox', data.restart?.inbox))
-      if (messageKey(message) === messageKey(signal) && !isStrayCopy(data, message)) return true;
-    return false;
   }
 
   async *pages(state: QueueJobState): AsyncGenerator<readonly StoredQueueJob[]> {

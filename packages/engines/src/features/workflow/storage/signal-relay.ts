@@ -5,7 +5,10 @@
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
+import type { WhenUsedOptions } from '../../../runtime/identity.ts';
+import { checkRepeatedSignal } from './first-signals.ts';
 import { jobIdOf, type RunLimits, type Signal } from './format.ts';
+import { isKeyed, withFingerprint } from './generations.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
 
 /** Each may have 512 KiB. */
@@ -20,23 +23,27 @@ const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
  */
 function relayed(signal: Signal, { addedAtMs }: Pick<StoredQueueJob, 'addedAtMs'>): Signal {
   const atMs = Math.min(Math.max(signal.atMs, addedAtMs - 1), addedAtMs + 1);
-  return { ...signal, atMs, isTransactional: true };
+  return withFingerprint({ ...signal, atMs, isTransactional: true });
 }
 
 /** The payload of a job from `quorate_start_run()`. */
-export interface RelayedStart {
+export interface RelayedStart extends WhenUsedOptions {
   readonly id: string;
   readonly start: { readonly input?: unknown };
 }
 
 /** Handles the job `relayId` of the signal queue. It becomes a dead letter if the run cannot receive its signal. */
-export async function relay(store: RunStore, relayId: string, { id, message }: RelayedSignal): Promise<void> {
+export async function relay(store: RunStore, relayId: string, { id, message, whenUsed }: RelayedSignal): Promise<void> {
   const jobId = jobIdOf(store.workflow, id);
   const [job] = await store.request(() => store.port.get(store.signalQueue.name, [relayId], 0));
   if (job === undefined) return;
   const signal = relayed(message, job);
   const result = await store.signal(jobId, signal, STORE_LIMITS);
-  if (result === 'stored' || result === 'stuck' || (await store.hasSignal(jobId, message))) return;
+  const isStored = result === 'stored' || result === 'stuck';
+  const compares = isKeyed(signal) && whenUsed !== 'ignore';
+  const first = compares || !isStored ? await store.firstSignals.find(jobId, signal) : undefined;
+  if (compares) checkRepeatedSignal(store.workflow, id, signal, first?.fingerprint());
+  if (isStored || first !== undefined) return;
   const isListed = result === 'ended' && (await store.signal(jobId, signal, STORE_LIMITS, true)) !== 'ended';
   const why = result === 'full' ? 'is at its limit of signals' : isListed ? 'has ended' : 'does not exist';
   const text = `run ${id} of workflow ${store.workflow} ${why}, so it cannot receive the signal ${shown(message.name)}`;

@@ -1,0 +1,72 @@
+/** Cases for the order of a key's jobs when one of them fails. */
+import { expectEqual } from './expect.ts';
+import { queueCase } from './queue-case.ts';
+import { HOUR_MS, keyed } from './queue-worker.ts';
+import type { EngineCase } from './subject.ts';
+
+const ONCE = { pollMs: 50, attemptsMax: 1 };
+
+export const queueOrderCases: readonly EngineCase[] = [
+  queueCase('a dead letter holds its ordered key until it is redriven or deleted', async ({ queue }) => {
+    const broken = new Set(['a1', 'b1', 'c1']);
+    const done: string[] = [];
+    const handle = ({ data }: { readonly data: string }): void => {
+      if (broken.has(data)) throw new Error('broken');
+      done.push(data);
+    };
+    const drain = async (): Promise<string[]> => {
+      await queue.work(handle, ONCE).stopWhenEmpty({ includeDelayed: true });
+      return done.splice(0);
+    };
+    const [a1, , b1] = await queue.addMany([...keyed('a1 a2 b1 b2'), ...keyed('c1 c2', 2)]);
+    expectEqual(await drain(), ['c2'], 'the jobs beside the dead letters');
+    const dead = (await queue.list('dead')).jobs.map(({ data, holdsKey }) => `${data} ${holdsKey}`);
+    expectEqual(dead.sort(), ['a1 true', 'b1 true', 'c1 undefined'], 'the dead letters');
+    broken.clear();
+    await queue.redrive(a1!);
+    expectEqual(await drain(), ['a1', 'a2'], 'the jobs after a redrive');
+    await queue.delete(b1!);
+    expectEqual(await drain(), ['b2'], 'the jobs after a deletion');
+  }),
+
+  queueCase(
+    'a worker that skips lets later jobs pass, and dead letters are listed and redriven by key',
+    async ({ queue }) => {
+      await queue.addMany(keyed('a1 b1 a2 b2 a3'));
+      const fail = (): Promise<never> => Promise.reject(new Error('down'));
+      await queue.work(fail, { ...ONCE, whenPoisoned: 'skip' }).stopWhenEmpty({ includeDelayed: true });
+      const first = await queue.list('dead', { key: 'a', limit: 2 });
+      const second = await queue.list('dead', { key: 'a', limit: 2, cursor: first.next });
+      const pages = [first, second].map(({ jobs }) => jobs.map(({ data }) => data));
+      expectEqual([pages, second.next], [[['a3', 'a2'], ['a1']], undefined], 'the pages');
+      expectEqual(await queue.redriveAll({ key: 'a' }), 3, 'the redriven jobs');
+      const done: string[] = [];
+      await queue.work(({ data }) => void done.push(data), ONCE).stopWhenEmpty({ includeDelayed: true });
+      expectEqual([done, (await queue.counts()).dead], [['a1', 'a2', 'a3'], 2], 'the jobs, and the dead letters left');
+    },
+  ),
+
+  queueCase('the latest payload of a debounce is handled last, also after a retry', async ({ queue, until }) => {
+    const debounced = { dedupeKey: 'product', debounce: true };
+    const attempts: string[] = [];
+    const id = await queue.add('old', debounced);
+    queue.work(
+      ({ data, key, attempt }) => {
+        attempts.push(`${data} ${key}`);
+        if (data === 'old' && attempt === 1) throw new Error('down');
+      },
+      { pollMs: 50, retryDelayMs: () => HOUR_MS },
+    );
+    await until('the retry', async () => (await queue.get(id))?.state === 'delayed');
+    await queue.add('replaced', debounced);
+    const latest = await queue.add('new', debounced);
+    await queue.result(await queue.add('unrelated', { dedupeKey: 'other', debounce: true }));
+    await queue.runNow(id);
+    await queue.result(latest);
+    expectEqual(
+      attempts,
+      ['old', 'unrelated', 'old', 'new'].map((data) => `${data} undefined`),
+      'the attempts',
+    );
+  }),
+];

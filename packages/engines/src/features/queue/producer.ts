@@ -1,0 +1,86 @@
+/** Writes new jobs to the store of one queue, with tracing, retries and the comparison of used ids. */
+import type { AddedIds, QueueStore } from '../../ports/queue-store.ts';
+import { retry } from '../../runtime/async/retry.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { syncStoresOf } from '../transactions/sync-stores.ts';
+import { PAGE_MAX } from './bulk.ts';
+import { withTraceContext } from './new-jobs.ts';
+import { noTransactions } from './store.ts';
+import { type RequestedJob, UsedJobIds } from './used-ids.ts';
+
+const ADD = new Operation('queue.add');
+
+const ATTEMPTS_MAX = 3;
+
+export interface ProducerOptions<Tx> {
+  readonly context: Context<Tx>;
+  readonly name: string;
+  readonly store: QueueStore<Tx>;
+  readonly timeoutMs: number;
+  request<T>(send: () => Promise<T>, timeoutMs: number): Promise<T>;
+}
+
+export class Producer<Tx> {
+  readonly usedIds: UsedJobIds;
+  readonly #options: ProducerOptions<Tx>;
+
+  constructor(options: ProducerOptions<Tx>) {
+    this.#options = options;
+    this.usedIds = new UsedJobIds(options.context.values, options.name);
+  }
+
+  add(jobs: readonly RequestedJob[], tx: Tx | undefined): Promise<AddedIds> {
+    if (!ADD.isObserved) return this.#write(jobs, tx);
+    const call = this.#callOf(jobs);
+    return ADD.trace(call, () => this.#write(withTraceContext(jobs, call.traceContext), tx));
+  }
+
+  /** Like `add`, in a synchronous transaction. */
+  addWithin(tx: Tx, jobs: readonly RequestedJob[]): AddedIds {
+    const { context, name } = this.#options;
+    const { queues } = syncStoresOf(context, tx);
+    const call = this.#callOf(jobs);
+    const endTrace = ADD.isObserved ? ADD.begin(call) : undefined;
+    try {
+      const traced = withTraceContext(jobs, call.traceContext);
+      const ids = this.usedIds.addSynchronously(traced, (own) => queues.add(name, own));
+      endTrace?.();
+      return ids;
+    } catch (error) {
+      endTrace?.(error);
+      throw error;
+    }
+  }
+
+  #callOf(jobs: readonly RequestedJob[]) {
+    const { context, name } = this.#options;
+    return { engine: context.backend.name, name, count: jobs.length, traceContext: {} };
+  }
+
+  async #write(jobs: readonly RequestedJob[], tx: Tx | undefined): Promise<AddedIds> {
+    const { context, name, store, timeoutMs, request } = this.#options;
+    if (tx !== undefined) {
+      if (store.completeWithin === undefined) throw noTransactions(context);
+      return this.usedIds.add(jobs, (own) => store.add(name, own, tx));
+    }
+    const { clock } = context.env;
+    const startedAt = clock.monotonic();
+    let mayBeAdded = false;
+    const retryIf = (error: unknown, failures: number): boolean => {
+      mayBeAdded ||= error instanceof EngineError && error.outcome === 'unknown';
+      if (error instanceof EngineError && error.reason === 'job-stopping')
+        return clock.monotonic() - startedAt < timeoutMs;
+      return isTransient(error) && failures < ATTEMPTS_MAX;
+    };
+    // A large batch can take seconds, and repeating it meanwhile would only slow it down.
+    const batchTimeoutMs = timeoutMs * Math.ceil(jobs.length / PAGE_MAX);
+    const send = (): Promise<AddedIds> =>
+      this.usedIds.add(jobs, (own) => request(() => store.add(name, own), batchTimeoutMs));
+    return retry(context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
+      throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
+    });
+  }
+}

@@ -1,0 +1,59 @@
+/** Applies the rule of `runtime/identity.ts` to the jobs whose id the application has chosen. */
+import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
+import { UsedIdsError } from '../../ports/used-ids.ts';
+import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
+import { asRepeats, storedFingerprint, type WhenUsedOptions, withRepeat } from '../../runtime/identity.ts';
+import type { Values } from '../../runtime/values/values.ts';
+
+export interface RequestedJob extends NewQueueJob, WhenUsedOptions {}
+
+/** Gives a named job the fingerprint of its key and its payload. */
+export const withContent = (
+  values: Values,
+  job: NewQueueJob,
+  payload: unknown,
+  { whenUsed }: WhenUsedOptions,
+): RequestedJob => (job.isNamed ? { ...job, fingerprint: storedFingerprint(values, job.key, payload), whenUsed } : job);
+
+/** The comparisons of one queue. */
+export class UsedJobIds {
+  readonly #values: Values;
+  readonly #subjectOf: (job: RequestedJob) => string;
+
+  constructor(values: Values, queue: string) {
+    this.#values = values;
+    this.#subjectOf = ({ options }) => `job ${JSON.parse(options!).id} of queue ${queue} was added`;
+  }
+
+  /** Returns what stands for two jobs of one call that share their id, or throws `mismatch`. */
+  merge(first: RequestedJob, repeat: RequestedJob): RequestedJob {
+    return withRepeat(this.#values, first, repeat, this.#subjectOf);
+  }
+
+  /** Calls `add`, and again if the store has refused only repeats. */
+  add(jobs: readonly RequestedJob[], add: (jobs: readonly NewQueueJob[]) => Promise<AddedIds>): Promise<AddedIds> {
+    if (jobs.every(({ fingerprint }) => fingerprint === undefined)) return add(jobs);
+    return add(jobs).catch(async (refusal: unknown) => {
+      if (!(refusal instanceof UsedIdsError)) throw refusal;
+      try {
+        return await this.add(this.#asRepeats(jobs, refusal), add);
+      } catch (error) {
+        throw refusal.outcome === 'unknown' && error instanceof EngineError ? asUnknown(error) : error;
+      }
+    });
+  }
+
+  /** Like `add`, in a synchronous transaction. */
+  addSynchronously(jobs: readonly RequestedJob[], add: (jobs: readonly NewQueueJob[]) => AddedIds): AddedIds {
+    try {
+      return add(jobs);
+    } catch (refusal) {
+      if (!(refusal instanceof UsedIdsError)) throw refusal;
+      return this.addSynchronously(this.#asRepeats(jobs, refusal), add);
+    }
+  }
+
+  #asRepeats(jobs: readonly RequestedJob[], { used }: UsedIdsError): RequestedJob[] {
+    return asRepeats(this.#values, jobs, used, this.#subjectOf);
+  }
+}
