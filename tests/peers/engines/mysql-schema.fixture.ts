@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import type { Warning } from '@quorate/engines';
 import { mysql } from '@quorate/engines/mysql';
 import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -50,12 +51,12 @@ export function testSchema(port: () => number): void {
       await expect(mysql(owner).queue('unprepared').add(1)).rejects.toMatchObject({ code: 'unsupported' });
     });
 
-    test('a user without DDL privileges works on released tables', async () => {
+    test('a user without DDL privileges is told what is missing, and can use the features that have their tables', async () => {
       const owner = await createReleased('restricted');
       await owner.query('create user limited; grant select, insert, update, delete on restricted.* to limited');
       const codes: string[] = [];
       const shared = mysql(connect('limited', 'restricted'), { onWarning: ({ code }) => codes.push(code) });
-      await shared.prepare();
+      await expect(shared.prepare()).rejects.toThrow(/missing or outdated: .*table quorate_expiry/);
       expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
       const cache = shared.cache('prices', () => 1, { freshMs: 60_000 });
       expect(await cache.get('a')).toBe(1);
@@ -67,8 +68,42 @@ export function testSchema(port: () => number): void {
         message: expect.stringContaining('shared.migration'),
       });
       await owner.query(shared.migration);
+      await shared.prepare();
       expect(await shared.once('z', () => 'done', { keepMs: 60_000 })).toBe('done');
       await shared.close();
+    });
+
+    test('prepare names the privileges that a user lacks, and restores an index', async () => {
+      const owner = await createReleased('granted');
+      await mysql(owner).prepare();
+      await owner.query('create user partial; grant select, insert on granted.* to partial');
+      const prepare = () => mysql(connect('partial', 'granted')).prepare();
+      await expect(prepare()).rejects.toThrow('privilege update on quorate_');
+      await owner.query('grant update on granted.* to partial');
+      await expect(prepare()).rejects.toThrow('privilege delete on quorate_lease');
+      await owner.query('grant delete on granted.* to partial; drop index by_line on quorate_queue_job');
+      await expect(prepare()).rejects.toThrow('index by_line of quorate_queue_job');
+      await mysql(owner).prepare();
+      await prepare();
+    });
+
+    test('released tables are upgraded under sql_safe_updates and short timeouts, after a transaction has ended', async () => {
+      const owner = await createReleased('impatient');
+      await mysql(owner).prepare();
+      await owner.query('delete from quorate_migration where version >= 9; drop index by_line on quorate_queue_job');
+      const pool = connect('root', 'impatient');
+      pool.pool.on('connection', (connection) =>
+        connection.query('set sql_safe_updates = 1, lock_wait_timeout = 1 /*M! , max_statement_time = 0.9 */'),
+      );
+      const tx = await owner.getConnection();
+      await tx.query('begin; select 1 from quorate_queue_job');
+      const messages: string[] = [];
+      const onWarning = ({ code, message }: Warning): void => {
+        if (code === 'QUORATE_MIGRATION' && messages.push(message) === 1) setTimeout(() => tx.query('commit'), 300);
+      };
+      await mysql(pool, { onWarning }).prepare();
+      expect(messages[0]).toContain('index by_line');
+      tx.release();
     });
 
     test('expired records are deleted together with their expiry rows, and a rewrite can keep its expiry', async () => {

@@ -41,7 +41,7 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     const column = async (sql: string) => (await owner.query({ text: sql, rowMode: 'array' })).rows.flat();
     const warnings: string[] = [];
     const open = (pool = owner) => {
-      const shared = postgres(pool, { onWarning: ({ code }) => warnings.push(code) });
+      const shared = postgres(pool, { onWarning: ({ code }) => code !== 'QUORATE_MIGRATION' && warnings.push(code) });
       onTestFinished(() => shared.close());
       return shared;
     };
@@ -174,23 +174,69 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     await expect(open().queue('unprepared').add(1)).rejects.toMatchObject({ code: 'unsupported' });
   });
 
-  test('a role without DDL privileges works on released tables, and can use those that the owner adds', async () => {
+  test('a role without DDL privileges is told what is missing, and can use the tables that the owner adds', async () => {
     const { schema, owner, open, readableBy, grantAsDocumented } = await createSchema();
     await owner.query(RELEASED_SCHEMA);
     await grantAsDocumented();
-    const pool = connect(schema, 'app');
-    const shared = open(pool);
+    const shared = open(connect(schema, 'app'));
+    await expect(shared.prepare()).rejects.toMatchObject({
+      code: 'not-prepared',
+      message: expect.stringContaining('table quorate_queue_job'),
+    });
+    await open().prepare();
     await shared.prepare();
     expect(await shared.lock('x').run(() => shared.once('x', () => 'done', { keepMs: 60_000 }))).toBe('done');
-    await owner.query(shared.migration);
-    await shared.prepare();
     expect(await readableBy('app')).toContain('quorate_migration');
   });
 
-  test('prepare succeeds on released tables if the server is read-only', async () => {
+  test('prepare names the privileges that a role lacks', async () => {
+    const { schema, owner, open, grantAsDocumented } = await createSchema();
+    await open().prepare();
+    await grantAsDocumented();
+    await owner.query(
+      'revoke update, delete on quorate_queue_hint from app; revoke all on quorate_outbox_number from app',
+    );
+    await owner.query('revoke execute on function quorate_stream_read from public');
+    const refusal = String(await open(connect(schema, 'app')).prepare().catch(String));
+    expect(refusal).toContain('privilege update, delete on quorate_queue_hint');
+    expect(refusal).toContain('privilege execute on function quorate_stream_read');
+    expect(refusal).toContain('privilege usage on quorate_outbox_number');
+  });
+
+  test.each([
+    ['function quorate_stream_append', 'drop function quorate_stream_append'],
+    ['function quorate_stream_load', `create function quorate_stream_load() returns int language sql as 'select 1'`],
+    ['function quorate_add_job', `update pg_proc set prosrc = 'begin end' where oid = 'quorate_add_job'::regproc`],
+    ['trigger quorate_queue_delete_lists', 'alter table quorate_queue_job disable trigger user'],
+    ['index quorate_expiry_until', 'drop index quorate_expiry_until'],
+    ['columns version, named', 'alter table quorate_queue_job drop inbox_closed'],
+  ])('the owner repairs what is wrong with the %s, and another role names it', async (name, damage) => {
+    const { schema, owner, open, grantAsDocumented } = await createSchema();
+    await open().prepare();
+    await grantAsDocumented();
+    await owner.query(damage);
+    const restricted = open(connect(schema, 'app'));
+    await expect(restricted.prepare()).rejects.toThrow(name);
+    await open().prepare();
+    await restricted.prepare();
+  });
+
+  test('on a read-only server, prepare accepts only a complete schema', async () => {
     const { schema, owner, open } = await createSchema();
     await owner.query(RELEASED_SCHEMA);
-    await open(connect(schema, 'postgres', '-c default_transaction_read_only=on')).prepare();
+    const standby = open(connect(schema, 'postgres', '-c default_transaction_read_only=on'));
+    await expect(standby.prepare()).rejects.toMatchObject({ code: 'not-prepared', reason: 'schema-outdated' });
+    await open().prepare();
+    await standby.prepare();
+  });
+
+  test('the script has nothing that a migration tool replaces, and may get other line endings', async () => {
+    const { schema, owner, open, grantAsDocumented } = await createSchema();
+    const { migration } = open();
+    expect(migration).not.toMatch(/\?|\$\{|--> /);
+    await owner.query(migration.replaceAll('\n', '\r\n'));
+    await grantAsDocumented();
+    await open(connect(schema, 'app')).prepare();
   });
 
   test.each([
@@ -221,7 +267,7 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     const { schema, owner, open, warnings, grantAsDocumented } = await createSchema('anon');
     await owner.query(RELEASED_SCHEMA);
     await grantAsDocumented();
-    await open(connect(schema, 'app')).prepare();
+    await expect(open(connect(schema, 'app')).prepare()).rejects.toMatchObject({ code: 'not-prepared' });
     expect(warnings).toEqual(['QUORATE_EXPOSED']);
   });
 });

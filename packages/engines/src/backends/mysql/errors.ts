@@ -56,8 +56,6 @@ const LOGIN_REJECTED = new Set<unknown>([1044, 1045, 1129, 1130, 1184, 1698, 186
 const NO_DATABASE_SELECTED = 1046;
 const UNKNOWN_DATABASE = 1049;
 const UNKNOWN_COLUMN = 1054;
-const DUPLICATE_COLUMN = 1060;
-const DUPLICATE_INDEX = 1061;
 const DUPLICATE_ENTRY = 1062;
 const SYNTAX_ERROR = 1064;
 const GENERAL_ERROR = 1105;
@@ -78,8 +76,6 @@ const KILLED_UPDATE = /multi-table update/;
 export const isConflict = (error: unknown): boolean => CONFLICTS.has(errnoOf(error));
 export const isReadOnly = (error: unknown): boolean => READ_ONLY.has(errnoOf(error));
 export const isDuplicateKey = (error: unknown): boolean => errnoOf(error) === DUPLICATE_ENTRY;
-export const isAlreadyDefined = (error: unknown): boolean =>
-  errnoOf(error) === DUPLICATE_INDEX || errnoOf(error) === DUPLICATE_COLUMN;
 /** Whether a read with `nowait` has met a lock. */
 export const isLocked = (error: unknown): boolean =>
   errnoOf(error) === LOCK_WAIT_TIMEOUT || errnoOf(error) === LOCK_NOWAIT;

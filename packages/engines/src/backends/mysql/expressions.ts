@@ -21,6 +21,9 @@ export const microseconds = (ms: number): number => Math.ceil(ms * 1000);
 /** Turns off `sql_safe_updates`, under which MariaDB rejects a join with a list of keys. MySQL sees only a comment. */
 export const withoutSafeUpdates = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
 
+/** Turns off MariaDB's `max_statement_time`. MySQL's `max_execution_time` applies only to reads. */
+export const withoutTimeout = (sql: string): string => `/*M! set statement max_statement_time = 0 for */ ${sql}`;
+
 /** Forces lookups by key. A server may prefer to scan a small table, and would then wait for unrelated row locks. */
 export const BY_KEY = 'force index (primary)';
 

@@ -110,7 +110,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
     this.#prepare = async () => {
       await checkProduct(uncheckedQuery);
       await checkDurability(poolQuery, warnings);
-      await prepareSchema(poolQuery, database);
+      await prepareSchema(poolQuery, { env, warnings, database });
       isKnown.isMet = true;
       expiry.recheck();
     };
@@ -165,7 +165,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
     return Number((await this.#query(`select ${NOW} as now`)).rows[0]!['now']) / 1000;
   }
 
-  /** Creates or upgrades the tables. Without DDL privileges, or on a replica, it succeeds if version 1 is in place. */
+  /** Creates, upgrades or repairs the schema. Without DDL privileges, or on a replica, it only checks it. */
   prepare(): Promise<void> {
     return this.#prepare();
   }

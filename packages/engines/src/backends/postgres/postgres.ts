@@ -50,7 +50,8 @@ import { usablePoolListener } from './leases/pool-listener.ts';
 import { type Listener, listenerOn, owning, type PostgresSubscriber } from './leases/subscriber.ts';
 import { PostgresLogs } from './logs.ts';
 import { PostgresMeters } from './meters/postgres-meters.ts';
-import { checkedVersion, prepareSchema } from './migrations/prepare.ts';
+import { checkedVersion } from './migrations/inspection.ts';
+import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { PostgresOutboxes } from './outboxes.ts';
 import { PostgresQueues } from './queues/queues.ts';
@@ -139,7 +140,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     this.#connection = connection;
     const searchPath = new SearchPathCheck(env, within);
     this.#prepare = async () => {
-      await prepareSchema(poolQuery, { schema, needsWaitQueues: subscriber !== undefined, warnings });
+      await prepareSchema(poolQuery, { env, warnings, client, schema });
       isKnown.isMet = true;
       if (schema === undefined && isPool(client)) await searchPath.learn(poolQuery);
     };
@@ -199,7 +200,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     return Number(row?.['now']) / 1000;
   }
 
-  /** Creates or upgrades the tables. Without DDL privileges, or on a standby, it succeeds if version 1 is in place. */
+  /** Creates, upgrades or repairs the schema. Without DDL privileges, or on a standby, it only checks it. */
   prepare(): Promise<void> {
     return this.#prepare();
   }

@@ -109,3 +109,17 @@ export const missingColumn = (serverMessage: string, cause: unknown): EngineErro
 
 export const UPGRADE_ADVICE =
   'this feature needs a newer schema: call prepare() as the owner of the tables, or have the owner run the SQL in shared.migration';
+
+const NAMED_MAX = 12;
+
+/** The error of a `prepare()` that could not provide everything. `missing` has the names of steps and privileges. */
+export function incompleteSchema(
+  product: string,
+  missing: readonly string[],
+  advice: string,
+  cause?: unknown,
+): EngineError {
+  const others = missing.length > NAMED_MAX ? `; and ${missing.length - NAMED_MAX} more` : '';
+  const message = `${product}: these are missing or outdated: ${missing.slice(0, NAMED_MAX).join('; ')}${others}. ${advice}`;
+  return new EngineError('not-prepared', message, { reason: 'schema-outdated', ...(cause !== undefined && { cause }) });
+}

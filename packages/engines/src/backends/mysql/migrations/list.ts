@@ -2,49 +2,59 @@
 
 import { firstColumn, type Migration, type MigrationStep, unqualified } from '../../sql/migrations.ts';
 import { ACTOR_COLUMNS } from '../actors.ts';
-import { withoutSafeUpdates } from '../expressions.ts';
+import { ALL, withoutSafeUpdates, withoutTimeout } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { STREAM_COLUMNS, STREAM_EVENT_CHANGES } from '../streams/columns.ts';
 
 /** The first of `columns` must belong to the primary key. */
 const table = (name: string, columns: string): MigrationStep => ({
   sql: `create table if not exists ${name} (\n  ${columns.replace(/\n\s*/g, '\n  ')}) engine = InnoDB`,
+  name: `table ${unqualified(name)}`,
   creates: unqualified(name),
   keyColumn: firstColumn(columns),
 });
 
 /**
- * MySQL has no `if not exists` for indexes and columns. So `prepare()` ignores the error, and the script reads the
- * catalog.
+ * MySQL has no `if not exists` for indexes and columns. So the step reads the catalog.
  *
  * @param found A view of `information_schema`, and a condition that finds the result of `sql` in it.
  */
-function unlessDefined(sql: string, onTable: string, found: { view: string; where: string }): MigrationStep {
+function unlessDefined(
+  name: string,
+  sql: string,
+  onTable: string,
+  found: { view: string; where: string },
+): MigrationStep {
   const database = onTable.slice(0, -unqualified(onTable).length - 1);
   const schema = database === '' ? 'database()' : quoteLiteral(database.slice(1, -1).replaceAll('``', '`'));
   const exists = `exists (select 1 from information_schema.${found.view}
   where table_schema = ${schema} and table_name = '${unqualified(onTable)}' and ${found.where})`;
   const script = [
-    `set @quorate_step = if(${exists}, 'do 0', ${quoteLiteral(sql)})`,
+    `set @quorate_step = if(${exists}, 'do 0', ${quoteLiteral(withoutTimeout(sql))})`,
     'prepare quorate_step from @quorate_step',
     'execute quorate_step',
     'deallocate prepare quorate_step',
   ];
-  return { sql, script };
+  return { name: `${name} of ${unqualified(onTable)}`, sql, script, isDone: exists };
 }
 
 const index = (onTable: string, name: string, columns: string): MigrationStep =>
-  unlessDefined(`create index ${name} on ${onTable} (${columns})`, onTable, {
+  unlessDefined(`index ${name}`, `create index ${name} on ${onTable} (${columns})`, onTable, {
     view: 'statistics',
     where: `index_name = '${name}'`,
   });
 
 /** One atomic statement that adds the column `first`, and makes further changes. */
 const alteration = (onTable: string, first: string, others: readonly string[]): MigrationStep =>
-  unlessDefined(`alter table ${onTable} ${[`add ${first}`, ...others].join(',\n  ')}`, onTable, {
-    view: 'columns',
-    where: `column_name = '${firstColumn(first)}'`,
-  });
+  unlessDefined(
+    `column ${firstColumn(first)}`,
+    `alter table ${onTable} ${[`add ${first}`, ...others].join(',\n  ')}`,
+    onTable,
+    {
+      view: 'columns',
+      where: `column_name = '${firstColumn(first)}'`,
+    },
+  );
 
 /** Whether a backslash escapes depends on `sql_mode`, so text that has one is written in hexadecimal. */
 const quoteLiteral = (text: string): string =>
@@ -162,9 +172,10 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       ]),
       alteration(tables.queueList, 'term varbinary(400)', ['add index by_term (term)']),
       {
+        // MySQL cannot turn `sql_safe_updates` off for one statement, but accepts any update that has a limit.
         sql: withoutSafeUpdates(`update ${tables.queueJob} set inbox = cast(progress as signed), progress = null
-  where not exists (select 1 from ${tables.migration} done where done.version = 9)
-    and progress is not null and id in (select job from ${tables.queueList} where list = 'inbox')`),
+  where seq > 0 and not exists (select 1 from ${tables.migration} done where done.version = 9)
+    and progress is not null and id in (select job from ${tables.queueList} where list = 'inbox') ${ALL}`),
       },
       table(tables.streamMark, STREAM_COLUMNS.streamMark),
       table(tables.streamReminder, STREAM_COLUMNS.streamReminder),

@@ -1,45 +1,88 @@
-/** The schema part of `prepare()`: migrates if that is necessary and allowed. */
+/** The schema part of `prepare()`: provides what is missing if it may, and names the rest. */
+import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { admittedSchema, creatingSteps, unqualified } from '../../sql/migrations.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
+import { MigrationProgress } from '../../sql/migration-progress.ts';
+import { admittedSchema, incompleteSchema, type MigrationStep, unqualified } from '../../sql/migrations.ts';
 import type { Query } from '../client.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
-import { isAlreadyDefined, isDuplicateKey, isReadOnly } from '../errors.ts';
-import { either } from '../expressions.ts';
+import { isConflict, isDuplicateKey, isLocked } from '../errors.ts';
+import { either, withoutTimeout } from '../expressions.ts';
 import { CLAIMS, type Tables, tablesIn } from '../schema.ts';
-import { existingTables } from './existing-tables.ts';
+import { deniedPrivileges, existingTables } from './existing-tables.ts';
 import { migrationsFor } from './list.ts';
 import { createDatabase, fillClaims, recordVersions } from './script.ts';
 
-export async function prepareSchema(query: Query, database: string | undefined): Promise<void> {
+export interface PrepareOptions {
+  readonly env: EngineEnv;
+  readonly warnings: Warnings;
+  readonly database: string | undefined;
+}
+
+const RETRY_MS = 250;
+const AS_PRIVILEGED =
+  'Run quorate migrate or the SQL in shared.migration as a privileged user, and grant this user select, insert, update and delete on the tables quorate_*';
+
+export async function prepareSchema(query: Query, options: PrepareOptions): Promise<void> {
+  const { database } = options;
   const tables = tablesIn(database);
   const migrations = migrationsFor(tables);
   const existing = await existingTables(query, database, migrations);
   const version = existing.has(unqualified(tables.migration)) ? await checkedVersion(query, tables) : 0;
-  const steps = migrations.flatMap(({ steps }) => steps).filter(({ creates }) => !(creates && existing.has(creates)));
-  const migrate = async (): Promise<void> => {
-    if (database !== undefined && existing.size === 0) await query(createDatabase(database));
-    for (const { sql } of steps) await query(sql).catch(ignoreExisting);
-    await query(recordVersions(tables));
-  };
-  // Early builds did not create the quota table, and only quotas need it.
-  const isUsable = creatingSteps(migrations.slice(0, 1)).every(
-    ({ creates }) => existing.has(creates) || creates === unqualified(tables.quota),
+  const steps = migrations.flatMap(({ version, steps }) => steps.map((step) => ({ ...step, version })));
+  const conditions = steps.map(
+    (step) => step.isDone ?? `${step.creates === undefined ? step.version <= version : existing.has(step.creates)}`,
   );
-  if (!isUsable) await migrate();
-  else {
-    try {
-      const isLatest = steps.every(({ creates }) => !creates) && version >= migrations.length;
-      if (!isLatest && (await mayUpgrade(query))) await migrate();
-    } catch (error) {
-      // The features of the first release work without the upgrade.
-      if (!(error instanceof EngineError && (error.code === 'refused' || isReadOnly(error)))) throw error;
-    }
+  const done = await holding(query, conditions);
+  const pending = steps.filter((_, at) => !done[at]);
+  const missing = pending.flatMap(({ name }) => name ?? []);
+  if (version < migrations.length) missing.unshift(`schema version ${migrations.length}`);
+  if (existing.size === 0) {
+    if (database !== undefined) await query(createDatabase(database));
+    await migrate(query, options, pending);
+  } else if (missing.length > 0) {
+    if (version > migrations.length || !(await mayUpgrade(query)))
+      throw incompleteSchema('MySQL', missing, AS_PRIVILEGED);
+    using progress = new MigrationProgress(options.env, options.warnings, 'MySQL');
+    await migrate(query, options, pending, progress).catch((error: unknown) => {
+      if (!(error instanceof EngineError && error.code === 'refused')) throw error;
+      throw incompleteSchema('MySQL', missing, `The migration has failed: ${error.message}`, error);
+    });
   }
+  const denied = await deniedPrivileges(query, database, migrations);
+  if (denied.length > 0) throw incompleteSchema('MySQL', denied, 'Grant them to this user');
   await ensureClaims(query, tables);
 }
 
-function ignoreExisting(error: unknown): void {
-  if (!isAlreadyDefined(error)) throw error;
+async function holding(query: Query, conditions: readonly string[]): Promise<boolean[]> {
+  const { rows } = await query(`select ${conditions.map((each, at) => `${each} as c${at}`).join(', ')} limit 1`);
+  return conditions.map((_, at) => Number(rows[0]?.[`c${at}`]) === 1);
+}
+
+/** DDL commits by itself, so the next call continues after an interruption. The version is recorded last. */
+async function migrate(
+  query: Query,
+  { env, database }: PrepareOptions,
+  steps: readonly MigrationStep[],
+  progress?: MigrationProgress,
+): Promise<void> {
+  for (const [index, step] of steps.entries()) {
+    progress?.step(index, steps.length, step.name);
+    while (!(await tryStep(query, step))) await sleep(env, RETRY_MS);
+  }
+  await query(recordVersions(tablesIn(database)));
+}
+
+/** Returns false if a lock was in the way. Another process may run the same step, so that this one fails. */
+async function tryStep(query: Query, { sql, isDone }: MigrationStep): Promise<boolean> {
+  try {
+    await query(withoutTimeout(sql));
+  } catch (error) {
+    if (isDone !== undefined && (await holding(query, [isDone]))[0]) return true;
+    if (isLocked(error) || isConflict(error)) return false;
+    throw error;
+  }
+  return true;
 }
 
 export async function checkedVersion(query: Query, tables: Tables): Promise<number> {

@@ -9,6 +9,8 @@ import { oidOf, trigger } from './steps.ts';
 export interface FunctionStep extends MigrationStep {
   /** A condition that accepts any source. It applies to the schema of a later release, which may have changed that. */
   readonly exists: string;
+  /** For a function that the application's role calls: a condition that holds unless it lacks the privilege. */
+  readonly mayCall?: string;
 }
 
 /** An expression for the OID of the schema in which the tables of `name` are. */
@@ -50,13 +52,14 @@ export function internalFunction({
   const source = `\n${body} -- ${digestOf(header).slice(0, 8)}\n`;
   const isCurrent = `encode(sha256(convert_to(${withoutSpace('prosrc')}, 'UTF8')), 'hex') = '${digestOf(source)}'`;
   const searchPath = `format('search_path=%s, pg_temp', pronamespace::regnamespace)`;
-  const isUsable = `has_function_privilege(oid, 'execute')${hasSearchPath ? ` and ${searchPath} = any (proconfig)` : ''}`;
+  const isUsable = hasSearchPath ? `(${searchPath} = any (proconfig)) is true` : 'true';
   const each = (statement: string, condition: string = 'true'): string =>
     `for command in select ${statement} from ${functionsNamed(name)} and ${condition} loop execute command; end loop;`;
   const dropOthers = each(`format('drop routine %s', oid::regprocedure)`, `not ${isCurrent}`);
   return {
     name: `${kind} ${unqualified(name)}`,
     exists: `exists (select from ${functionsNamed(name)} and ${isUsable})`,
+    mayCall: `not exists (select from ${functionsNamed(name)} and not has_function_privilege(oid, 'execute'))`,
     isDone: `coalesce((select bool_and(${isCurrent} and ${isUsable}) from ${functionsNamed(name)}), false)`,
     // Dropping a function makes concurrent calls fail, so that is done only if it cannot be replaced.
     sql: `for is_replaced in 0 .. 1 loop begin

@@ -1,141 +1,98 @@
-/** `prepare()`: checks the schema and the server, and migrates if that is necessary and allowed. */
+/** `prepare()`: checks the server and the schema, provides what is missing if it may, and names the rest. */
+import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { refuseIncompatible } from '../../sql/compatible-servers.ts';
 import { warnOfLostWrites } from '../../sql/durability-warning.ts';
-import { admittedSchema, creatingSteps } from '../../sql/migrations.ts';
-import type { Query } from '../client.ts';
-import { KEYS_ADVICE } from '../errors.ts';
+import { MigrationProgress } from '../../sql/migration-progress.ts';
+import { creatingSteps, incompleteSchema } from '../../sql/migrations.ts';
+import { isPool, type PostgresClient, type Query } from '../client.ts';
 import { qualify, tablesIn } from '../schema.ts';
+import { inspect, type SchemaState } from './inspection.ts';
 import { migrationsFor } from './list.ts';
-import { migrationScript, schemaOf } from './script.ts';
+import { migrationScript, QUIETLY } from './script.ts';
 import { sequencesBehind } from './sequences.ts';
-import { WEB_ROLES } from './web-roles.ts';
+import { openSession } from './session.ts';
+import { Upgrade } from './upgrade.ts';
 
 export interface PrepareOptions {
-  readonly schema: string | undefined;
-  /** False if locks can do without the table of wait queues, which early builds did not create. */
-  readonly needsWaitQueues: boolean;
+  readonly env: EngineEnv;
   readonly warnings: Warnings;
+  readonly client: PostgresClient;
+  readonly schema: string | undefined;
 }
 
-/**
- * Reads only the catalog, so that it needs no privilege on the tables. `$1` lists the expected relations. `$2` is one of
- * the functions that name their schema, and are therefore outdated after it has been renamed.
- */
-const INSPECT = `select current_setting('synchronous_commit') as commits,
-  bool_and(c.oid is not null) and not exists (select from pg_proc where oid = to_regproc($2::text)
-    and format('search_path=%s, pg_temp', pronamespace::regnamespace) <> all (proconfig)) as complete,
-  bool_and(c.oid is not null) filter (where required) as usable,
-  bool_and(pg_has_role(relowner, 'usage') and has_schema_privilege(relnamespace, 'create'))
-    and not current_setting('transaction_read_only')::boolean as writable,
-  string_agg(name, ', ') filter (where relkind = 'r' and not exists (
-    select from pg_index join pg_attribute on attrelid = indrelid and attnum = any (indkey)
-    where indrelid = c.oid and indisunique and indisvalid and attname = key)) as keyless,
-  string_agg(name, ', ') filter (where case relkind when 'r' then exists (
-    select from (${WEB_ROLES}) web
-    where has_table_privilege(web.oid, c.oid, 'select, insert, update, delete')
-      and has_schema_privilege(web.oid, relnamespace, 'usage') and not relrowsecurity) end) as exposed
-from json_to_recordset($1::text::json) as expected (name text, key text, required boolean)
-left join pg_class c on c.oid = to_regclass(name)`;
-
-interface SchemaState {
-  /** Everything that the migrations create exists. */
-  readonly isComplete: boolean;
-  /** The tables of version 1 exist, so that the features of the first release work. */
-  readonly isUsable: boolean;
-  /** The role owns the existing tables and may add more, and the server accepts writes. */
-  readonly mayUpgrade: boolean;
-  /** The tables that a REST gateway could serve to anonymous clients, separated by commas. */
-  readonly exposed: string | undefined;
-}
+const AS_OWNER =
+  'Run quorate migrate or call prepare() as the owner of the tables, or have the owner run the SQL in shared.migration';
 
 export async function prepareSchema(query: Query, options: PrepareOptions): Promise<void> {
+  const { schema, warnings } = options;
   refuseIncompatible('PostgreSQL', String((await query('select version() as version'))[0]?.['version']));
-  const version = await checkedVersion(query, options.schema);
-  const latest = migrationsFor(tablesIn(options.schema)).length;
-  let state = await inspect(query, options);
-  if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && version >= latest))) {
-    await migrate(query, options.schema).catch(async (error: unknown) => {
-      // The catalog does not show every ban on DDL. An event trigger is one example.
-      if (state.isUsable && error instanceof EngineError && error.code === 'refused') return;
-      // Above `read committed`, a run that has waited for another reads an outdated catalog, and can fail in many ways.
-      const isDone =
-        (await inspect(query, options)).isComplete && (await checkedVersion(query, options.schema)) === latest;
-      if (!isDone) throw error;
-    });
-    state = await inspect(query, options);
+  let state = await inspect(query, schema);
+  if (!state.isCommitDurable) warnOfLostWrites(warnings, 'PostgreSQL', 'synchronous_commit = off');
+  if (state.missing.length > 0 && (state.home === undefined || mayRepair(state))) {
+    await migrate(query, options, state);
+    state = await inspect(query, schema);
   }
-  await checkSequences(query, options.schema, state.mayUpgrade);
-  if (state.exposed === undefined) return;
-  options.warnings.once(
-    'QUORATE_EXPOSED',
-    `PostgreSQL: roles of a REST gateway, such as anon or authenticated, have access to ${state.exposed}, so web clients may be able to read stored results and change locks. Run the SQL in shared.migration as the owner of the tables, and revoke any privileges that these roles or public still have`,
-  );
+  if (state.exposed !== undefined)
+    warnings.once(
+      'QUORATE_EXPOSED',
+      `PostgreSQL: roles of a REST gateway, such as anon or authenticated, have access to ${state.exposed}, so web clients may be able to read stored results and change locks. Run the SQL in shared.migration as the owner of the tables, and revoke any privileges that these roles or public still have`,
+    );
+  if (state.denied.length > 0)
+    throw incompleteSchema('PostgreSQL', state.denied, 'Have the owner of the tables grant them to this role');
+  if (state.missing.length > 0)
+    throw incompleteSchema(
+      'PostgreSQL',
+      state.missing,
+      state.isNewer ? 'A later release has migrated the schema, so run its quorate migrate' : AS_OWNER,
+    );
+  await checkSequences(query, options, state);
 }
 
-async function checkSequences(query: Query, schema: string | undefined, mayRepair: boolean): Promise<void> {
+const mayRepair = ({ mayMigrate, isNewer }: SchemaState): boolean => mayMigrate && !isNewer;
+
+async function checkSequences(query: Query, options: PrepareOptions, state: SchemaState): Promise<void> {
+  const { schema } = options;
   const tables = creatingSteps(migrationsFor(tablesIn(schema))).map(({ creates }) => qualify(schema, creates));
   let behind = await sequencesBehind(query, tables);
-  if (behind.length > 0 && mayRepair) {
-    await migrate(query, schema);
+  if (behind.length > 0 && mayRepair(state)) {
+    await migrate(query, options, state);
     behind = await sequencesBehind(query, tables);
   }
   if (behind.length === 0) return;
   throw new EngineError(
     'not-prepared',
-    `PostgreSQL: these sequences are behind their tables, as after logical replication, so new work would overtake stored work: ${behind.join(', ')}. Call prepare() as the owner of the tables, or have the owner run the SQL in shared.migration`,
+    `PostgreSQL: these sequences are behind their tables, as after logical replication, so new work would overtake stored work: ${behind.join(', ')}. ${AS_OWNER}`,
   );
 }
 
-async function inspect(query: Query, { schema, needsWaitQueues, warnings }: PrepareOptions): Promise<SchemaState> {
-  const tables = tablesIn(schema);
-  const expected = migrationsFor(tables).flatMap((migration) =>
-    creatingSteps([migration]).map(({ creates, keyColumn }) => {
-      const name = qualify(schema, creates);
-      return {
-        name,
-        key: keyColumn,
-        required: migration.version === 1 && (needsWaitQueues || name !== tables.waiting),
-      };
-    }),
-  );
-  const [{ commits, complete, usable, writable, keyless, exposed } = {}] = await query(INSPECT, [
-    JSON.stringify(expected),
-    tables.streamAppend,
-  ]);
-  if (commits === 'off') warnOfLostWrites(warnings, 'PostgreSQL', 'synchronous_commit = off');
-  // Without its primary key, the lease table would let two processes hold one lock.
-  if (typeof keyless === 'string')
-    throw new EngineError('not-prepared', `PostgreSQL: no primary key on ${keyless}, ${KEYS_ADVICE}`);
-  return {
-    isComplete: complete === true,
-    isUsable: usable === true,
-    mayUpgrade: writable === true,
-    exposed: typeof exposed === 'string' ? exposed : undefined,
-  };
+/**
+ * Adds new tables beside the existing ones. In an earlier schema of `search_path`, a new set would hide them. A single
+ * connection may be in a transaction of the application, so it gets one statement.
+ */
+async function migrate(query: Query, options: PrepareOptions, { home, missing }: SchemaState): Promise<void> {
+  const { env, warnings, client, schema } = options;
+  using progress = new MigrationProgress(env, warnings, 'PostgreSQL');
+  try {
+    if (home !== undefined && isPool(client)) {
+      using session = await openSession(env, client, query);
+      return await new Upgrade(env, session, home, progress).run(missing.length === 0);
+    }
+    if (home !== undefined) progress.begin('is running as one statement');
+    await runScript(query, home ?? schema);
+  } catch (error) {
+    // The catalog does not show every ban on DDL. An event trigger is one example.
+    if (home !== undefined && missing.length > 0 && error instanceof EngineError && error.code === 'refused')
+      throw incompleteSchema('PostgreSQL', missing, `The migration has failed: ${error.message}`, error);
+    throw error;
+  }
 }
 
-/** 0 if none is recorded, or this role may not read it. A failed query would abort the application's transaction. */
-export async function checkedVersion(query: Query, schema: string | undefined): Promise<number> {
-  const tables = tablesIn(schema);
-  const { migration } = tables;
-  const [table] = await query(`select has_table_privilege(to_regclass($1::text), 'select') as readable`, [migration]);
-  if (table?.['readable'] !== true) return 0;
-  const [row] = await query(`select * from ${migration} order by version desc limit 1`);
-  return admittedSchema('PostgreSQL', row, migrationsFor(tables)).version;
-}
-
-/** Adds new tables beside the existing ones. In an earlier schema of `search_path`, a new set would hide them. */
-async function migrate(query: Query, schema: string | undefined): Promise<void> {
-  const [found] = await query(schemaOf('$1::text'), [tablesIn(schema).lease]);
-  const script = migrationScript((found?.['nspname'] as string | undefined) ?? schema, [
-    'set local client_min_messages = warning;',
-  ]);
-  await query(script).catch((error: unknown) => {
-    // Above `read committed`, a run that has waited for another conflicts with it. Nothing is left for the next to
-    // change.
-    if (!(error instanceof EngineError && error.reason === 'serialization-failure')) throw error;
-    return query(script);
+/** Above `read committed`, a run that has waited for another reads an outdated catalog, and can fail in many ways. */
+async function runScript(query: Query, schema: string | undefined): Promise<void> {
+  await query(migrationScript(schema, [QUIETLY])).catch(async (error: unknown) => {
+    const state = await inspect(query, schema).catch(() => undefined);
+    if (state?.missing.length !== 0) throw error;
   });
 }

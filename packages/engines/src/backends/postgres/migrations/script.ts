@@ -7,11 +7,14 @@ import { advanceSequences } from './sequences.ts';
 import { WEB_ROLES } from './web-roles.ts';
 
 /** A query for the schema of the table that the SQL expression `name` names. It returns no row if there is none. */
-export const schemaOf = (name: string): string =>
+const schemaOf = (name: string): string =>
   `select nspname from pg_class join pg_namespace on pg_namespace.oid = relnamespace where pg_class.oid = to_regclass(${name})`;
 
 /** Serialises migrations, because `create … if not exists` fails if two sessions race. */
 export const MIGRATION_LOCK = `hashtextextended('quorate migration', 0)`;
+
+/** Suppresses the notices about existing objects, which postgres.js would print. */
+export const QUIETLY = 'set local client_min_messages = warning;';
 
 /** Returns one statement that brings any earlier schema, or none, up to date. It is atomic and can be rerun. */
 export function migrationScript(schema: string | undefined, settings: readonly string[] = []): string {

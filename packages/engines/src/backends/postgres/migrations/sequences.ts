@@ -10,8 +10,7 @@ import type { Query } from '../client.ts';
  */
 const sequencesOf = (tables: string): string => `select s.oid::regclass as name, attrelid as owner,
       format('select greatest(max(%I)%s) from %s', attname,
-        case s.relname when 'quorate_outbox_number' then ', (select max(pos) from ' || attrelid::regclass || ')' end,
-        attrelid::regclass) as highest
+        case s.relname when 'quorate_outbox_number' then ', max(pos)' end, attrelid::regclass) as highest
     from pg_attribute, lateral (
       select objid from pg_depend where classid = 'pg_class'::regclass and refclassid = classid
         and refobjid = attrelid and refobjsubid = attnum
@@ -35,17 +34,34 @@ export const advanceSequences = (
     if stored > ${lastValue('numbering.name')} then perform setval(numbering.name, stored); end if;
   end loop;`;
 
-const READABLE = `select name::text, name::oid::text as id, highest
+const READABLE = `select name::text, name::oid::text as id, highest,
+    (pg_relation_size(owner) / current_setting('block_size')::int)::text as pages
   from (${sequencesOf('array(select to_regclass(each)::oid from json_array_elements_text($1::text::json) each)')} offset 0) found
   where has_table_privilege(owner, 'select') and has_sequence_privilege(name, 'usage, select')`;
 
-/** Returns the names of the sequences that are behind their `tables`, as far as this role may read both. */
+const LAST_PAGES = 8;
+const SPREAD_PAGES = 16;
+/** A page of 8 KiB cannot have more. */
+const ROWS_PER_PAGE_MAX = 291;
+
+/** A condition for the rows in the last pages of a table, where the newest usually are, and in some of the others. */
+function sampleOf(pageCount: number): string {
+  const last = Array.from({ length: LAST_PAGES }, (_, n) => Math.max(0, pageCount - 1 - n));
+  const spread = Array.from({ length: SPREAD_PAGES }, (_, n) => Math.floor((pageCount * n) / SPREAD_PAGES));
+  return `ctid = any (array(select format('(%s,%s)', page, item)::tid
+    from unnest(array[${[...new Set([...last, ...spread])]}]) page, generate_series(1, ${ROWS_PER_PAGE_MAX}) item))`;
+}
+
+/**
+ * Returns the names of the sequences that are behind their `tables`, as far as this role may read both. The numbers of
+ * jobs have no index, so it reads a sample. A sequence that was not copied is behind all of its rows.
+ */
 export async function sequencesBehind(query: Query, tables: readonly string[]): Promise<string[]> {
   const sequences = await query(READABLE, [JSON.stringify(tables)]);
   if (sequences.length === 0) return [];
-  const checks = sequences.map(
-    ({ id, highest }, n) =>
-      `select ${n} as n from (${highest}) stored (highest) where highest > ${lastValue(`${id}::oid`)}`,
-  );
+  const checks = sequences.map(({ id, highest, pages }, n) => {
+    const sample = Number(pages) > LAST_PAGES + SPREAD_PAGES ? `where ${sampleOf(Number(pages))}` : '';
+    return `select ${n} as n from (${highest} ${sample}) stored (highest) where highest > ${lastValue(`${id}::oid`)}`;
+  });
   return (await query(checks.join(' union all '))).map(({ n }) => String(sequences[Number(n)]!['name']));
 }
