@@ -2,8 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { mysql } from '../mysql/index.ts';
 import { postgres } from '../postgres/index.ts';
 
-const onPostgres = (commits: string) =>
-  postgres({ query: async () => ({ rows: [{ usable: true, commits }], rowCount: 1 }) });
+const onPostgres = (commits: string) => postgres({ query: async () => ({ rows: [{ commits }], rowCount: 1 }) });
 
 /** Responds only to the queries for the version and the settings. */
 const onMysql = (flushes: number, syncs: number) =>

@@ -27,12 +27,10 @@ export interface SchemaState {
   readonly mayMigrate: boolean;
   /** The tables that a REST gateway could serve to anonymous clients, separated by commas. */
   readonly exposed: string | undefined;
-  readonly isCommitDurable: boolean;
 }
 
 /** `$1` lists the expected relations. It needs no privilege on them. */
-const RELATIONS = `select current_setting('synchronous_commit') as commits,
-  min(nspname::text) as home,
+const RELATIONS = `select min(nspname::text) as home,
   bool_and(pg_has_role(relowner, 'usage') and has_schema_privilege(relnamespace, 'create')) is not false
     and not current_setting('transaction_read_only')::boolean as writable,
   string_agg(name, ', ') filter (where relkind = 'r' and not exists (
@@ -60,9 +58,7 @@ export async function inspect(query: Query, schema: string | undefined): Promise
     const needs = { [tables.migration]: 'select', [tables.number]: 'usage' }[name];
     return { name, key: keyColumn, needs: needs ?? (keyColumn && 'select insert update delete') };
   });
-  const [{ commits, home, writable, keyless, exposed, denied } = {}] = await query(RELATIONS, [
-    JSON.stringify(expected),
-  ]);
+  const [{ home, writable, keyless, exposed, denied } = {}] = await query(RELATIONS, [JSON.stringify(expected)]);
   // Without its primary key, the lease table would let two processes hold one lock.
   if (typeof keyless === 'string')
     throw new EngineError('not-prepared', `PostgreSQL: no primary key on ${keyless}, ${KEYS_ADVICE}`);
@@ -73,7 +69,9 @@ export async function inspect(query: Query, schema: string | undefined): Promise
     routines.map(({ exists, isDone = 'true' }) => (isNewer && exists) || isDone),
     routines.map(({ mayCall = 'true' }) => mayCall),
   ];
-  const [row] = await query(`select json_build_array(${lists.map((list) => `array[${list.join(',\n')}]`)})::text as held`);
+  const [row] = await query(
+    `select json_build_array(${lists.map((list) => `array[${list.join(',\n')}]`)})::text as held`,
+  );
   const [done, installed, callable]: [boolean[], boolean[], boolean[]] = JSON.parse(row!['held'] as string);
   const pending = steps.filter((_, at) => !done[at]);
   const names = [...pending, ...routines.filter((_, at) => !installed[at])].flatMap(({ name }) => name ?? []);
@@ -86,7 +84,6 @@ export async function inspect(query: Query, schema: string | undefined): Promise
     denied: [...JSON.parse(denied as string), ...uncallable],
     mayMigrate: writable === true,
     exposed: typeof exposed === 'string' ? exposed : undefined,
-    isCommitDurable: commits !== 'off',
   };
 }
 

@@ -27,9 +27,10 @@ const AS_OWNER =
 
 export async function prepareSchema(query: Query, options: PrepareOptions): Promise<void> {
   const { schema, warnings } = options;
-  refuseIncompatible('PostgreSQL', String((await query('select version() as version'))[0]?.['version']));
+  const [server] = await query(`select version() as version, current_setting('synchronous_commit') as commits`);
+  refuseIncompatible('PostgreSQL', String(server?.['version']));
+  if (server?.['commits'] === 'off') warnOfLostWrites(warnings, 'PostgreSQL', 'synchronous_commit = off');
   let state = await inspect(query, schema);
-  if (!state.isCommitDurable) warnOfLostWrites(warnings, 'PostgreSQL', 'synchronous_commit = off');
   if (state.missing.length > 0 && (state.home === undefined || mayRepair(state))) {
     await migrate(query, options, state);
     state = await inspect(query, schema);

@@ -94,7 +94,10 @@ export const trigger = (name: string, onTable: string, definition: string): Migr
   unless(
     `trigger ${name}`,
     `exists (select from pg_trigger where tgrelid = ${oidOf(onTable)} and tgname = '${name}' and tgenabled in ('O', 'A'))`,
-    `drop trigger if exists ${name} on ${onTable};\n    create trigger ${name} ${definition};`,
+    `if exists (select from pg_trigger where tgrelid = ${oidOf(onTable)} and tgname = '${name}') then
+      drop trigger ${name} on ${onTable};
+    end if;
+    create trigger ${name} ${definition};`,
   );
 
 /** `prepare()` builds it concurrently if the table is large. An interrupted build leaves an invalid index behind. */
