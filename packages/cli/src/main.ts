@@ -99,6 +99,7 @@ export const GROUPS: readonly Group[] = [
       'outbox',
       'sagas',
       'idempotency',
+      'migrate',
     ],
     load: async () => (await import('./commands/features/engines.ts')).engineCommands(),
   },

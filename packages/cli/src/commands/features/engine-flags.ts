@@ -15,9 +15,16 @@ const CLOSING_MS = 1000;
 const ANY_DATABASE =
   'URL of the database, instead of a cluster; the scheme is sqlite, postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
 
-/** Adds the flags that name a database or a cluster. `--schema` arrives as `prefix`. */
+/** Adds the flags that name a database or a cluster. */
 export function withEngineOptions(command: Command, engineHelp: string = ANY_DATABASE): Command {
-  return withClusterOptions(command.addOption(new Option('--engine <url>', engineHelp).env('QUORATE_ENGINE')))
+  return withSchemaOptions(
+    withClusterOptions(command.addOption(new Option('--engine <url>', engineHelp).env('QUORATE_ENGINE'))),
+  );
+}
+
+/** `--schema` arrives as `prefix`. */
+export function withSchemaOptions(command: Command): Command {
+  return command
     .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one')
     .addOption(new Option('--schema <name>', 'the same as --prefix').conflicts('prefix'))
     .hook('preAction', () => {

@@ -1,9 +1,10 @@
 /** Opens the backend named by `--engine URL`, with the flags of a command in place of the options of `openBackend`. */
-import { type Coordinator, openBackend } from '@quorate/engines';
+import { type Coordinator, openBackend, type Warning } from '@quorate/engines';
 import { OpenError, parseBackendUrl } from '@quorate/engines/internal';
 import { LOCAL_ENDPOINTS } from 'quorate/internal/client/local-endpoints';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { type ClientTlsFlags, clientTlsOf } from 'quorate/internal/config/tls-settings';
+import { writeError } from '../support/output.ts';
 import { engineTlsOf, withTlsAdvice } from './engine-tls.ts';
 
 export { withoutSecrets } from '@quorate/engines/internal';
@@ -40,6 +41,14 @@ export function parseEngineUrl(given: string): URL {
   } catch (error) {
     throw asSettingsError(error);
   }
+}
+
+/** Opens a SQL database as an application does, because a command's clients limit how long they wait for a lock. */
+export function openForMigration(url: URL, prefix: string | undefined): Promise<Coordinator<never>> {
+  const onWarning = ({ message }: Warning): void => writeError(`${message}\n`);
+  return openBackend<never>(url, { prefix, prepare: false, onWarning }).catch((error: unknown) => {
+    throw asSettingsError(error);
+  });
 }
 
 /** Creates no tables, so that a command with a wrong URL changes nothing. */

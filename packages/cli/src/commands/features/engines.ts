@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { cron } from './cron.ts';
 import { engineCommand, type Listing, listed } from './engine-command.ts';
 import { idempotencyCommand } from './idempotency.ts';
+import { migrateCommand } from './migrate.ts';
 import { outbox } from './outbox.ts';
 import { problems } from './problems.ts';
 import { queues } from './queues.ts';
@@ -39,5 +40,6 @@ export function engineCommands(): Command[] {
   return [
     ...[problems, locks, cron, schedules, queues, streams, workflows, outbox, sagas].map(engineCommand),
     idempotencyCommand(),
+    migrateCommand(),
   ];
 }

@@ -55,6 +55,8 @@ const SYSTEM_REMEDIES: Readonly<Record<string, string>> = {
 /** Returns the advice for an error or one of its causes, or undefined if there is none. */
 export function remedyOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
+  // The tables were found, and the message says what to do.
+  if (Object(error).reason === 'schema-outdated' && error.cause === undefined) return undefined;
   const code = codeOf(error);
   return SYSTEM_REMEDIES[codeOf(error.cause)] ?? REMEDIES[error.name]?.[code] ?? remedyOf(error.cause);
 }
