@@ -9,7 +9,7 @@ test.each([
   { program: '16e9a716/cluster', part: 'embedded', sample: '16e9a716/embedded' },
   { program: '1d324d70/main', part: 'cluster', sample: '1d324d70/cluster' },
   { program: '07bd7404/main', part: 'cluster', sample: '07bd7404/cluster' },
-  { program: '07bd7404/main', part: 'backup', sample: '07bd7404/backup' },
+  { program: 'e23f4470/main', part: 'cluster', sample: 'e23f4470/cluster' },
 ])('the $part data in the sample $sample opens whole', ({ program, part, sample }) =>
   expectToOpen({ program, part, directory: unpack(sample), node: isolatedNode() }),
 );

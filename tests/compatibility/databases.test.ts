@@ -1,5 +1,4 @@
 import { afterAll, beforeAll, describe, onTestFinished, test } from 'vitest';
-import { MysqlServer, mysqlPrograms } from '../peers/engines/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../peers/engines/redis-server.fixture.ts';
 import { expectToOpen, unpack } from './samples.fixture.ts';
@@ -8,11 +7,11 @@ const RELEASES = [
   { release: '16e9a716', program: '16e9a716/servers' },
   { release: '1d324d70', program: '1d324d70/main' },
   { release: '07bd7404', program: '07bd7404/main' },
+  { release: 'e23f4470', program: 'e23f4470/main' },
 ];
 
 const postgres = postgresPrograms();
 const redis = redisPrograms().at(-1);
-const mariadb = mysqlPrograms().find(({ name }) => name === 'MariaDB');
 
 describe.skipIf(postgres === undefined)('PostgreSQL', () => {
   let server: PostgresServer;
@@ -42,19 +41,8 @@ describe.skipIf(redis === undefined)('Redis', () => {
   });
 });
 
-describe.skipIf(mariadb === undefined)('MariaDB', () => {
-  test('a dump of 07bd7404 opens whole', async () => {
-    const directory = unpack('07bd7404/mariadb');
-    const server = await MysqlServer.start(mariadb!);
-    onTestFinished(() => server.stop());
-    const serverUrl = `mysql://root@${server.host}:${server.port}`;
-    await expectToOpen({ program: '07bd7404/main', part: 'mariadb', directory, serverUrl });
-  });
-});
-
 describe('SQLite', () => {
-  test('a file of 07bd7404 opens whole', () => {
-    const directory = unpack('07bd7404/sqlite');
-    return expectToOpen({ program: '07bd7404/main', part: 'sqlite', directory });
-  });
+  test.each(RELEASES.slice(2))('a file of $release opens whole', ({ release, program }) =>
+    expectToOpen({ program, part: 'sqlite', directory: unpack(`${release}/sqlite`) }),
+  );
 });

@@ -74,9 +74,9 @@ export function workflowsOf(shared, act, isBroken) {
 }
 
 /** A saga of two steps; `act(step, scope, call)` does each of them, and undoes the first. */
-export const paymentsOf = (shared, act) =>
+export const paymentsOf = (shared, act, name = 'payments') =>
   shared.sagas(
-    'payments',
+    name,
     [
       { name: 'reserve', run: (...all) => act('reserve', ...all), compensate: (...all) => act('release', ...all) },
       { name: 'pay', run: (...all) => act('pay', ...all) },
