@@ -21,7 +21,8 @@ export function migrationScript(schema: string | undefined, settings: readonly s
   const tables = tablesIn(schema);
   const stepsOf = ({ version, steps }: Migration): string[] => [
     `-- Version ${version}`,
-    ...steps.map((step) => statementOf(tables, version, step)),
+    // Every block begins by creating this table.
+    ...steps.filter(({ creates }) => creates !== 'quorate_migration').map((step) => statementOf(tables, version, step)),
   ];
   return migrationBlock(schema, settings, [...migrationsFor(tables).flatMap(stepsOf), ...lastStatements(schema)]);
 }
