@@ -51,17 +51,6 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(rows).toEqual([]);
   });
 
-  test('migrate creates and repairs a schema, and prints the same SQL without a connection', async () => {
-    const schema = ['--schema', 'migrated'];
-    const printed = await quorate(['migrate', '--print', '--engine', 'postgres://db.invalid/shop', ...schema]);
-    expect(printed).toMatchObject({ status: 0, out: postgres(pool, { schema: 'migrated' }).migration });
-    expect(await ask('migrate', ...schema)).toMatchObject({ status: 0, out: 'the schema is up to date\n' });
-    await pool.query('drop function migrated.quorate_add_job');
-    expect(await ask('migrate', ...schema)).toMatchObject({ status: 0 });
-    expect((await pool.query(`select migrated.quorate_add_job('q', '1')`)).rowCount).toBe(1);
-    expect((await quorate(['migrate', '--engine', 'memory:'])).err).toContain('has no schema');
-  });
-
   test('restore a key-value backup where no application has created the tables', async () => {
     const backup = fileURLToPath(new URL('../../../packages/cli/src/commands/kv/testdata/v1.backup', import.meta.url));
     await pool.query('create schema restored');

@@ -3,6 +3,7 @@ import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { quorate } from '../../chaos/quorate-command.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
 const programs = postgresPrograms();
@@ -130,5 +131,18 @@ describe.skipIf(programs === undefined)('a migration on PostgreSQL', () => {
     await open(admin).shared.prepare();
     const isAhead = `select nextval('quorate_queue_job_seq_seq') > (select max(seq) from quorate_queue_job) as ahead`;
     expect((await admin.query(isAhead)).rows).toEqual([{ ahead: true }]);
+  });
+
+  test('quorate migrate creates and repairs a schema, and prints the same SQL without a connection', async () => {
+    const engine = `postgres://postgres@${server.host}:${server.port}/postgres`;
+    const migrate = () => quorate(['migrate', '--engine', engine, ...schema]);
+    const schema = ['--schema', 'migrated'];
+    const printed = await quorate(['migrate', '--print', '--engine', 'postgres://db.invalid/shop', ...schema]);
+    expect(printed).toMatchObject({ status: 0, out: postgres(admin, { schema: 'migrated' }).migration });
+    expect(await migrate()).toMatchObject({ status: 0, out: 'the schema is up to date\n' });
+    await admin.query('drop function migrated.quorate_add_job');
+    expect(await migrate()).toMatchObject({ status: 0 });
+    expect((await admin.query(`select migrated.quorate_add_job('q', '1')`)).rowCount).toBe(1);
+    expect((await quorate(['migrate', '--engine', 'memory:'])).err).toContain('has no schema');
   });
 });

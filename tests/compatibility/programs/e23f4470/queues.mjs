@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { all, same, sameAsRecorded, until } from '../support/checks.mjs';
 import { FAR, RUNNER, TEXT, WORKER } from '../support/values.mjs';
 import { BULK, MIXED, reportsOf, SPREAD } from './application.mjs';
-import { ascending, drained, numbers } from './helpers.mjs';
+import { ascending, drained, numbers } from './outcomes.mjs';
 
 export async function rememberedIds(shared) {
   const [queue, ran] = [shared.queue('receipts'), []];

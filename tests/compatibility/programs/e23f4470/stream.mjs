@@ -1,7 +1,7 @@
 /** Checks a versioned stream. */
 import { all, same, sameAsRecorded } from '../support/checks.mjs';
 import { TEXT } from '../support/values.mjs';
-import { reasonOf } from './helpers.mjs';
+import { reasonOf } from './outcomes.mjs';
 
 export async function versioned(shared, { versioned: stored }) {
   const accounts = shared.stream('accounts', { versioned: true });

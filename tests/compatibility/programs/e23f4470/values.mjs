@@ -4,7 +4,7 @@ import { ACTORS, box, paymentsOf } from '../07bd7404/application.mjs';
 import { all, failed, same, until } from '../support/checks.mjs';
 import { LONG_MS, RUNNER, TEXT, WORKER } from '../support/values.mjs';
 import { echoOf, MIXED, openEncrypted, SAMPLES, SECRET } from './application.mjs';
-import { reasonOf } from './helpers.mjs';
+import { reasonOf } from './outcomes.mjs';
 
 async function values(shared, sample) {
   const list = SAMPLES[sample];

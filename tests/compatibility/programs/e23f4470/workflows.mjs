@@ -2,7 +2,7 @@
 import { all, codeOf, same, sameAsRecorded } from '../support/checks.mjs';
 import { RUNNER, TEXT } from '../support/values.mjs';
 import { ITEMS, STAGES, workflowsOf } from './application.mjs';
-import { numbers, reasonOf } from './helpers.mjs';
+import { numbers, reasonOf } from './outcomes.mjs';
 
 export async function workflows(shared, { workflows: { runs, keys, chunks } }) {
   const called = [];

@@ -1,3 +1,4 @@
+/** Waits for the outcomes of calls and jobs, and orders them for comparison. */
 import { until } from '../support/checks.mjs';
 
 export const reasonOf = (promise) => promise.catch((error) => error.reason ?? error);
