@@ -1,0 +1,62 @@
+/** Records the journals of generated programs, and replays them. A test bundles it to do that on different runtimes. */
+import { memory } from '../../../backends/memory/memory.ts';
+import { processEnv } from '../../../runtime/process/process-env.ts';
+import type { WorkflowHistory } from '../replay.ts';
+import type { RunData } from '../storage/format.ts';
+import { runTrial } from './check.fixture.ts';
+import { generate } from './generate.fixture.ts';
+import { define, type Host } from './interpreter.fixture.ts';
+import { generationId, RunLog } from './observation.fixture.ts';
+import type { Block } from './program.fixture.ts';
+
+interface Recording {
+  readonly seed: number;
+  readonly histories: readonly WorkflowHistory[];
+}
+
+interface Replayed {
+  readonly seed: number;
+  readonly id: string;
+  readonly mismatch: string | null;
+  /** What the function has done and learnt. */
+  readonly trace: readonly string[];
+}
+
+function* childrenIn(node: unknown): Generator<[string, Block]> {
+  if (typeof node !== 'object' || node === null) return;
+  const { kind, name, body } = node as { kind?: string; name: string; body: Block };
+  if (kind === 'child') yield [name, body];
+  for (const inner of Object.values(node)) yield* childrenIn(inner);
+}
+
+export async function recordAll(count: number): Promise<Recording[]> {
+  const recordings: Recording[] = [];
+  for (let seed = 1; seed <= count; seed++) {
+    const { deployment, disagreement } = await runTrial(generate(seed), seed, 'uninterrupted');
+    if (disagreement !== undefined) throw new Error(`seed ${seed}: ${disagreement}`);
+    const { world, server, store, client } = deployment;
+    const ids = store.jobs.map(({ id }) => (JSON.parse(store.payload(id)!) as RunData).id);
+    const reading = server.call(() => Promise.all(ids.map((id) => client.history(id))));
+    recordings.push({ seed, histories: await world.settle(reading, 60_000) });
+  }
+  return recordings;
+}
+
+export async function replayAll(recordings: readonly Recording[]): Promise<Replayed[]> {
+  await using shared = memory();
+  const env = processEnv() as Host['env'];
+  const replayed: Replayed[] = [];
+  for (const { seed, histories } of recordings) {
+    const program = generate(seed);
+    const generations = [program.body, ...program.restarts].map((body, index) => [generationId(index), body] as const);
+    const bodies = new Map([...generations, ...childrenIn(program)]);
+    for (const history of histories) {
+      const log = new RunLog();
+      const host = { env, worker: 0, bodies, logOf: () => log, isRepaired: () => false, nowMs: () => 0 };
+      const { mismatches } = await define(shared, host).replay([history]);
+      const trace = log.traces.flatMap(({ lines }) => lines.map(({ text }) => text));
+      replayed.push({ seed, id: history.id, mismatch: mismatches[0]?.error ?? null, trace });
+    }
+  }
+  return replayed;
+}
