@@ -26,6 +26,7 @@ export async function runView(shared: Shared, params: Params): Promise<View> {
       blocks: [notice('This run does not exist. Finished runs are deleted after their retention period.', 'neutral')],
     };
   const isCancelling = run.cancelledAt !== undefined && !isFinished(run.state);
+  const isStuck = run.state === 'stuck';
   const failing = run.steps.findLast((step) => isOpen(step) && step.failures.length > 0);
   const lastFailure = run.errorDetails === undefined ? failing?.failures.at(-1) : undefined;
   return {
@@ -35,7 +36,8 @@ export async function runView(shared: Shared, params: Params): Promise<View> {
     isLive: run.state === 'running',
     blocks: [
       { kind: 'facts', facts: factsOf(name, run) },
-      ...errorBlock('Error', run.error, run.errorDetails),
+      ...errorBlock('Error', run.error, isStuck ? undefined : run.errorDetails),
+      ...(isStuck ? errorBlock('Cause', run.errorDetails?.message, run.errorDetails) : []),
       ...errorBlock('Last failed attempt', lastFailure?.error.message, lastFailure?.error),
       timeline(run, await serverTime(shared), params),
       ...jsonBlock('Progress', run.progress),

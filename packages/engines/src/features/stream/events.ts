@@ -9,6 +9,7 @@ import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { comparesContent, storedFingerprint, type WhenUsedOptions, withRepeat } from '../../runtime/identity.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { asciiJson } from '../../runtime/values/ascii-json.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
 import { readableError, readableText, type Values } from '../../runtime/values/values.ts';
 import { BATCH_MAX, VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
@@ -163,10 +164,6 @@ export function withoutRepeats(values: Values, stream: string, events: Requested
   }
   return [...kept.values()];
 }
-
-/** JSON text in ASCII. A character that the database's encoding lacks would otherwise fail a write forever. */
-export const asciiJson = (value: unknown): string =>
-  JSON.stringify(value).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 export function withTrace(events: readonly RequestedEvent[], trace: Record<string, string>): readonly RequestedEvent[] {
   const headers = asciiJson({ trace });

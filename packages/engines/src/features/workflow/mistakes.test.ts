@@ -42,6 +42,18 @@ test.each<[string, (call: Promise<void>, wf: WorkflowScope) => Promise<unknown>]
   }),
 );
 
+test('a stuck run has the stack of its error, and so has the rejection of result()', () =>
+  simulated(async ({ shared }) => {
+    const priceOrder = (order: unknown): number => (order as { 折扣: { percent: number } }).折扣.percent;
+    const orders = shared.workflow('orders', async () => priceOrder(undefined));
+    orders.work();
+    await orders.start('1');
+    const stack = expect.stringContaining('priceOrder');
+    await expect(orders.result('1')).rejects.toMatchObject({ reason: 'run-stuck', cause: { stack } });
+    const error = expect.stringMatching(/^the function threw a TypeError: .*折扣/);
+    expect((await orders.list('stuck')).runs).toMatchObject([{ error, errorDetails: { name: 'TypeError', stack } }]);
+  }));
+
 test('a TypeError of a step fails the run, as that of a failed fetch() must', () =>
   simulated(async ({ shared }) => {
     const orders = shared.workflow('orders', (wf) => wf.step('a', () => Promise.reject(new TypeError('fetch failed'))));

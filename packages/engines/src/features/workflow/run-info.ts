@@ -18,6 +18,7 @@ import {
   type RunData,
   type RunFailure,
   runDataOf,
+  stuckOf,
 } from './storage/format.ts';
 import { isObsolete } from './storage/generations.ts';
 import type { Snapshot } from './storage/snapshot.ts';
@@ -77,7 +78,7 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly result: R | undefined;
   /** Why it has not completed, if it has finished or is stuck, or if no worker has its version. */
   readonly error: string | undefined;
-  /** The class name, stack and causes of that error, if it has finished. */
+  /** The class name, stack and causes of the error behind that, if there is one. */
   readonly errorDetails: ErrorDetails | undefined;
   /** True if `input` and `result` are left out, because one of them exceeds the `valueMaxBytes` of `list()`. */
   readonly isAbridged?: true;
@@ -132,7 +133,8 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
 export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQueueJob): WorkflowRunSummary<I, R> {
   const { id = job.id, version = 0, input, tags = [], parent, deadline, restart } = runDataOf(values, job, 'inspect');
   const outcome = outcomeOf(values, workflow, id, job);
-  const errorDetails = outcome?.kind === 'failed' ? outcome.error : undefined;
+  const defect = job.state === 'dead' ? stuckOf(values.inspectText(job.error)) : undefined;
+  const errorDetails = outcome?.kind === 'failed' ? outcome.error : defect?.error;
   return {
     id,
     state: stateOf(job),
@@ -147,7 +149,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     finishedAt: job.finishedAtMs === undefined ? undefined : new Date(job.finishedAtMs),
     progress: values.inspect(job.progress),
     result: outcome?.kind === 'done' ? (outcome.value as R) : undefined,
-    error: job.state === 'dead' ? values.inspectText(job.error) : errorDetails?.message,
+    error: defect?.stuck ?? errorDetails?.message,
     errorDetails,
   };
 }

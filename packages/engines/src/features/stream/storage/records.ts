@@ -19,8 +19,8 @@ import {
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { asciiJson } from '../../../runtime/values/ascii-json.ts';
 import { readableError, type Values } from '../../../runtime/values/values.ts';
-import { asciiJson } from '../events.ts';
 import { hasRetention } from '../options.ts';
 
 export const FORMAT = 2;

@@ -12,7 +12,7 @@ import {
   workflowCallKey,
 } from '@quorate/patterns/transactions';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
-import { isCallbackFailure, isTooLarge, LARGE_BYTES } from '../../../runtime/errors/classify.ts';
+import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { EngineError, isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
@@ -24,7 +24,14 @@ import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children, checkChild, KeyDeadlock, type ParentRun } from './children.ts';
-import { callbackOutcome, finishedOutcome, reportDefect, stuckOutcome, warnOfLeftovers } from './endings.ts';
+import {
+  callbackOutcome,
+  finishedOutcome,
+  postponedOutcome,
+  reportDefect,
+  stuckOutcome,
+  warnOfLeftovers,
+} from './endings.ts';
 import { checkParent, earlyRelease, Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
 import {
   cancellationOf,
@@ -40,6 +47,7 @@ import { recordKept, spawnsLast } from './kept-calls.ts';
 import { ListsAtClaim } from './lists-at-claim.ts';
 import { Terminated } from './messages.ts';
 import { startFunction } from './opening.ts';
+import { isLasting, Postponed } from './persist.ts';
 import type { RunProgress } from './progress.ts';
 import { restartOutcome } from './restart.ts';
 import type { RunCache } from './run-cache.ts';
@@ -174,11 +182,11 @@ export class Activation implements StepRun, ParentRun {
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
       // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
       if (this.#claim.interruption === 'cancelled') return RELEASE;
+      if (error instanceof Postponed) return postponedOutcome(this, error);
       if (isCallbackFailure(error))
         return { ...callbackOutcome(this, this.#claim.job, error), follows: this.journal?.follows };
       const isHandedBack = this.#failure?.error === error || context.shutdown.closing.aborted;
-      const isLasting = isTooLarge(error, LARGE_BYTES) || error instanceof KeyDeadlock;
-      if (isLasting || !(isHandedBack || isEngineError(error)))
+      if (isLasting(error) || error instanceof KeyDeadlock || !(isHandedBack || isEngineError(error)))
         return this.#stuck({ why: reasonOf(error), error: errorDetailsOf(error) });
       return this.#claim.interruption === 'lost' ? undefined : RELEASE;
     } finally {
@@ -369,7 +377,8 @@ export class Activation implements StepRun, ParentRun {
       this.#wake();
     };
     work.then(end, (error: unknown) => {
-      this.#failure ??= { error };
+      if (error instanceof Postponed) this.#halt ??= () => postponedOutcome(this, error);
+      else this.#failure ??= { error };
       end();
     });
   }

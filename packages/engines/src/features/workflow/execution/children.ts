@@ -22,6 +22,7 @@ import {
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { add, post, revive } from './family-writes.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
+import { isLasting } from './persist.ts';
 import type { ChildSpec } from './workflow-scope.ts';
 
 export interface Child {
@@ -174,7 +175,12 @@ export class Children {
   ): Promise<void> {
     if (this.#run.isOver) return;
     const retried = new Set(jobs.filter((_, index) => this.#isRetried(children[index]!)));
-    const starts = await add(this.#run, this.#storeOf(workflow), { jobs, retried, proof });
+    const starts = await add(this.#run, this.#storeOf(workflow), { jobs, retried, proof }).catch((error: unknown) => {
+      // No worker can have started these children, and the cancellation of their parent must not fail for them.
+      if (!isLasting(error) || !children.every(({ isCancelled }) => isCancelled)) throw error;
+    });
+    if (starts === undefined)
+      return void (await Promise.all(children.map((child) => this.#record('abandoned', child))));
     const refusals = children.map(({ call }, index) => {
       const { mismatch } = starts[index]!;
       return mismatch && this.#postResult(call, { kind: 'failed', error: errorDetailsOf(mismatch) });

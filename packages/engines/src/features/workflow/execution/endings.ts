@@ -3,13 +3,14 @@ import { reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall } from '@quorate/patterns/transactions';
 import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
 import { backoffSeconds } from '../../../runtime/async/retry.ts';
-import { invalid, truncate } from '../../../runtime/errors/engine-error.ts';
+import { EngineError, invalid, truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
-import { failureText, type Outcome, type RunFailure } from '../storage/format.ts';
+import { failureText, type Outcome, type RunFailure, stuckText } from '../storage/format.ts';
 import { type Defect, describeDefect, type FunctionHost } from './function-host.ts';
-import type { ClaimedRun } from './journal.ts';
+import type { ClaimedRun, Journal } from './journal.ts';
+import type { Postponed } from './persist.ts';
 
 const END = new Operation('workflow.end');
 const STUCK = new Operation('workflow.stuck');
@@ -18,6 +19,8 @@ const ERROR_MAX_LENGTH = 2000;
 /** With delays of up to five minutes, a codec or schema may fail for about an hour. */
 const CALLBACK_ATTEMPTS_MAX = 20;
 const CALLBACK_DELAY_MAX_MS = 300_000;
+const POSTPONED_MIN_MS = 1000;
+const POSTPONED_MAX_MS = 60_000;
 
 type Run = Pick<ClaimedRun, 'definition' | 'id'>;
 
@@ -44,8 +47,21 @@ export function stuckOutcome({ definition: { context, name }, id }: Run, defect:
   const text = truncate(describeDefect(defect), ERROR_MAX_LENGTH);
   const message = `run ${id} of workflow ${name} is stuck until it is redriven: ${text}`;
   context.warnings.emit('QUORATE_WORKFLOW', message, defect.error);
-  if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id })(invalid(message));
-  return { kind: 'fail', error: context.values.encodeText(text) };
+  const error = new EngineError('invalid-argument', message, { cause: defect.error && errorFromDetails(defect.error) });
+  if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id })(error);
+  return { kind: 'fail', error: context.values.encodeText(stuckText(text, defect.error)) };
+}
+
+/** The delay grows with the wait, because each attempt adds a note to the journal. */
+export function postponedOutcome(
+  { definition: { context, name }, id, journal }: Run & { readonly journal: Journal },
+  { message: why, cause: error }: Postponed,
+): QueueOutcome {
+  const message = `run ${id} of workflow ${name} waits until it can write to its child or parent: ${why}`;
+  context.warnings.once('QUORATE_WORKFLOW', message, { key: `postponed ${name} ${why}`, error });
+  const waitedMs = context.serverClock.now() - (journal.progressAtMs ?? Number.POSITIVE_INFINITY);
+  const delayMs = Math.ceil(Math.min(Math.max(POSTPONED_MIN_MS, waitedMs / 4), POSTPONED_MAX_MS));
+  return { kind: 'release', delayMs, yieldsSlot: true, follows: journal.follows };
 }
 
 /** Retries a run whose codec or schema has failed. If that lasts, the run is stuck, so that an operator sees it. */

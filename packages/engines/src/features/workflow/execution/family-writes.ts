@@ -20,6 +20,7 @@ import {
 import { isLost, isProven, ParentChecks } from '../storage/proofs.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
+import { persistOrPostpone } from './persist.ts';
 
 /** Bounds the inputs that a check holds in memory. */
 const CHECKED_AT_ONCE = 100;
@@ -33,7 +34,7 @@ export async function post(run: Run, store: RunStore, id: string, message: Messa
   const { journal } = run;
   let from = Math.max(first, store.receipts.nextPosition(id));
   for (let posts = 1; ; posts++) {
-    const isStored = await journal.persist(() => store.post(id, message));
+    const isStored = await persistOrPostpone(run, () => store.post(id, message));
     if (message.proof === undefined || posts === POSTS_MAX || (!isStored && posts > 1)) return;
     await journal.checkpoint();
     const receipt = { id, from, digest: message.proof.digest };
@@ -62,12 +63,12 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
   const { journal } = run;
   if (proof === undefined) {
     for (const job of retried) await journal.persist(async () => retry(run, store, await store.job(job.id), job));
-    return journal.persist(() => store.start(jobs));
+    return persistOrPostpone(run, () => store.start(jobs));
   }
   const { seen } = journal;
   const added = new Map<NewQueueJob, Added>();
   for (let left = jobs; left.length > 0; left = left.filter((job) => !added.has(job))) {
-    const starts = await journal.persist(() => store.start(left));
+    const starts = await persistOrPostpone(run, () => store.start(left));
     await journal.checkpoint();
     if (starts.every(({ isAdded }) => isAdded) && (await isRequestStored(run, store, left))) {
       for (const job of left) added.set(job, { isRunning: true });

@@ -5,7 +5,6 @@
  * that was read, and the store refuses it unless it has both. A replica has a prefix of all writes, so a record that is
  * stored also proves that everything its writer had read is stored. See docs/decisions/0050-workflow-storage.md.
  */
-import { reasonOf } from '@quorate/patterns/base';
 import {
   type ContinuedJournal,
   continuedJournal,
@@ -16,8 +15,6 @@ import {
 } from '@quorate/patterns/transactions';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../ports/queue-store.ts';
-import { backoff, retry } from '../../../runtime/async/retry.ts';
-import { isOutage, isTooLarge } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { Definition } from '../options.ts';
@@ -42,6 +39,7 @@ import type { ListsAtClaim } from './lists-at-claim.ts';
 import { LostSenders } from './lost-senders.ts';
 import { Messages } from './messages.ts';
 import { OpenWaits } from './open-waits.ts';
+import { persist } from './persist.ts';
 
 /** The run that a worker has claimed. */
 export interface ClaimedRun {
@@ -110,6 +108,8 @@ export class Journal {
   continued: ContinuedJournal<ErrorDetails> | undefined;
   /** The kind of the last entry that was not `running`. */
   lastKind: Entry['kind'] | undefined;
+  /** The time of the last entry, or else of the first note. */
+  progressAtMs: number | undefined;
   /** Collects the entries of a run that has been redriven, until all have been read. */
   #stored: Entry[] | undefined;
   #run: ClaimedRun;
@@ -321,20 +321,9 @@ export class Journal {
     };
   }
 
-  /** Retries until the run is over. The steps have had their effects, so giving up would only repeat them. */
-  persist<T>(send: () => Promise<T>, sizeBytes: number = 0): Promise<T> {
-    const run = this.#run;
-    const { context, name } = run.definition;
-    return retry(context.env, send, {
-      delayMs: (failures) => backoff(context.env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } })(failures),
-      retryIf: (error) => {
-        if (run.isOver || context.shutdown.closed.aborted || isTooLarge(error, sizeBytes)) return false;
-        // The health monitor reports outages.
-        if (!isOutage(error))
-          context.warnings.once('QUORATE_WORKFLOW', `workflow ${name} keeps retrying: ${reasonOf(error)}`);
-        return true;
-      },
-    });
+  /** Sends a request, and retries it while that can help. */
+  persist<T>(send: () => Promise<T>, sizeBytes?: number): Promise<T> {
+    return persist(this.#run, send, sizeBytes);
   }
 
   get #nowMs(): number {
@@ -417,6 +406,7 @@ export class Journal {
     const items = itemsIn<Entry | Note>(this.#run.definition.context.values, record, 'decode');
     for (const item of items) if (item.kind === 'starting') this.#announced.add(childKey(item.child));
     const entries = items.filter((item): item is Entry => !isNote(item));
+    this.progressAtMs = entries.at(-1)?.atMs ?? this.progressAtMs ?? items[0]?.atMs;
     this.#journal.add(record, entries.filter(isCounted).length);
     if (this.#stored === undefined) this.#apply(entries);
     else for (const entry of entries) this.#stored.push(entry);

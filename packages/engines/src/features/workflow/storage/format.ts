@@ -18,6 +18,7 @@ import type { Context } from '../../../runtime/context.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { randomId } from '../../../runtime/random-id.ts';
+import { asciiJson } from '../../../runtime/values/ascii-json.ts';
 import { storedCopy } from '../../../runtime/values/format.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
@@ -232,6 +233,13 @@ export const runDataOf = (values: Values, job: { readonly data: string }, readin
 /** Returns the result of the job of a run that has failed or was cancelled. */
 export const failureText = (values: Values, failure: RunFailure): string =>
   JSON.stringify(values.pack(failure, ['error']));
+
+/** Returns the error of the job of a stuck run. It is ASCII, which a database in any encoding accepts. */
+export const stuckText = (why: string, error: ErrorDetails | undefined): string => asciiJson({ stuck: why, error });
+
+/** The inverse of `stuckText`. The queue, and earlier releases, store only a reason. */
+export const stuckOf = (text: string | undefined): { stuck: string | undefined; error?: ErrorDetails } =>
+  text?.startsWith('{"stuck":') ? JSON.parse(text) : { stuck: text };
 
 export const abortError = (code: 'cancelled' | 'terminated', workflow: string, id: string): ErrorDetails => ({
   name: 'AbortError',
