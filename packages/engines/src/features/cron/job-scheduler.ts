@@ -101,8 +101,8 @@ const sleeping = (ms: number) => ({ kind: 'sleeping', ms, failures: NO_FAILURES 
 export class JobScheduler<Tx> {
   readonly #job: JobDefinition<Tx>;
   readonly #group: JobGroup;
-  /** Held from before the claim of a run that may be crashing the process, until its result is recorded. */
-  #suspectTurn: Disposable | undefined;
+  /** From `Suspects.enter`. It is held from before the claim of a run until its result is recorded. */
+  #turn: Disposable | undefined;
   #state: State<Tx>;
   /** Aborted by `wake()`, and replaced at the start of each pass. */
   #wake = new AbortController();
@@ -230,11 +230,9 @@ export class JobScheduler<Tx> {
 
   async #claim({ pass, due }: In<Tx, 'claiming'>): Promise<State<Tx>> {
     const job = this.#job;
-    const { env, shutdown } = job.context;
+    const { env, shutdown, suspects } = job.context;
     const { requests } = this.#group;
     const recheckAt = env.clock.monotonic() + this.#recheckMs(due.now);
-    const crashes = crashesOf(due.snapshot.record);
-    if (crashes > 0) this.#suspectTurn = await job.context.suspects.enter(crashes, job.stopped, shutdown.draining);
     const slot = this.#group.slotsFor(job.settings.concurrentMax).enter({ signals: [job.stopped, shutdown.closing] });
     if (slot.decided !== undefined) {
       // If this fails, the only risk is that another instance marks the run as missed.
@@ -246,7 +244,12 @@ export class JobScheduler<Tx> {
     try {
       const claimed = await requests.run(async () => {
         held = job.mayStart ? await job.lock.tryAcquire() : undefined;
-        return held && claimRun(job, held, due, pass.queuedSince);
+        if (held === undefined) return undefined;
+        // Only the lease proves that the run has lost its instance. If no attempt is left, no handler will run.
+        const crashes = crashesOf(due.snapshot.record);
+        if (crashes < job.rules.attemptsMax)
+          this.#turn = await suspects.enter(crashes, job.stopped, shutdown.draining, held.signal);
+        return claimRun(job, held, due, pass.queuedSince);
       });
       this.#tokenWithoutGrace = claimed?.run?.token;
       if (claimed !== undefined) {
@@ -317,7 +320,7 @@ export class JobScheduler<Tx> {
     if (held !== undefined) this.#group.attempts.delete(held);
     await held?.[Symbol.asyncDispose]();
     slot[Symbol.dispose]();
-    this.#suspectTurn?.[Symbol.dispose]();
+    this.#turn?.[Symbol.dispose]();
   }
 
   #failed(error: unknown, pass: Pass, hadSlot: boolean): State<Tx> {

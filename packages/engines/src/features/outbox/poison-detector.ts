@@ -43,6 +43,8 @@ const LINGER_FRACTION = 0.1;
 /** The total of that for messages that were never blamed. Many failures must not keep the culprit from its turn. */
 const LINGER_TOTAL_MS = 3000;
 
+const ignore = (): void => {};
+
 export class PoisonDetector<Tx> {
   readonly #config: RelayConfig<Tx>;
   readonly #warnings: RelayWarnings;
@@ -71,7 +73,15 @@ export class PoisonDetector<Tx> {
 
   /** Delivers the message now or in its turn, or dead-letters it. */
   admit(candidate: Candidate): Promise<unknown> {
-    return this.#over.signal.aborted ? candidate.deliver() : this.#watch(candidate);
+    return this.#over.signal.aborted ? this.#deliverWithOthers(candidate) : this.#watch(candidate);
+  }
+
+  /** Waits while the process isolates a suspect of another relay or feature. */
+  async #deliverWithOthers({ deliver }: Candidate): Promise<void> {
+    const { suspects, shutdown } = this.#config.context;
+    // Listening to the signal would cost more than a trivial delivery, so only a delivery that must wait does.
+    using _turn = suspects.tryEnter(0, ignore) ?? (await suspects.enter(0, shutdown.draining));
+    await deliver();
   }
 
   /** Ends the watch because the relay stops. After an uncaught error, that counts as a crash. Never rejects. */
@@ -99,7 +109,7 @@ export class PoisonDetector<Tx> {
     try {
       this.#record ??= this.#store.begin(() => !this.#over.signal.aborted && this.#crashWatch.includeRejections());
       const record = await this.#record;
-      if (record === undefined || record.relays <= CRASHES_TOLERATED) return void (await candidate.deliver());
+      if (record === undefined || record.relays <= CRASHES_TOLERATED) return await this.#deliverWithOthers(candidate);
       await new Promise((resolve) => {
         this.#queue.push({ ...candidate, resolve });
         if (!this.#isDrainingQueue) void this.#drainQueue(record);
@@ -127,7 +137,7 @@ export class PoisonDetector<Tx> {
     }
     turn?.[Symbol.dispose]();
     this.#isDrainingQueue = false;
-    for (const each of this.#queue.splice(0)) each.resolve(each.deliver());
+    for (const each of this.#queue.splice(0)) each.resolve(this.#deliverWithOthers(each));
     this.#surviveIfIdle();
   }
 

@@ -15,7 +15,6 @@ import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome, checkOutcome } from '../../runtime/handlers/outcome.ts';
-import type { SuspectTurn } from '../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
@@ -32,8 +31,6 @@ import { noTransactions } from './store.ts';
 
 const RUN = new Operation('queue.run');
 
-/** A job is dead-lettered after this many crashes. From the third on, no other suspect was running in its worker. */
-const CRASHES_MAX = 5;
 const PROGRESS_MAX_BYTES = 16_384;
 const ERROR_MAX_LENGTH = 2000;
 const CALLBACK = 'the callback of job.transaction()';
@@ -107,8 +104,6 @@ export class Attempt<Tx> implements HandlerRun {
   mayBeCompleted = false;
   /** Set once the store has reported that the claim has ended. */
   isLost = false;
-  /** Held from the claim of a suspect until its attempt has ended. */
-  suspectTurn: SuspectTurn | undefined;
   /** For an {@link OutcomeHandler}, which must also be notified of a lost claim after a shutdown. */
   onInterrupt: ((kind: Interruption, reason: unknown) => void) | undefined;
   readonly history: JobHistory;
@@ -225,9 +220,7 @@ export class Attempt<Tx> implements HandlerRun {
   /** Like `run`, but without retries. */
   async runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
     const { context, name } = this.#config;
-    const { id, key, attempt, crashes } = this.job;
-    if (crashes >= CRASHES_MAX) return this.#deadLetter(`its worker crashed or stalled ${crashes} times`);
-    if (this.suspectTurn !== undefined) await this.suspectTurn.ready;
+    const { id, key, attempt } = this.job;
     return context.handlers.run(this, () => {
       if (this.#interruption !== undefined) return RELEASE;
       if (!RUN.isObserved) return handler(this);
@@ -240,17 +233,10 @@ export class Attempt<Tx> implements HandlerRun {
   async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
     const { context } = this.#config;
     const { rateLimits, pins } = this.#shared;
-    const { crashes } = this.job;
-    if (crashes >= CRASHES_MAX) {
-      const text = `its worker crashed or stalled ${crashes} times`;
-      this.#record(new EngineError('refused', text, { reason: 'job-failed' }));
-      return this.#deadLetter(text);
-    }
     if (rateLimits.appliesTo(this.key)) {
       const delayMs = await rateLimits.refusal(this.key);
       if (delayMs !== undefined) return { kind: 'release', delayMs };
     }
-    if (this.suspectTurn !== undefined) await this.suspectTurn.ready;
     try {
       if (pins === 'handlers') await this.#pin();
       const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
@@ -298,6 +284,15 @@ export class Attempt<Tx> implements HandlerRun {
     const message = `job ${this.id} of queue ${name} failed and will be retried: ${text}`;
     context.warnings.once('QUORATE_QUEUE', message, { key: `retry ${name} ${text}`, error });
     return { kind: 'retry', error: context.values.encodeText(text), delayMs: decision.delayMs };
+  }
+
+  /** The dead letter of a job that has been found to crash its workers. */
+  crashFailure(): QueueOutcome {
+    const text = `its worker crashed or stalled ${this.job.crashes} times`;
+    if (this.#config.handler.kind !== 'outcome')
+      this.#record(new EngineError('refused', text, { reason: 'job-failed' }));
+    this.history.isolation = undefined;
+    return this.#deadLetter(text);
   }
 
   #record(error: unknown): void {

@@ -3,15 +3,19 @@
  *
  *     prefetched → running → ended (its settlement is unconfirmed) → forgotten
  *
+ * A job that may be crashing its workers is `isolating` instead of prefetched, until no other work is running.
+ *
  * One timer watches all of them, so a short job costs neither a timer nor a renewal.
  */
 import { Instant } from '@quorate/patterns/base';
 import { type QueueOutcome, SUSPECT_CRASHES } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { IsolatedTurn } from '../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { type Attempt, RELEASE, type WorkerConfig } from './attempt.ts';
 import { Batch } from './batch.ts';
+import { isCulprit, needsIsolation, nextNote, roundsOf } from './crashes.ts';
 import { Prefetch } from './prefetch.ts';
 import { cancellation } from './results.ts';
 
@@ -22,27 +26,44 @@ const PREFETCHED_MAX_MS = 500;
 /** One call of the handler. It counts towards `concurrentMax` until all its jobs have ended. */
 interface Call {
   jobsLeft: number;
+  /** From `Suspects.tryEnter`. */
+  readonly turn: Disposable | undefined;
+}
+
+/** The last attempt of a suspect. Its turn lasts until the store has confirmed its outcome. */
+interface Isolated<Tx> {
+  readonly attempt: Attempt<Tx>;
+  readonly turn: IsolatedTurn;
 }
 
 export class ClaimedJobs<Tx> {
-  /** The worker sends these outcomes, and deletes each when the store has confirmed it. */
+  /** The worker sends these outcomes, and calls `forget` for each when the store has confirmed it. */
   readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
   readonly #prefetched = new Set<Attempt<Tx>>();
   /** It is never exhausted. A new iterator would pass over the deleted entries again for each job. */
   readonly #nextPrefetched = this.#prefetched.values();
+  readonly #isolating = new Set<Attempt<Tx>>();
   readonly #running = new Map<Attempt<Tx>, Call>();
   readonly #prefetch = new Prefetch();
   readonly #config: WorkerConfig<Tx>;
   readonly #onChange: () => void;
+  readonly #onRoom: () => void;
   readonly #tickMs: number;
   /** How long a claim is trusted. The margin lets a handler be interrupted before another worker can get its job. */
   readonly #validMs: number;
   #timer: Disposable | undefined;
   #calls = 0;
   #isRenewing = false;
+  #isolated: Isolated<Tx> | undefined;
+  /** Set while the process starts no work, because it isolates a suspect. */
+  #isHeldBack = false;
 
-  /** @param onChange Called when a job has ended. */
-  constructor(config: WorkerConfig<Tx>, onChange: () => void) {
+  /**
+   * @param onChange Called when a job has ended.
+   * @param onRoom Called when jobs may start that could not before.
+   */
+  constructor(config: WorkerConfig<Tx>, onChange: () => void, onRoom: () => void) {
+    this.#onRoom = onRoom;
     this.#config = config;
     this.#onChange = onChange;
     this.#tickMs = Math.min(TICK_MAX_MS, config.settings.ttlMs / 20);
@@ -50,7 +71,7 @@ export class ClaimedJobs<Tx> {
   }
 
   get isEmpty(): boolean {
-    return this.#prefetched.size + this.#running.size + this.ended.size === 0;
+    return this.#prefetched.size + this.#isolating.size + this.#running.size + this.ended.size === 0;
   }
 
   get runningCount(): number {
@@ -64,6 +85,7 @@ export class ClaimedJobs<Tx> {
   /** How many more jobs to claim. */
   get room(): number {
     const { concurrentMax, sizeMax, queueConcurrentMax } = this.#config.settings;
+    if (this.#isHeldBack || this.#isolating.size > 0) return 0;
     // A prefetched job would count towards the limit of the queue while another worker could run it.
     const callsAhead =
       queueConcurrentMax !== undefined ? 0 : Math.floor(this.#prefetch.size(concurrentMax * sizeMax) / sizeMax);
@@ -72,7 +94,9 @@ export class ClaimedJobs<Tx> {
 
   /** A worker holds one suspect at a time, so that the next crash counts against no other suspect. */
   get hasSuspect(): boolean {
-    return [...this.#running.keys(), ...this.#prefetched].some(({ job }) => job.crashes >= SUSPECT_CRASHES);
+    return [...this.#running.keys(), ...this.#prefetched, ...this.#isolating].some(
+      ({ job }) => job.crashes >= SUSPECT_CRASHES,
+    );
   }
 
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
@@ -80,18 +104,22 @@ export class ClaimedJobs<Tx> {
     for (const attempt of attempts) {
       attempt.since = now;
       this.#prefetched.add(attempt);
-      if (attempt.job.crashes < SUSPECT_CRASHES || this.#config.settings.isInternal) continue;
-      attempt.suspectTurn = this.#config.context.suspects.tryEnter(attempt.job.crashes);
-      // A crash counts against every claimed job, so a suspect must not wait here for its turn.
-      if (attempt.suspectTurn === undefined) this.#end(attempt, RELEASE);
     }
+    const crashed = this.#config.settings.isInternal ? [] : attempts.filter(({ job }) => job.crashes > 0);
+    if (mayStart && crashed.length > 0) this.#screen(crashed);
     if (mayStart) this.#startJobs();
     else this.returnPrefetched();
     this.#watch();
   }
 
+  /** Returns all jobs that have not started. */
   returnPrefetched(): void {
-    for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
+    for (const attempt of [...this.#prefetched, ...this.#isolating]) this.#end(attempt, RELEASE);
+  }
+
+  forget(attempt: Attempt<Tx>): void {
+    this.ended.delete(attempt);
+    if (attempt === this.#isolated?.attempt) this.#endIsolation();
   }
 
   /** Asks the running handlers to stop. */
@@ -106,8 +134,9 @@ export class ClaimedJobs<Tx> {
 
   /** Leaves any remaining claims to expire. */
   clear(): void {
-    for (const attempt of [...this.#prefetched, ...this.#running.keys()]) attempt.suspectTurn?.[Symbol.dispose]();
-    for (const stage of [this.#prefetched, this.#running, this.ended]) stage.clear();
+    for (const { turn } of this.#running.values()) turn?.[Symbol.dispose]();
+    for (const stage of [this.#prefetched, this.#isolating, this.#running, this.ended]) stage.clear();
+    this.#endIsolation();
     this.#calls = 0;
     this.#timer?.[Symbol.dispose]();
   }
@@ -116,11 +145,93 @@ export class ClaimedJobs<Tx> {
     return this.#config.context.env.clock.monotonic();
   }
 
-  #startJobs(): void {
-    while (this.#calls < this.#config.settings.concurrentMax && this.#prefetched.size > 0) {
-      const attempts = this.#takePrefetched();
-      if (attempts.length > 0) this.#start(attempts);
+  /** Handles the jobs of a claim that were held during a crash. One of them may cause another. */
+  #screen(crashed: readonly Attempt<Tx>[]): void {
+    const { context, settings } = this.#config;
+    for (const each of crashed) if (isCulprit(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
+    // A crash counts against every claimed job. Those that were only prefetched must not become suspects.
+    if (this.#prefetched.size > (settings.concurrentMax - this.#calls) * settings.sizeMax) {
+      this.#prefetch.reset();
+      for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
     }
+    const attempt = crashed.find((each) => needsIsolation(each.job) && this.#prefetched.has(each));
+    if (attempt === undefined) return;
+    const { job, history } = attempt;
+    const turn =
+      this.#isolated === undefined
+        ? context.suspects.tryIsolate(job.crashes, roundsOf(job, history.isolation), this.#onRetry)
+        : undefined;
+    if (turn === undefined) this.#end(attempt, RELEASE);
+    else void this.#isolate({ attempt, turn });
+  }
+
+  /** Never rejects. */
+  async #isolate(isolated: Isolated<Tx>): Promise<void> {
+    const { attempt, turn } = isolated;
+    const { job, history } = attempt;
+    const storeNote = async (): Promise<void> => {
+      await attempt.renewal;
+      attempt.renewal = this.#extend([attempt], this.#now);
+      await attempt.renewal;
+    };
+    this.#isolated = isolated;
+    this.#prefetched.delete(attempt);
+    this.#isolating.add(attempt);
+    await turn.isolation.ready;
+    if (!this.#isolating.has(attempt)) return;
+    history.isolation = nextNote(job, history.isolation, turn.isolation.isAlone);
+    turn.isolation.beforeLapse = async () => {
+      if (history.isolation === undefined) return;
+      history.isolation = { ...history.isolation, isAlone: false };
+      await storeNote();
+    };
+    await storeNote();
+    if (!this.#isolating.has(attempt)) return;
+    attempt.since = this.#now;
+    if (this.#hasExpired(attempt)) return this.#end(attempt, RELEASE);
+    this.#isolating.delete(attempt);
+    this.#start([attempt], undefined);
+    this.#onRoom();
+  }
+
+  #endIsolation(): void {
+    const turn = this.#isolated?.turn;
+    if (turn === undefined) return;
+    this.#isolated = undefined;
+    turn.isolation.beforeLapse = undefined;
+    turn[Symbol.dispose]();
+    this.#onRetry();
+  }
+
+  readonly #onRetry = (): void => {
+    this.#isHeldBack = false;
+    this.#onRoom();
+  };
+
+  #startJobs(): void {
+    const { context, settings } = this.#config;
+    while (this.#calls < settings.concurrentMax && this.#prefetched.size > 0) {
+      const attempts = this.#takePrefetched();
+      if (attempts.length === 0) continue;
+      if (settings.isInternal) {
+        this.#start(attempts, undefined);
+        continue;
+      }
+      // Only the first job of a claim can be a suspect.
+      const { crashes } = attempts[0]!.job;
+      const turn = context.suspects.tryEnter(crashes, this.#onRetry);
+      if (turn !== undefined) this.#start(attempts, turn);
+      else {
+        // Other workers may be able to run these jobs, and a crash here would count against them.
+        for (const attempt of attempts) this.#end(attempt, RELEASE);
+        this.#isHeldBack ||= crashes < SUSPECT_CRASHES;
+      }
+    }
+  }
+
+  /** After a pause of this process, another worker may already have the job. */
+  #hasExpired({ renewedAt }: Attempt<Tx>, now: Instant = this.#now): boolean {
+    return now - renewedAt >= this.#validMs;
   }
 
   /** Returns the jobs for one call of the handler. */
@@ -130,16 +241,15 @@ export class ClaimedJobs<Tx> {
     while (attempts.length < Math.min(this.#config.settings.sizeMax, this.#prefetched.size)) {
       const attempt = this.#nextPrefetched.next().value!;
       attempt.since = now;
-      // After a pause of this process, another worker may already have the job.
-      if (now - attempt.renewedAt >= this.#validMs) this.#end(attempt, RELEASE);
+      if (this.#hasExpired(attempt, now)) this.#end(attempt, RELEASE);
       else attempts.push(attempt);
     }
     return attempts;
   }
 
-  #start(attempts: readonly Attempt<Tx>[]): void {
+  #start(attempts: readonly Attempt<Tx>[], turn: Disposable | undefined): void {
     const { handler, settings } = this.#config;
-    const call: Call = { jobsLeft: attempts.length };
+    const call: Call = { jobsLeft: attempts.length, turn };
     this.#calls++;
     for (const attempt of attempts) {
       this.#prefetched.delete(attempt);
@@ -167,7 +277,8 @@ export class ClaimedJobs<Tx> {
   }
 
   #finish(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
-    this.#prefetch.finished(this.#now - attempt.since, attempt.job.data.length);
+    // More jobs of the same crash are likely to follow, and they must not be prefetched.
+    if (attempt.job.crashes === 0) this.#prefetch.finished(this.#now - attempt.since, attempt.job.data.length);
     this.#end(attempt, outcome);
     this.#startJobs();
   }
@@ -175,10 +286,16 @@ export class ClaimedJobs<Tx> {
   /** Only the first outcome counts. A handler can still return after a timeout or a shutdown has ended its attempt. */
   #end(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
     const call = this.#running.get(attempt);
-    if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt)) return;
-    attempt.suspectTurn?.[Symbol.dispose]();
-    if (call !== undefined && --call.jobsLeft === 0) this.#calls--;
-    if (outcome !== undefined) this.ended.set(attempt, outcome);
+    if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt) && !this.#isolating.delete(attempt)) return;
+    if (call !== undefined && --call.jobsLeft === 0) {
+      this.#calls--;
+      call.turn?.[Symbol.dispose]();
+    }
+    if (outcome === undefined) this.forget(attempt);
+    else {
+      if (attempt === this.#isolated?.attempt) attempt.history.isolation = undefined;
+      this.ended.set(attempt, outcome);
+    }
     this.#onChange();
   }
 
@@ -200,7 +317,7 @@ export class ClaimedJobs<Tx> {
       this.#end(attempt, RELEASE);
     }
     for (const attempt of this.#running.keys()) {
-      if (now - attempt.renewedAt >= this.#validMs) this.#lose(attempt);
+      if (this.#hasExpired(attempt, now)) this.#lose(attempt);
       if (now - attempt.since < attempt.runMaxMs) continue;
       const error = new EngineError('timed-out', `the job ran for longer than its runMaxMs of ${attempt.runMaxMs} ms`);
       attempt.interrupt('timeout', error);
@@ -213,14 +330,14 @@ export class ClaimedJobs<Tx> {
     if (attempt.mayBeCompleted) return;
     const message = `the claim on job ${attempt.id} of queue ${this.#config.name} was not renewed in time`;
     attempt.interrupt('lost', new EngineError('lease-lost', message));
-    if (this.#prefetched.has(attempt)) this.#end(attempt, RELEASE);
+    if (this.#prefetched.has(attempt) || this.#isolating.has(attempt)) this.#end(attempt, RELEASE);
   }
 
   #renew(): void {
     const { settings } = this.#config;
     const sentAt = this.#now;
     const intervalMs = settings.ttlMs / 3;
-    const all = [...this.#prefetched, ...this.#running.keys(), ...this.ended.keys()];
+    const all = [...this.#prefetched, ...this.#isolating, ...this.#running.keys(), ...this.ended.keys()];
     const isDue = all.some(({ renewedAt }) => sentAt - renewedAt >= intervalMs);
     // Claims that will be due soon go along, so that they are renewed in batches.
     const due = all.filter((each) => each.hasReport || (isDue && sentAt - each.renewedAt >= intervalMs / 2));
@@ -229,18 +346,18 @@ export class ClaimedJobs<Tx> {
     const latest = new Map(all.toSorted((a, b) => a.renewedAt - b.renewedAt).map((each) => [each.job.id, each]));
     const attempts = due.filter((each) => latest.get(each.job.id) === each && !each.isLost && each.pin !== 'pinning');
     if (attempts.length === 0) return;
-    const renewal = this.#extend(attempts, sentAt, intervalMs);
+    const renewal = this.#extend(attempts, sentAt);
     for (const attempt of attempts) attempt.renewal = renewal;
   }
 
   /** Never rejects. */
-  async #extend(attempts: readonly Attempt<Tx>[], sentAt: Instant, intervalMs: number): Promise<void> {
+  async #extend(attempts: readonly Attempt<Tx>[], sentAt: Instant): Promise<void> {
     const { context, name, store, settings } = this.#config;
     const claims = attempts.map(({ claim }) => claim);
     this.#isRenewing = true;
     try {
       const extend = (): ReturnType<typeof store.extend> => store.extend(name, claims, settings.ttlMs);
-      const response = await withTimeout(context.env, Math.min(intervalMs, REQUEST_TIMEOUT_MS), name, extend);
+      const response = await withTimeout(context.env, Math.min(settings.ttlMs / 3, REQUEST_TIMEOUT_MS), name, extend);
       const [lost, cancelled] = [new Set(response.lost), new Set(response.cancelled)];
       for (const [index, attempt] of attempts.entries()) {
         attempt.confirm(claims[index]!);

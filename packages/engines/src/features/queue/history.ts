@@ -1,8 +1,9 @@
-/** The log and the errors of a job. They are stored in its options. */
+/** The log and the errors of a job, and the note of its isolation. They are stored in its options. */
 import { truncate } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
+import type { IsolationNote } from './crashes.ts';
 import { HISTORY_FIELDS, type StoredError, type StoredLogLine, type StoredOptions } from './new-jobs.ts';
 
 /** Every store accepts this. Without a codec, the following limits leave room for the job's other options. */
@@ -67,6 +68,14 @@ export class JobHistory {
 
   fail(attempt: number, atMs: number, error: ErrorDetails): void {
     this.#change({ errors: fitted([...(this.#options.errors ?? []), { attempt, at: Math.floor(atMs), error }]) });
+  }
+
+  get isolation(): IsolationNote | undefined {
+    return this.#options.isolation;
+  }
+
+  set isolation(isolation: IsolationNote | undefined) {
+    this.#change({ isolation });
   }
 
   #change(fields: StoredOptions): void {

@@ -6,6 +6,7 @@ import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { comparesContent } from '../../runtime/identity.ts';
 import { checkAbove, checkFrom, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { Values } from '../../runtime/values/values.ts';
+import type { IsolationNote } from './crashes.ts';
 import { debounceKeyOf } from './debounce-keys.ts';
 import { newJobId, storedIdOf } from './job-ids.ts';
 import { checkInteger, type QueueJobOptions } from './options.ts';
@@ -32,6 +33,7 @@ export interface StoredOptions {
   readonly dedupeKey?: string | undefined;
   readonly log?: readonly StoredLogLine[] | undefined;
   readonly errors?: readonly StoredError[] | undefined;
+  readonly isolation?: IsolationNote | undefined;
 }
 
 export interface StoredLogLine {

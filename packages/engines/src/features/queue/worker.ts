@@ -126,7 +126,7 @@ export class Worker<Tx> implements QueueWorker {
   constructor(config: WorkerConfig<Tx>) {
     this.#config = config;
     this.#pause = new WakeableWait(config.context.env);
-    this.#jobs = new ClaimedJobs(config, () => this.#pause.wake());
+    this.#jobs = new ClaimedJobs(config, () => this.#pause.wake(), this.#lookForJobs);
     const { context, name, settings } = config;
     this.#shared = { rateLimits: new RateLimits(context, name, settings), pins: 'if-needed' };
     this.#retention = new Retention(context, name, settings);
@@ -302,7 +302,7 @@ export class Worker<Tx> implements QueueWorker {
     const rejectedIds = new Set(rejected);
     for (const [attempt, outcome] of ended) {
       const isApplied = rejected !== undefined && !rejectedIds.has(attempt.job.id);
-      this.#jobs.ended.delete(attempt);
+      this.#jobs.forget(attempt);
       results.notify(attempt.job.id, isApplied ? statusAfter(attempt, outcome) : undefined);
       if (rejected !== undefined) this.#hooks.settled(attempt, outcome, isApplied);
     }
@@ -355,7 +355,7 @@ export class Worker<Tx> implements QueueWorker {
     if (!this.#wantsJobs || !settlesAll || this.#now < resumesAt) return undefined;
     const { context, settings } = this.#config;
     const { room, hasSuspect } = this.#jobs;
-    const acceptsSuspect = settings.isInternal ?? (!hasSuspect && context.suspects.admitsClaim());
+    const acceptsSuspect = settings.isInternal ?? (!hasSuspect && context.suspects.isFree);
     const { ttlMs, queueConcurrentMax: runningMax, versions, keyQueue } = settings;
     const limit = Math.min(room, claimMax);
     return { claimId: randomId(context.env), limit, ttlMs, acceptsSuspect, runningMax, versions, keyQueue };

@@ -51,9 +51,7 @@ async function runToEnd<Tx, I, R>(
   const begun = entries[0] as BegunEntry<I>;
   const keyPrefix = stepKeyPrefixOf(log, begun);
   if (inherited !== undefined) reporter.takenOver(id, keyPrefix, entries);
-  const turn = await definition.context.suspects.enter(unfinishedAttempts(entries), slot.lease.signal);
-  const endTurn = (): void => turn?.[Symbol.dispose]();
-  const end = await runSteps(slot, id, entries, findings, endTurn).finally(endTurn);
+  const end = await runSteps(slot, id, entries, findings);
   if (end.kind === 'reread') return execute(slot, id);
   if (end.kind === 'stuck') {
     if (inherited !== undefined && entries.at(-1)?.kind !== 'stuck') reporter.stuck(id, end);
@@ -93,20 +91,23 @@ async function runSteps<Tx, I, R>(
   id: string,
   entries: readonly SagaRecord<I, R>[],
   findings: StepFindings,
-  endTurn: () => void,
 ): Promise<SagaResult<R> | { readonly kind: 'superseded' } | { readonly kind: 'reread' }> {
-  const { env, shutdown } = definition.context;
+  const { env, shutdown, suspects } = definition.context;
   const [log, begun] = [definition.keys.log(id), entries[0] as BegunEntry<I>];
   const active = definition.context.state(ActiveSagas);
   const wait = (ms: number): Promise<void> => active.exceptDuring(findings, sleepUnlessAborted(env, ms, lease.signal));
   let last = entries.at(-1);
   let mustReread = false;
+  /** Held from before an attempt is journalled until its outcome is. */
+  let turn: Disposable | undefined;
+  const endTurn = (): void => turn?.[Symbol.dispose]();
   const journalled = [...entries];
   findings.wasInterrupted = isInterruption(last) || last?.kind === 'started';
 
   const append = async (_log: string, position: number, given: SagaRecord<I, R>): Promise<boolean> => {
     // An interruption does not count as an attempt. After an uncaught error, leave the journal as a crash would.
     if (isInterruption(given) && findings.hasCrashed === true) throw lease.signal.reason;
+    if (given.kind === 'started') turn = await suspects.enter(unfinishedAttempts(journalled), lease.signal);
     const entry = withFailure(given, findings.error);
     journalled.push(entry);
     [last, findings.error] = [entry, undefined];
@@ -137,7 +138,7 @@ async function runSteps<Tx, I, R>(
     isStopping: () => lease.signal.aborted && shutdown.closing.aborted,
   };
   const plan = planFor(definition, id, begun, lease, findings);
-  const end = await runSaga(plan, kernelContext, { id: stepKeyPrefixOf(log, begun), input: begun.input });
+  const end = await runSaga(plan, kernelContext, { id: stepKeyPrefixOf(log, begun), input: begun.input }).finally(endTurn);
   if (mustReread) return { kind: 'reread' };
   if (end.kind === 'completed' || end.kind === 'superseded') return end;
   const reason = journalled.findLastIndex(({ kind }) => kind === (end.kind === 'stuck' ? 'stuck' : 'turned'));

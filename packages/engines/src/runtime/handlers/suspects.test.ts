@@ -3,11 +3,13 @@ import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../async/time.ts';
 import { Suspects } from './suspects.ts';
 
+const ignore = () => {};
+
 test('work with one crash is no suspect, and does not wait', () =>
   simulated(async (_, env) => {
     const suspects = Suspects.of(env);
-    using _turn = suspects.tryEnter(2);
-    expect(await suspects.enter(1)).toBeUndefined();
+    using _turn = suspects.tryEnter(2, ignore);
+    expect(suspects.tryEnter(1, ignore)).toBeDefined();
   }));
 
 test.each([
@@ -21,17 +23,45 @@ test.each([
     using _second = await suspects.enter(2);
     expect(env.clock.monotonic() - startedAt).toBeCloseTo(waitMs, -2);
     first![Symbol.dispose]();
-    expect(suspects.admitsClaim()).toBe(false);
+    expect(suspects.isFree).toBe(false);
   }),
 );
 
 test('a waiter that is cancelled leaves no turn behind', () =>
   simulated(async (_, env) => {
     const [suspects, cancel] = [Suspects.of(env), new AbortController()];
-    const first = suspects.tryEnter(2)!;
+    const first = suspects.tryEnter(2, ignore)!;
     const second = suspects.enter(2, cancel.signal);
     await sleep(env, 10);
     cancel.abort();
     first[Symbol.dispose]();
-    expect({ second: await second, isFree: suspects.admitsClaim() }).toEqual({ second: undefined, isFree: true });
+    expect({ second: await second, isFree: suspects.isFree }).toEqual({ second: undefined, isFree: true });
+  }));
+
+test('an isolated suspect starts when other work has ended, and new work waits for it', () =>
+  simulated(async (_, env) => {
+    const [suspects, events] = [Suspects.of(env), [] as string[]];
+    const run = async (name: string, crashes: number) => {
+      using _turn = await suspects.enter(crashes);
+      events.push(`${name} starts`);
+      await sleep(env, 1000);
+      events.push(`${name} ends`);
+    };
+    await Promise.all([run('old', 0), run('suspect', 2), run('new', 0)]);
+    expect(events).toEqual(['old starts', 'old ends', 'suspect starts', 'suspect ends', 'new starts', 'new ends']);
+  }));
+
+test('work that never ends delays a suspect by 30 seconds, and the suspect delays new work by another 30', () =>
+  simulated(async (_, env) => {
+    const [suspects, startedAt] = [Suspects.of(env), env.clock.monotonic()];
+    using _endless = await suspects.enter(0);
+    using turn = suspects.tryIsolate(4, 0, ignore)!;
+    const admitted = suspects.enter(0);
+    await turn.isolation.ready;
+    const suspect = { afterMs: env.clock.monotonic() - startedAt, isAlone: turn.isolation.isAlone };
+    using _other = await admitted;
+    expect({ suspect, otherAfterMs: env.clock.monotonic() - startedAt }).toEqual({
+      suspect: { afterMs: expect.closeTo(30_000, -2), isAlone: false },
+      otherAfterMs: expect.closeTo(60_000, -2),
+    });
   }));

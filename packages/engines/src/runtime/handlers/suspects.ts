@@ -1,34 +1,40 @@
 /**
  * A crash interrupts all work in a process, and all of it resumes together. Healthy work would therefore use up its
- * attempts along with the culprit. Work that was running during two crashes is a suspect, and a process runs one
- * suspect at a time, whatever its feature. The next crash then counts against only that one.
+ * attempts along with the culprit. Two rules prevent that, whatever the feature:
+ *
+ * - Work that was running during two crashes is a suspect, and a process runs one suspect at a time.
+ * - The attempt after which a suspect would be given up is isolated. The process starts no other background work, and
+ *   lets the running work end first. A crash during that attempt is therefore the suspect's own.
  */
 
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { SUSPECT_CRASHES } from '../../ports/queue-store.ts';
-import { type EngineEnv, sleepUnlessAborted } from '../async/time.ts';
+import type { EngineEnv } from '../async/time.ts';
 import { stateOf } from '../process/shared-state.ts';
+import { Isolation } from './isolation.ts';
 
 /**
  * After this time the next suspect starts anyway, because the first may be waiting for it. Each further crash makes it
  * four times as long, up to an hour.
  */
-const ALONE_MS = 60_000;
-const ALONE_MAX_MS = 3_600_000;
-/** The time for a claim in flight to return, and for its worker to give back a suspect that it must not run. */
-const CLAIM_MS = 250;
+const TURN_MS = 60_000;
+const TURN_MAX_MS = 3_600_000;
 
-/** The right to run a suspect. Dispose of it when the attempt has ended. */
-export interface SuspectTurn extends Disposable {
-  /** Start the suspect when this resolves. An earlier crash would also count against others that are still claimed. */
-  readonly ready: Promise<void>;
+/** The right to run a suspect in isolation. Dispose of it when the outcome of the attempt is stored. */
+export interface IsolatedTurn extends Disposable {
+  readonly isolation: Isolation;
 }
 
 export class Suspects {
   readonly #env: EngineEnv;
-  readonly #waiting = new Set<() => void>();
-  #current: SuspectTurn | undefined;
-  #lastClaimAt = Number.NEGATIVE_INFINITY;
+  /** The callers that have been refused. Each is called once, when it may try again. */
+  readonly #waitingSuspects = new Set<() => void>();
+  readonly #waitingWork = new Set<() => void>();
+  /** The turn of the suspect that is running. */
+  #turn: Disposable | undefined;
+  #isolation: Isolation | undefined;
+  /** The number of attempts that are running, apart from isolated ones. */
+  #running = 0;
 
   /** All coordinators of a process have the same `env`, and so the same instance. */
   static of(env: EngineEnv): Suspects {
@@ -39,55 +45,113 @@ export class Suspects {
     this.#env = env;
   }
 
-  /** For a feature that learns of a suspect only by claiming it: whether a claim that is sent now may return one. */
-  admitsClaim(): boolean {
-    if (this.#current === undefined) this.#lastClaimAt = this.#env.clock.monotonic();
-    return this.#current === undefined;
-  }
-
-  /** Returns undefined if another suspect is running. The caller must then give back its claim immediately. */
-  tryEnter(crashes: number): SuspectTurn | undefined {
-    if (this.#current !== undefined) return undefined;
-    const { clock, timers } = this.#env;
-    const end = (): void => {
-      if (this.#current !== turn) return;
-      timer[Symbol.dispose]();
-      this.#current = undefined;
-      const [next] = this.#waiting;
-      next?.();
-    };
-    const now = clock.monotonic();
-    const aloneMs = Math.min(ALONE_MS * 4 ** Math.max(0, crashes - SUSPECT_CRASHES), ALONE_MAX_MS);
-    const timer = timers.at(Instant.add(now, aloneMs), end);
-    const claimsMs = this.#lastClaimAt + CLAIM_MS - now;
-    const ready = claimsMs > 0 ? sleepUnlessAborted(this.#env, claimsMs) : Promise.resolve();
-    const turn: SuspectTurn = { ready, [Symbol.dispose]: end };
-    this.#current = turn;
-    return turn;
+  /** Whether another suspect may start. */
+  get isFree(): boolean {
+    return this.#turn === undefined;
   }
 
   /**
-   * Waits until work with this many crashes may start. Call it before the attempt is recorded, or a crash during the
-   * wait would count against it. Resolves with undefined if the work is no suspect, or as soon as a signal aborts.
+   * Admits an attempt that is not isolated. Dispose of the result when the attempt has ended.
+   *
+   * @param onRetry Called later if the result is undefined.
    */
-  async enter(crashes: number, ...signals: readonly AbortSignal[]): Promise<Disposable | undefined> {
-    if (crashes < SUSPECT_CRASHES || signals.some(({ aborted }) => aborted)) return undefined;
-    const turn = this.tryEnter(crashes) ?? (await this.#wait(crashes, signals));
-    await turn?.ready;
+  tryEnter(crashes: number, onRetry: () => void): Disposable | undefined {
+    const isSuspect = crashes >= SUSPECT_CRASHES;
+    if (isSuspect && !this.isFree) return void this.#waitingSuspects.add(onRetry);
+    if (this.#isolation !== undefined) {
+      this.#isolation.holdBack();
+      return void this.#waitingWork.add(onRetry);
+    }
+    const turn = isSuspect ? this.#takeTurn(crashes) : undefined;
+    let isRunning = true;
+    this.#running++;
+    return {
+      [Symbol.dispose]: () => {
+        if (!isRunning) return;
+        isRunning = false;
+        if (--this.#running === 0) this.#isolation?.becameQuiet();
+        turn?.[Symbol.dispose]();
+      },
+    };
+  }
+
+  /**
+   * Admits an attempt that must be isolated. It may start when the result's `isolation` is ready.
+   *
+   * @param round The number of its earlier isolations that were too short.
+   * @param onRetry Called later if the result is undefined.
+   */
+  tryIsolate(crashes: number, round: number, onRetry: () => void): IsolatedTurn | undefined {
+    if (!this.isFree) return void this.#waitingSuspects.add(onRetry);
+    this.#isolation ??= new Isolation(this.#env, round, () => this.#endIsolation());
+    const isolation = this.#isolation;
+    if (this.#running === 0) isolation.becameQuiet();
+    return Object.assign(this.#takeTurn(crashes), { isolation });
+  }
+
+  /**
+   * Waits until an attempt may start, and isolates it if it is a suspect. Call it before the attempt is recorded, or a
+   * crash during the wait would count against it. Resolves with undefined as soon as a signal aborts.
+   */
+  enter(crashes: number, ...signals: readonly AbortSignal[]): Promise<Disposable | undefined> {
+    const { promise, resolve } = Promise.withResolvers<Disposable | undefined>();
+    let turn: IsolatedTurn | undefined;
+    const leave = (entered?: Disposable): void => {
+      for (const signal of signals) offAbort(signal, listener);
+      resolve(entered);
+    };
+    const listener = {
+      handleEvent: (): void => {
+        this.#waitingSuspects.delete(admit);
+        this.#waitingWork.delete(admit);
+        turn?.[Symbol.dispose]();
+        leave();
+      },
+    };
+    const admit = (): void => {
+      if (crashes < SUSPECT_CRASHES) {
+        const entered = this.tryEnter(crashes, admit);
+        if (entered !== undefined) leave(entered);
+        return;
+      }
+      turn = this.tryIsolate(crashes, 0, admit);
+      void turn?.isolation.ready.then(() => leave(turn));
+    };
+    if (signals.some(({ aborted }) => aborted)) return Promise.resolve(undefined);
+    for (const signal of signals) onAbort(signal, listener);
+    admit();
+    return promise;
+  }
+
+  #takeTurn(crashes: number): Disposable {
+    const { clock, timers } = this.#env;
+    const end = (): void => {
+      if (this.#turn !== turn) return;
+      timer[Symbol.dispose]();
+      this.#turn = undefined;
+      // A waiting suspect takes over the isolation, so that it need not wait for other work again.
+      for (const retry of this.#waitingSuspects) {
+        if (!this.isFree) return;
+        this.#waitingSuspects.delete(retry);
+        retry();
+      }
+      if (this.isFree) this.#endIsolation();
+    };
+    const turnMs = Math.min(TURN_MS * 4 ** (crashes - SUSPECT_CRASHES), TURN_MAX_MS);
+    const timer = timers.at(Instant.add(clock.monotonic(), turnMs), () => {
+      if (this.#isolation === undefined) end();
+      else void this.#isolation.lapse().then(end);
+    });
+    const turn = { [Symbol.dispose]: end };
+    this.#turn = turn;
     return turn;
   }
 
-  #wait(crashes: number, signals: readonly AbortSignal[]): Promise<SuspectTurn | undefined> {
-    return new Promise((resolve) => {
-      const leave = (turn?: SuspectTurn): void => {
-        this.#waiting.delete(admit);
-        for (const signal of signals) offAbort(signal, listener);
-        resolve(turn);
-      };
-      const admit = (): void => leave(this.tryEnter(crashes));
-      const listener = { handleEvent: () => leave() };
-      this.#waiting.add(admit);
-      for (const signal of signals) onAbort(signal, listener);
-    });
+  #endIsolation(): void {
+    this.#isolation?.[Symbol.dispose]();
+    this.#isolation = undefined;
+    const waiting = [...this.#waitingWork];
+    this.#waitingWork.clear();
+    for (const retry of waiting) retry();
   }
 }

@@ -7,7 +7,6 @@ import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { HandlerRun } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
-import type { SuspectTurn } from '../../../runtime/handlers/suspects.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { type QueueSchema, validated } from '../../queue/schema.ts';
 import { eventOf, headersOf, type StreamBatchHandler, type StreamEvent, type StreamHandler } from '../events.ts';
@@ -16,13 +15,12 @@ import { consecutive } from '../reading/reader.ts';
 import { type Log, trimmedError } from '../storage/log.ts';
 import { type Cursor, cursorsOf, movedTo, renewalsOf, type Versioned, writeOf } from '../storage/records.ts';
 import type { Upkeep } from '../storage/upkeep.ts';
+import { CRASHES_MAX } from './admission.ts';
 import { Failures } from './failures.ts';
 import { BatchTransaction } from './transaction.ts';
 
 const CONSUME = new Operation('stream.consume');
 
-/** An event is poisoned after this many crashes. From the third on, it was delivered alone. */
-const CRASHES_MAX = 5;
 /** Single events are acknowledged after this time, even if their batch has more. It bounds what a crash repeats. */
 const ACKNOWLEDGE_MS = 1000;
 const RETRY_MS = 250;
@@ -60,7 +58,8 @@ export interface Claim {
   readonly range: StreamRange;
   /** Older events are passed over. */
   readonly notBeforeMs: number | undefined;
-  readonly turn: SuspectTurn | undefined;
+  /** From `Admission.admit`. */
+  readonly turn: Disposable | undefined;
 }
 
 export class Batch<Tx> implements HandlerRun {
@@ -205,7 +204,6 @@ export class Batch<Tx> implements HandlerRun {
         events[0]!,
         new Error(`its consumer crashed or stalled ${crashes} times`),
       );
-    if (this.#claim.turn !== undefined) await this.#claim.turn.ready;
     this.#watchDuration(this.#now);
     try {
       await (handler.kind === 'single' ? this.#callForEach(handler.run, events) : this.#callOnce(handler.run, events));

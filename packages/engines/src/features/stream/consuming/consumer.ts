@@ -5,7 +5,6 @@
  */
 import { after, WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
-import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import {
   STREAM_HEADER,
   type StreamNews,
@@ -19,7 +18,6 @@ import { followWakeups } from '../../../runtime/async/wakeups.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isOutage, isTransient } from '../../../runtime/errors/classify.ts';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
-import type { SuspectTurn } from '../../../runtime/handlers/suspects.ts';
 import type { Holding } from '../../../runtime/holdings.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { join, rejoin } from '../groups.ts';
@@ -36,6 +34,7 @@ import {
   writeOf,
 } from '../storage/records.ts';
 import { removalsOf } from '../storage/removal.ts';
+import { Admission } from './admission.ts';
 import { Batch, type ConsumerConfig, rangeOf } from './batch.ts';
 import { CatchUp } from './catch-up.ts';
 import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isLone } from './claims.ts';
@@ -56,7 +55,7 @@ class Consumers {
   }
 }
 
-/** The pause before a cursor is tried again that a transaction has locked, or whose suspect has to wait. */
+/** The pause before a cursor is tried again that a transaction has locked. */
 const BLOCKED_MS = 250;
 /** A handler that is still running this long after its call of `stop()` is taken to be awaiting it. */
 const OWN_STOP_MS = 1000;
@@ -64,7 +63,7 @@ const OWN_STOP_MS = 1000;
 /** A cursor's new value. With a claim, it starts a batch. */
 interface Change {
   readonly cursor: Versioned<Cursor>;
-  readonly turn?: SuspectTurn | undefined;
+  readonly turn?: Disposable | undefined;
 }
 
 export class Consumer<Tx> implements StreamConsumer {
@@ -73,6 +72,7 @@ export class Consumer<Tx> implements StreamConsumer {
   #onStarted!: () => void;
   readonly #config: ConsumerConfig<Tx>;
   readonly #id: string;
+  readonly #admission: Admission;
   /** By partition, from the claim until the outcome is stored. */
   readonly #batches = new Map<number, Batch<Tx>>();
   /** By partition: the version of a cursor that could not be written, and when to try it again. */
@@ -103,6 +103,7 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#id = randomId(context.env);
     this.#cursors = new KnownCursors(config.group, this.#id);
     this.#pause = new WakeableWait(context.env);
+    this.#admission = new Admission(context.suspects, this.#onDue);
     // As a holding, the consumer is interrupted by `close()` and SIGTERM, and is released when their time is up.
     const holding: Holding = {
       name: `the partitions of stream ${name}`,
@@ -124,6 +125,7 @@ export class Consumer<Tx> implements StreamConsumer {
     void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
     this.#done = this.#loop().finally(() => {
       for (const batch of this.#batches.values()) batch.abandon();
+      this.#admission[Symbol.dispose]();
       this.#onStarted();
       this.#draining.abort();
       stopped.abort();
@@ -228,6 +230,7 @@ export class Consumer<Tx> implements StreamConsumer {
 
   async #tryRound(): Promise<boolean> {
     const { log, group, settings } = this.#config;
+    this.#admission.beforeRound();
     try {
       this.#group ??= await join(log, group, settings.from).finally(this.#onStarted);
       if (this.#catchUp !== undefined) await this.#catchUp.prepare();
@@ -247,6 +250,7 @@ export class Consumer<Tx> implements StreamConsumer {
       // A stopping consumer gives up an outcome when its claim has expired.
       for (const [partition, { endedAt }] of this.#batches)
         if (!this.#isWorking && this.#now - endedAt > settings.ttlMs) this.#batches.delete(partition);
+      this.#admission.afterRound(this.#batches);
     }
   }
 
@@ -369,13 +373,10 @@ export class Consumer<Tx> implements StreamConsumer {
       if (claims === most - Number(shares)) break;
       const through = Math.min(offsets[cursor.slot]!, cursor.value.offset + settings.sizeMax);
       const value = claimed(cursor.value, { consumer: this.#id, nowMs, ttlMs: settings.ttlMs, through });
-      const isSuspect = (value.crashes ?? 0) >= SUSPECT_CRASHES;
-      const turn = isSuspect ? log.context.suspects.tryEnter(value.crashes!) : undefined;
-      if (isSuspect && turn === undefined) this.#isDue(BLOCKED_MS);
-      else {
-        changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
-        claims += 1;
-      }
+      const turn = this.#admission.admit(cursor.slot, value.crashes ?? 0);
+      if (turn === undefined) continue;
+      changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
+      claims += 1;
     }
     // The consumer that has asked may be gone.
     if (shares) this.#isDue(request.value!.untilMs - nowMs);
