@@ -54,6 +54,10 @@ export class MysqlServer extends OwnServer {
     await promisify(execFile)(path, [...own, ...flags]);
   }
 
+  get socketPath(): string {
+    return join(this.directory, 'socket');
+  }
+
   /** Each server needs its own `tmpdir`, because it deletes the temporary files there at startup. */
   get #folders(): readonly string[] {
     return [`--datadir=${join(this.directory, 'data')}`, `--tmpdir=${this.directory}`];
@@ -67,11 +71,7 @@ export class MysqlServer extends OwnServer {
   /** Starts the server, or restarts it after `kill`. */
   async begin(): Promise<void> {
     const flags = ['--no-defaults', ...this.#user, ...this.#folders, ...FAST_FLAGS[this.#program.name]];
-    const address = [
-      `--bind-address=${this.host}`,
-      `--port=${this.port}`,
-      `--socket=${join(this.directory, 'socket')}`,
-    ];
+    const address = [`--bind-address=${this.host}`, `--port=${this.port}`, `--socket=${this.socketPath}`];
     const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF'] : [];
     // Commits survive a crash of the process, though not of the machine.
     const quick = ['--innodb-flush-log-at-trx-commit=2', '--sync-binlog=0'];

@@ -52,6 +52,10 @@ export class PostgresServer extends OwnServer {
   #programs = '';
   #settings: readonly string[] = [];
 
+  get socketPath(): string {
+    return join(this.directory, `.s.PGSQL.${this.port}`);
+  }
+
   /** Starts a server with additional `settings`, such as `max_connections=50`. */
   static async start(programs: string, settings: readonly string[] = []): Promise<PostgresServer> {
     const server = new PostgresServer(await OwnServer.place('postgres'));

@@ -123,12 +123,13 @@ export class MysqlBackend implements Backend<MysqlClient> {
     const limits = metered(client, poolQuery);
     this.meters = new MysqlMeters(limits.query, tables, limits.pool);
     this.transactions = new MysqlTransactions({ env, oneWriter, client, tables, expiry });
+    const ownTransactions = new MysqlTransactions({ env, oneWriter, client, tables, expiry, endsStalled: true });
     this.outboxes = new MysqlOutboxes({
       tables,
       query,
       within: queryWithin,
       writeWithin,
-      transactions: this.transactions,
+      transactions: ownTransactions,
       expectPool: () => poolOf(client),
       check: (under) => checkHeld(query, tables, under),
     });
@@ -138,14 +139,14 @@ export class MysqlBackend implements Backend<MysqlClient> {
       connection,
       query: poolQuery,
       queryIn,
-      transactions: this.transactions,
+      transactions: ownTransactions,
     });
     this.streams = new MysqlStreams({
       env,
       tables,
       query: poolQuery,
       consumerQuery: query,
-      transactions: this.transactions,
+      transactions: ownTransactions,
       wakeups: new LocalWakeups(env, connection),
     });
     const isKnown = checkBeforeFirstUse(this, () => checkedVersion(query, tables));

@@ -47,6 +47,14 @@ const NO_CHAIN = 'and no chain no release';
 const BEGUN = 'quorate_begun';
 const OWN_PLACEHOLDER = 'where name = ? and rev = 0 and value = ?';
 
+/** How long the server waits for a request, for the rest of one, and for the client to read a response. */
+const TIMEOUTS = ['wait_timeout', 'net_read_timeout', 'net_write_timeout'];
+const STALL_MAX_S = 5;
+const LOWER_TIMEOUTS = TIMEOUTS.map((name) => `, @quorate_${name} = @@session.${name}, ${name} = ${STALL_MAX_S}`).join(
+  '',
+);
+const RESTORE_TIMEOUTS = TIMEOUTS.map((name) => `, ${name} = @quorate_${name}`).join('');
+
 function endedEarly(error: unknown): unknown {
   if (!isMissingSavepoint(error)) return error;
   const message =
@@ -69,6 +77,11 @@ export interface TransactionOptions {
   readonly client: MysqlClient;
   readonly tables: Tables;
   readonly expiry: MysqlExpiry;
+  /**
+   * Set if the transactions run only Quorate's statements. The server then ends one whose process has paused or
+   * vanished, instead of keeping its locks for eight hours.
+   */
+  readonly endsStalled?: boolean;
 }
 
 export class MysqlTransactions implements Transactions<MysqlClient> {
@@ -78,6 +91,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly #oneWriter: Precondition;
   readonly #expiry: MysqlExpiry;
   readonly #record: string;
+  readonly #endsStalled: boolean;
   /** The value of each call's placeholder row. It tells the call from a retry that has got the same connection. */
   readonly #placeholders = new WeakMap<Claimed, unknown>();
   #calls = 0;
@@ -85,7 +99,8 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   /** A locking read, because under `serializable` a plain one would wait for the holder of a claim. */
   readonly #anyClaim: string;
 
-  constructor({ env, oneWriter, client, tables: { claim, record }, expiry }: TransactionOptions) {
+  constructor({ env, oneWriter, client, tables: { claim, record }, expiry, endsStalled }: TransactionOptions) {
+    this.#endsStalled = endsStalled === true;
     this.#oneWriter = oneWriter;
     this.#expiry = expiry;
     this.#client = client;
@@ -124,7 +139,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     let isEnded = false;
     let wasReadOnly = false;
     try {
-      await outsideTransactions(this.client, query)('set autocommit = 0');
+      await outsideTransactions(this.client, query)(`set autocommit = 0${this.#endsStalled ? LOWER_TIMEOUTS : ''}`);
       const result = await work(query, connection);
       await query(`commit ${NO_CHAIN}`);
       isEnded = true;
@@ -135,7 +150,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     } finally {
       const checkIn = async (): Promise<void> => {
         if (!isEnded) await query(`rollback ${NO_CHAIN}`);
-        await query('set autocommit = 1');
+        await query(`set autocommit = 1${this.#endsStalled ? RESTORE_TIMEOUTS : ''}`);
         // The pool does the same after its own statements, because a new connection may reach the new primary.
         if (wasReadOnly) connection.destroy();
         else connection.release();

@@ -138,7 +138,9 @@ async function runSteps<Tx, I, R>(
     isStopping: () => lease.signal.aborted && shutdown.closing.aborted,
   };
   const plan = planFor(definition, id, begun, lease, findings);
-  const end = await runSaga(plan, kernelContext, { id: stepKeyPrefixOf(log, begun), input: begun.input }).finally(endTurn);
+  const end = await runSaga(plan, kernelContext, { id: stepKeyPrefixOf(log, begun), input: begun.input }).finally(
+    endTurn,
+  );
   if (mustReread) return { kind: 'reread' };
   if (end.kind === 'completed' || end.kind === 'superseded') return end;
   const reason = journalled.findLastIndex(({ kind }) => kind === (end.kind === 'stuck' ? 'stuck' : 'turned'));

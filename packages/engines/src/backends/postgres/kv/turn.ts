@@ -60,7 +60,7 @@ export async function runTurn(
     }
   });
   if (changes.size > 0)
-    await query(writeStatement(tables), [JSON.stringify(Array.from(changes, changeParameter)), version]);
+    await query(writeStatement(tables, JSON.stringify(Array.from(changes, changeParameter)), BigInt(version)));
   return results;
 }
 

@@ -1,34 +1,42 @@
 /**
- * How a statement returns the jobs that it has claimed. They are joined into one column, because a row for each would
- * cost more than a small job. A large payload has a row of its own, because joining it would copy it several times.
+ * How statements return claimed jobs. They are joined into one column, because a row for each would cost more than a
+ * small job. A claim returns its jobs only if they are small, for the reason in `locked-response.ts`. Otherwise a read
+ * follows, in which a large payload has a row of its own, because joining it would copy it several times.
  */
 import type { ClaimedQueueJob } from '../../../ports/queue-store.ts';
 import type { Row } from '../client.ts';
 import { isNull } from '../driver/rows.ts';
+import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
+import type { Tables } from '../schema.ts';
 import { ATTEMPT } from './batches.ts';
+import { claimedLists } from './claimed-lists.ts';
+import { IN_QUEUE, lengthOf } from './fragments.ts';
 
 /** JSON text cannot contain this character, so payloads are returned without being escaped. */
 export const SEPARATOR = '\u0001';
+const FIELD_COUNT = 6;
+/** The bytes of a job's id, counters and separators. */
+const JOB_BYTES = 32;
 const IS_LARGE = 'size > 2048';
-const FIELDS = [
-  'id',
-  ATTEMPT,
-  'crashes',
-  `coalesce(to_json(key)::text, '')`,
-  `coalesce(options::text, '')`,
-  `case when ${IS_LARGE} then '' else data::text end`,
-];
 
-/** The columns `id`, `fields` and `large` of a claimed job. */
-export const CLAIMED: string = `id, concat_ws('${SEPARATOR}', ${FIELDS.join(', ')}) as fields, case when ${IS_LARGE} then data end as large`;
+/** The columns of a claimed job that the expressions below need. */
+export const CLAIMED = 'id, attempt, claim_id, crashes, key, options, size, data';
 
-/**
- * The last part of a statement, and its query. It returns the one row of `summary`, and the large payloads of `jobs`.
- * The count makes `summary` decide in which order the other parts run.
- */
-export const withPayloads = (summary: string, jobs: string): string => `summary as materialized (${summary})
-select summary.*, payloads.id as payload_of, large::text as payload from summary full join (
-  select id, large from ${jobs} where large is not null and (select count(*) from summary) > 0) payloads on false`;
+const fields = (data: string): string =>
+  `concat_ws('${SEPARATOR}', id, ${ATTEMPT}, crashes, coalesce(to_json(key)::text, ''), coalesce(options::text, ''), ${data})`;
+
+export const FIELDS: string = fields('data::text');
+
+/** Null if the `jobs` are too large for the response of their claim. `value` is then not computed. */
+export const ifSmall = (jobs: string, value: string): string =>
+  `case when (select sum(${JOB_BYTES} + size + ${lengthOf('options')} + ${lengthOf('key')}) from ${jobs}) <= ${LOCKED_RESPONSE_MAX_BYTES} then ${value} end`;
+
+/** Reads the jobs that a claim has left out. `$2` has their ids, and with `readsLists`, `$3` is its `keyQueue`. */
+export const claimedJobsRead = (tables: Tables, readsLists: boolean): string => `with claimed as materialized (
+  select inbox, ${CLAIMED} from ${tables.queueJob} where id = any (string_to_array($2::text, '${SEPARATOR}')) and ${IN_QUEUE}
+) select null as payload_of, string_agg(${fields(`case when ${IS_LARGE} then '' else data::text end`)}, '${SEPARATOR}') as jobs,
+  ${readsLists ? claimedLists(tables, '$3::text') : 'null'} as lists from claimed
+union all select id, data::text, null from claimed where ${IS_LARGE}`;
 
 /** Splits a column that an exchange returns: `settled`, `ids` or `jobs`. */
 export const fieldsIn = (column: unknown): string[] => (isNull(column) ? [] : (column as string).split(SEPARATOR));
@@ -36,17 +44,17 @@ export const fieldsIn = (column: unknown): string[] => (isNull(column) ? [] : (c
 export const summaryIn = (rows: readonly Row[]): Row => rows.find((row) => isNull(row['payload_of'])) ?? {};
 
 export function claimedIn(rows: readonly Row[]): ClaimedQueueJob[] {
-  const fields = fieldsIn(summaryIn(rows)['jobs']);
-  const payloads = new Map(rows.map((row) => [row['payload_of'], row['payload'] as string]));
+  const values = fieldsIn(summaryIn(rows)['jobs']);
+  const payloads = new Map(rows.map((row) => [row['payload_of'], row['jobs'] as string]));
   const jobs: ClaimedQueueJob[] = [];
-  for (let at = 0; at < fields.length; at += FIELDS.length)
+  for (let at = 0; at < values.length; at += FIELD_COUNT)
     jobs.push({
-      id: fields[at]!,
-      attempt: Number(fields[at + 1]),
-      crashes: Number(fields[at + 2]),
-      key: fields[at + 3] === '' ? undefined : JSON.parse(fields[at + 3]!),
-      options: fields[at + 4] || undefined,
-      data: fields[at + 5] || payloads.get(fields[at])!,
+      id: values[at]!,
+      attempt: Number(values[at + 1]),
+      crashes: Number(values[at + 2]),
+      key: values[at + 3] === '' ? undefined : JSON.parse(values[at + 3]!),
+      options: values[at + 4] || undefined,
+      data: values[at + 5] || payloads.get(values[at])!,
     });
   return jobs;
 }

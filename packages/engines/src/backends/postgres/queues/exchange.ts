@@ -7,6 +7,7 @@ import {
 } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { rankOf } from '../../support/queue-stages.ts';
+import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import type { Tables } from '../schema.ts';
 import {
   ATTEMPT,
@@ -24,7 +25,7 @@ import {
   keptRunning,
   newlyBatched,
 } from './batches.ts';
-import { CLAIMED, SEPARATOR, withPayloads } from './claimed-jobs.ts';
+import { CLAIMED, FIELDS, ifSmall, SEPARATOR } from './claimed-jobs.ts';
 import { claimedLists } from './claimed-lists.ts';
 import type { Floors } from './floors.ts';
 import {
@@ -157,6 +158,7 @@ export class ExchangeStatements {
     const horizon = after(`${LOOK_AHEAD_MS}`);
     const bounds = floors === undefined ? '' : `${since(floors.timed)} and due_at < ${horizon}`;
     const earliest = (from: string): string => `(select due_at from ${from} ${bounds} order by due_at limit 1)`;
+    const jobs = shape.mayBatch ? `(select ${CLAIMED} from claimed union all table batched) each` : 'claimed';
     const dueTimes = [
       floors !== undefined && horizon,
       earliest(`${job} where ${inState('waiting-time')}`),
@@ -167,6 +169,8 @@ export class ExchangeStatements {
       runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
       // So is one whose jobs have all just joined a batch of another worker.
       hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
+      // So is one that has missed a job, because that changed just before it was locked.
+      hasClaim && `(select ${NOW} where (select count(*) from picked) > (select count(*) from ${jobs}))`,
       // A statement does not see its own changes in the tables.
       hasSettlements && '(select min(due_at) from hints)',
       settling === 'mixed' && `(select min(due_at) from settled where state = 'waiting-time')`,
@@ -185,16 +189,18 @@ export class ExchangeStatements {
         !shape.checksLists &&
         batchRemoval(this.#tables, settling === 'mixed' ? MIXED_CLAIMS : CLAIM_IDS),
     ];
-    const jobs = shape.mayBatch ? '(select id, fields, large from claimed union all table batched) each' : 'claimed';
+    const lists = `(select lists from (select ${claimedLists(this.#tables, '$7::text')} as lists offset 0) found
+    where octet_length(lists) <= ${LOCKED_RESPONSE_MAX_BYTES})`;
+    const picked = `(select string_agg(id, '${SEPARATOR}' order by n) from picked where (id in (select id from ${jobs})) is true)`;
     const isAwaited = `exists (select from settled where state < 'running')
     and exists (select from ${queueListener} where queue = '${ENDINGS}' || $1)`;
     const summary = `select ${joined('id', 'settled')} as settled,
   ${hasSettlements ? `${isAwaited} as awaited,` : ''}
-  ${hasClaim ? `${joined('fields', jobs)} as jobs, (select string_agg(id, '${SEPARATOR}' order by n) from picked) as ids,` : ''}
-  ${shape.readsLists ? `${claimedLists(this.#tables, '$7::text')} as lists,` : ''}
+  ${hasClaim ? `${ifSmall(jobs, joined(FIELDS, jobs))} as jobs, ${picked} as ids,` : ''}
+  ${shape.readsLists ? `${ifSmall(jobs, lists)} as lists,` : ''}
   ${isDrained(shape)} as drained,
   ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
-    return `with ${parts.filter(Boolean).join(', ')}${hasClaim ? `, ${withPayloads(summary, jobs)}` : ` ${summary}`}`;
+    return `with ${parts.filter(Boolean).join(', ')} ${summary}`;
   }
 
   /**
@@ -321,7 +327,7 @@ export class ExchangeStatements {
     and not (is_plain and id in (${newlyBatched(this.#tables, 'ordinary')}))
 ), ${mayBatch ? `${this.#batch()},` : ''} claimed as (
   update ${job} set state = 'running', claim_id = $3, due_at = (select ${after('$4')}), started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
-  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning inbox, key, ${CLAIMED}
+  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning inbox, ${CLAIMED}
 )`;
   }
 
@@ -340,14 +346,14 @@ export class ExchangeStatements {
 )`;
   }
 
-  /** Renews and returns the jobs of the claim `$2`, with the TTL `$3`. */
+  /** Renews the jobs of the claim `$2`, with the TTL `$3`, and returns their ids. */
   reclaim(): string {
     const { queueJob: job, queueBatch } = this.#tables;
     return `with claimed as (
   update ${job} set due_at = ${after('$3')}, ${keptRunning(this.#tables, '$2::text')} where id = any (array(
     select id from ${job} where ${inState('running')} and claim_id = $2
     union all select unnest(jobs) from ${queueBatch} where queue = $1 and claim = $2
-  )) and ${IN_QUEUE} and (state = 'running' and claim_id = $2 or ${IS_PLAIN}) returning ${CLAIMED}, priority, seq
-), ${withPayloads(`select string_agg(fields, '${SEPARATOR}' order by priority desc, seq) as jobs from claimed`, 'claimed')}`;
+  )) and ${IN_QUEUE} and (state = 'running' and claim_id = $2 or ${IS_PLAIN}) returning id, priority, seq
+) select string_agg(id, '${SEPARATOR}' order by priority desc, seq) as ids from claimed`;
   }
 }

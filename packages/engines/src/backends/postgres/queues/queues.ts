@@ -1,6 +1,4 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
-
-import { LruMap } from '@quorate/patterns/resilience';
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type {
   InboxResult,
@@ -40,7 +38,7 @@ import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs
 import { termPrefixOf } from '../../sql/job-index.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
+import { invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { type BatchQuery, batchQuery } from '../driver/automatic-prepares.ts';
@@ -49,18 +47,16 @@ import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
-import { BATCH_MIN } from './batches.ts';
-import { claimedIn, fieldsIn, summaryIn } from './claimed-jobs.ts';
-import { type ListsRow, listsIn } from './claimed-lists.ts';
+import { PostgresClaims } from './claims.ts';
 import { mergedByQueue } from './counting.ts';
-import { dependsOn, ENDINGS, ExchangeStatements } from './exchange.ts';
-import { type Floors, ScanFloors } from './floors.ts';
+import { ENDINGS, ExchangeStatements } from './exchange.ts';
+import { ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
 import { PostgresJobIndex } from './job-index.ts';
 import { OUTPUTS, PostgresJournals } from './journals.ts';
-import { pinExpiry, pinStatement } from './pins.ts';
+import { pinExpiry } from './pins.ts';
 import { ReadingStatements, STORED_STATES } from './reading.ts';
-import { byId, claimIdsById, inOrderOf, listIn, rowOfJob, type StoredRow, settlingOf, storedOf } from './rows.ts';
+import { byId, listIn, rowOfJob, type StoredRow, storedOf } from './rows.ts';
 import { QueueStatements } from './statements.ts';
 
 export interface PostgresQueueOptions {
@@ -76,15 +72,10 @@ export interface PostgresQueueOptions {
 /** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
-const REMEMBERED_QUEUES_MAX = 1000;
 
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
 const KEY_CURSOR = /^(line|slot) (-?infinity|\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
-
-/** A claim with `versions` may write to the journals of its jobs, which needs the claim in their rows. */
-const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
-  limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly limitsRunning: boolean = true;
@@ -103,18 +94,11 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #mergedQuery: Query;
   /** For workers. These can use the reserved connection. */
   readonly #workerQuery: Query;
-  /** Like these two, for frequent statements, which take as long to plan as to run. */
+  /** For frequent statements, which take as long to plan as to run. */
   readonly #batchQuery: BatchQuery;
-  readonly #workerBatchQuery: BatchQuery;
-  readonly #renewalQuery: Query;
-  /** The queues from which this process has claimed a job with a key. The others get a simpler statement. */
-  readonly #keyed = new LruMap<true>(REMEMBERED_QUEUES_MAX);
-  /** Whether a queue's last claim found too few jobs for a batch. Its next claim then gets a simpler statement. */
-  readonly #isNearlyEmpty = new LruMap<boolean>(REMEMBERED_QUEUES_MAX);
+  readonly #claims: PostgresClaims;
   readonly #batcher: AddBatcher;
   readonly #wakeups: Wakeups;
-  /** False once the default isolation level is known to be `read committed`. */
-  #needsPins = true;
 
   constructor({ env, warnings, client, connection, tables, wakeups, prepares }: PostgresQueueOptions) {
     this.#env = env;
@@ -127,17 +111,24 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#mergedQuery = mergedByQueue(this.#query);
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
     this.#batchQuery = batchQuery({ env, warnings, client, prepares });
-    this.#workerBatchQuery = batchQuery({ env, warnings, client, prepares }, connection.route('other'));
+    const workerBatchQuery = batchQuery({ env, warnings, client, prepares }, connection.route('other'));
     this.#index = new PostgresJobIndex(tables, this.#query);
     this.#journals = new PostgresJournals(tables, {
       worker: this.#workerQuery,
-      workerBatch: this.#workerBatchQuery,
+      workerBatch: workerBatchQuery,
       applicationBatch: this.#batchQuery,
     });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
     this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
-    this.#renewalQuery = queryOf(client, 'client', { warnings, route: connection.route('renewal') });
     this.#wakeups = wakeups;
+    this.#claims = new PostgresClaims({
+      tables,
+      wakeups,
+      floors: this.#floors,
+      query: this.#workerQuery,
+      batchQuery: workerBatchQuery,
+      renewalQuery: queryOf(client, 'client', { warnings, route: connection.route('renewal') }),
+    });
   }
 
   add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<AddedIds> {
@@ -188,117 +179,16 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return [statement, [queue, JSON.stringify(rows), payloads, ...(isIndexed ? [termPrefixOf(queue)] : [])]];
   }
 
-  async exchange(
-    queue: string,
-    settlements: readonly QueueSettlement[],
-    claim?: QueueClaimRequest,
-  ): Promise<QueueExchange> {
-    if (claim?.isRepeat === true) {
-      const jobs = claimedIn(await this.#workerQuery(this.#exchanges.reclaim(), [queue, claim.claimId, claim.ttlMs]));
-      if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
-    }
-    if (claim !== undefined && settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true) {
-      // The claim needs a recent snapshot. It would otherwise lock the jobs that others have claimed meanwhile.
-      const settling = this.#exchange(queue, settlements, undefined);
-      if (dependsOn(claim, settlements)) await settling;
-      const claiming = this.#exchange(queue, [], claim);
-      // If one fails, the repeated request must find what the other has done.
-      await Promise.allSettled([settling, claiming]);
-      const { rejected, hasKeptNone } = await settling;
-      return { ...(await claiming), rejected, hasKeptNone };
-    }
-    const response = await this.#exchange(queue, settlements, claim);
-    // This worker will not take the jobs that it has returned or unblocked.
-    if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
-    return response;
+  exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
+    return this.#claims.exchange(queue, settlements, claim);
   }
 
-  async #exchange(
-    queue: string,
-    settlements: readonly QueueSettlement[],
-    claim: QueueClaimRequest | undefined,
-  ): Promise<QueueExchange> {
-    const wanted = claim && [
-      claim.claimId,
-      claim.ttlMs,
-      Math.min(claim.limit, CLAIM_MAX),
-      claim.acceptsSuspect ? 1 : 0,
-      ...(claim.keyQueue === undefined ? [] : [claim.keyQueue]),
-    ];
-    const [settling, floors] = [settlingOf(settlements), this.#floors.of(queue)];
-    const checksLists = settling === 'mixed' && settlements.some(({ follows }) => follows !== undefined);
-    const passesSlots = settling !== 'none' && claim !== undefined && this.#keyed.get(queue) === true;
-    const statement = this.#exchanges.exchange({
-      settling,
-      checksLists,
-      restarts: settlements.some((each) => each.kind === 'release' && each.restart !== undefined),
-      hasClaim: claim !== undefined,
-      readsLists: claim?.keyQueue !== undefined,
-      mayBatch: claim !== undefined && !passesSlots && !this.#isNearlyEmpty.get(queue) && mayBatch(claim, floors),
-      runningMax: claim?.runningMax,
-      versions: [0, ...(claim?.versions ?? [])],
-      passesSlots,
-      floors,
-    });
-    const lookups = checksLists || passesSlots ? settlements.length : 0;
-    const query = floors === undefined ? this.#workerBatchQuery(lookups) : this.#workerQuery;
-    const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
-    const rows = await query(statement, [queue, given, ...(wanted ?? [])]);
-    const row = summaryIn(rows);
-    if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
-    const settledIds = fieldsIn(row['settled']);
-    const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
-    const isSettled = ({ id }: QueueClaim): boolean => settled?.has(id) ?? true;
-    if (settling === 'mixed') await this.#restoreDedupeKeys(queue, settlements.filter(isSettled));
-    const [picked, claimed] = [fieldsIn(row['ids']), claimedIn(rows)];
-    this.#floors.exchanged(queue, claimed.length);
-    if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
-    if (claim !== undefined) this.#isNearlyEmpty.set(queue, claimed.length < Math.min(claim.limit, BATCH_MIN));
-    const lists = listsIn(listIn<ListsRow>(row['lists']));
-    const dueInMs = isNull(row['due']) ? undefined : Math.max(0, Number(row['due']));
-    return {
-      jobs: inOrderOf(
-        picked,
-        lists.size === 0 ? claimed : claimed.map((job) => ({ lists: lists.get(job.id), ...job })),
-      ),
-      rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
-      // A job that changed just before it was locked is left for the next claim.
-      dueInMs: claimed.length < picked.length ? 0 : dueInMs,
-      hasKeptNone: settling === 'deletions' && settled === undefined,
-      // Without notifications, the next claim is the quickest way to find new jobs.
-      isDrained: row['drained'] === true && this.#wakeups.reaches(queue),
-    };
+  pin(queue: string, claim: QueueClaim, pin: QueuePin): Promise<boolean> {
+    return this.#claims.pin(queue, claim, pin);
   }
 
-  /** It is a statement of its own, because a conflict over a key must not fail the exchange. */
-  async #restoreDedupeKeys(queue: string, settled: readonly QueueSettlement[]): Promise<void> {
-    const ids = new Map<string, string>();
-    for (const each of settled)
-      if (each.kind === 'release' && each.dedupeKey !== undefined) ids.set(each.dedupeKey, each.id);
-    if (ids.size === 0) return;
-    const keys = JSON.stringify(Object.fromEntries([...ids].map(([key, id]) => [id, key])));
-    await this.#workerQuery(this.#sql.restoreDedupeKeys(LOCK_TIMEOUT_MS), [queue, keys]).catch(() => {});
-  }
-
-  async pin(queue: string, claim: QueueClaim, { ttlMs, maxMs, isForced }: QueuePin): Promise<boolean> {
-    if (!this.#needsPins && !isForced) return false;
-    const [row] = await this.#workerQuery(pinStatement(this.#tables), [queue, byId([claim]), ttlMs, maxMs, isForced]);
-    this.#needsPins = row?.['needed'] === true;
-    return row?.['pinned'] === true;
-  }
-
-  async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
-    const [row] = await this.#renewalQuery(this.#sql.extend(claims.some(({ isPinned }) => isPinned)), [
-      queue,
-      byId(claims),
-      ttlMs,
-    ]);
-    const held = listIn<{ id: string; cancelling: boolean }>(row?.['held']);
-    const ids = new Set(held.map(({ id }) => id));
-    return {
-      lost: claims.filter(({ id }) => !ids.has(id)).map(({ id }) => id),
-      cancelled: held.filter(({ cancelling }) => cancelling).map(({ id }) => id),
-    };
+  extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
+    return this.#claims.extend(queue, claims, ttlMs);
   }
 
   async completeWithin(

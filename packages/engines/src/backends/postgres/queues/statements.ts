@@ -210,7 +210,9 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
     return `with unlocked as materialized (select id from ${job} where ${held} and not ${IS_PINNED} for no key update skip locked), renewed as (
   update ${job} set due_at = ${after('$3')}, ${reported('progress')}, ${reported('options')}, ${keptRunning(this.#tables)}
   where ${idIn('unlocked')}
-)${hasPins ? `, ${pinRenewal(this.#tables)}` : ''} select ${asJson(`(select id, cancelling from ${job} where ${held})`)} as held`;
+)${hasPins ? `, ${pinRenewal(this.#tables)}` : ''}, kept as materialized (select id, cancelling from ${job} where ${held})
+select to_json(array(select jsonb_object_keys(${GIVEN}) collate "C" except select id from kept))::text as lost,
+  to_json(array(select id from kept where cancelling))::text as cancelled`;
   }
 
   /**

@@ -1,5 +1,11 @@
 /** The statements of event streams. `tables.ts` has the stored format. */
-import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_REMINDERS_MAX } from '../../../ports/stream-store.ts';
+import {
+  STREAM_HEADER,
+  STREAM_PAGE_MAX,
+  STREAM_READ_MAX_BYTES,
+  STREAM_REMINDERS_MAX,
+} from '../../../ports/stream-store.ts';
+import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import type { Tables } from '../schema.ts';
 import { RUN_MAX } from './tables.ts';
 
@@ -45,7 +51,10 @@ export class StreamStatements {
   readonly findAfter: string;
   readonly findBefore: string;
   readonly swap: string;
+  /** The events and the state that do not fit into the response are null. */
   readonly exchange: string;
+  /** Returns the events for each list of ranges in `$2`, until it has read `STREAM_READ_MAX_BYTES`. */
+  readonly readEach: string;
   /** Like `exchange`, without waiting for the disk. */
   readonly exchangeLazily: string;
   readonly swapWithin: string;
@@ -83,7 +92,15 @@ where not exists (select from ${stream} where name = $1) on conflict do nothing`
   ) k, generate_subscripts(list, 1, true) n
   where list[n] < $3::bigint limit $4::int))::text as positions`;
     this.swap = `select write_at::text as at from ${tables.streamSwap}($1::text, $2::text::json)`;
-    this.exchange = `select applied_at::text as at, result from ${tables.streamExchange}($1::text, $2::text::json, $3::text::bigint, $4::text::json)`;
+    this.exchange = `select applied_at::text as at,
+  case when sum(octet_length(result)) over (partition by applied_at is null rows unbounded preceding) <= ${LOCKED_RESPONSE_MAX_BYTES} then result end as result
+from ${tables.streamExchange}($1::text, $2::text::json, $3::text::bigint, $4::text::json)`;
+    this.readEach = `with recursive given as (select $2::text::json as lists), reads (n, result, size) as (
+  select -1, null::text, 0
+  union all select n + 1, found, size + coalesce(octet_length(found), 0) from reads, given,
+    lateral (select ${tables.streamRead}($1::text, lists -> n + 1, ${STREAM_READ_MAX_BYTES}) as found offset 0) next
+  where n + 1 < json_array_length(lists) and size < ${STREAM_READ_MAX_BYTES}
+) select n::text as at, result from reads where n >= 0`;
     this.exchangeLazily = `${this.exchange} union all select 'lazy', ${tables.asyncCommit}`;
     const timeout = `'idle_in_transaction_session_timeout'`;
     this.swapWithin = `update ${streamRecord} set version = $5::bigint, value = $6 where stream = $1 and name = $2 and slot = $3::int and version = $4::bigint

@@ -168,10 +168,17 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     ]);
     if (wakes) this.#options.wakeups.notify(streamTopic(stream));
     const found = new Map(rows.map(({ at, result }) => [isNull(at) ? 'state' : at, result]));
-    const results = writes.map((_, at) =>
+    const results: StreamWriteResult[] = writes.map((_, at) =>
       isNull(found.get(`${at}`)) ? found.has(`${at}`) : eventsOf(found.get(`${at}`)),
     );
-    return { results, state: JSON.parse(found.get('state') as string) };
+    const unread = [...writes.keys()].filter((at) => results[at] === true && writes[at]!.thenRead !== undefined);
+    if (unread.length > 0) {
+      const ranges = JSON.stringify(unread.map((at) => inLanes([writes[at]!.thenRead!])));
+      for (const { at, result } of await this.#query(this.#sql.readEach, [stream, ranges]))
+        if (!isNull(result)) results[unread[Number(at)]!] = eventsOf(result);
+    }
+    const state = found.get('state');
+    return { results, state: isNull(state) ? await this.load(stream, selections) : JSON.parse(state as string) };
   }
 
   async swapWithin(tx: PostgresClient, stream: string, write: StreamWrite, idleMaxMs?: number): Promise<boolean> {

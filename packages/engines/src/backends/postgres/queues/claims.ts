@@ -1,0 +1,188 @@
+/** Makes, renews and ends the claims of jobs. `exchange.ts` has the statements. */
+import { LruMap } from '@quorate/patterns/resilience';
+import type {
+  ClaimedQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueExchange,
+  QueueExtension,
+  QueuePin,
+  QueueSettlement,
+} from '../../../ports/queue-store.ts';
+import { CLAIM_MAX } from '../../support/queue-limits.ts';
+import type { Query, Row } from '../client.ts';
+import type { BatchQuery } from '../driver/automatic-prepares.ts';
+import { isNull } from '../driver/rows.ts';
+import type { Tables } from '../schema.ts';
+import type { Wakeups } from '../wakeups.ts';
+import { BATCH_MIN } from './batches.ts';
+import { claimedIn, claimedJobsRead, fieldsIn, summaryIn } from './claimed-jobs.ts';
+import { type ListsRow, listsIn } from './claimed-lists.ts';
+import { dependsOn, ENDINGS, ExchangeStatements } from './exchange.ts';
+import type { Floors, ScanFloors } from './floors.ts';
+import { pinStatement } from './pins.ts';
+import { byId, claimIdsById, inOrderOf, listIn, settlingOf } from './rows.ts';
+import { QueueStatements } from './statements.ts';
+
+export interface PostgresClaimOptions {
+  readonly tables: Tables;
+  readonly wakeups: Wakeups;
+  readonly floors: ScanFloors;
+  readonly query: Query;
+  /** For frequent statements, which take as long to plan as to run. */
+  readonly batchQuery: BatchQuery;
+  readonly renewalQuery: Query;
+}
+
+/** How long restoring a dedupe key waits for a row lock. */
+const LOCK_TIMEOUT_MS = 50;
+const REMEMBERED_QUEUES_MAX = 1000;
+
+/** A claim with `versions` may write to the journals of its jobs, which needs the claim in their rows. */
+const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
+  limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
+
+export class PostgresClaims {
+  readonly #tables: Tables;
+  readonly #sql: QueueStatements;
+  readonly #exchanges: ExchangeStatements;
+  readonly #wakeups: Wakeups;
+  readonly #floors: ScanFloors;
+  readonly #query: Query;
+  readonly #batchQuery: BatchQuery;
+  readonly #renewalQuery: Query;
+  /** The queues from which this process has claimed a job with a key. The others get a simpler statement. */
+  readonly #keyed = new LruMap<true>(REMEMBERED_QUEUES_MAX);
+  /** Whether a queue's last claim found too few jobs for a batch. Its next claim then gets a simpler statement. */
+  readonly #isNearlyEmpty = new LruMap<boolean>(REMEMBERED_QUEUES_MAX);
+  /** False once the default isolation level is known to be `read committed`. */
+  #needsPins = true;
+
+  constructor({ tables, wakeups, floors, query, batchQuery, renewalQuery }: PostgresClaimOptions) {
+    this.#tables = tables;
+    this.#sql = new QueueStatements(tables);
+    this.#exchanges = new ExchangeStatements(tables);
+    this.#wakeups = wakeups;
+    this.#floors = floors;
+    this.#query = query;
+    this.#batchQuery = batchQuery;
+    this.#renewalQuery = renewalQuery;
+  }
+
+  async exchange(
+    queue: string,
+    settlements: readonly QueueSettlement[],
+    claim?: QueueClaimRequest,
+  ): Promise<QueueExchange> {
+    if (claim?.isRepeat === true) {
+      const [row = {}] = await this.#query(this.#exchanges.reclaim(), [queue, claim.claimId, claim.ttlMs]);
+      const jobs = await this.#claimedJobs(queue, row);
+      if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
+    }
+    if (claim !== undefined && settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true) {
+      // The claim needs a recent snapshot. It would otherwise lock the jobs that others have claimed meanwhile.
+      const settling = this.#exchange(queue, settlements, undefined);
+      if (dependsOn(claim, settlements)) await settling;
+      const claiming = this.#exchange(queue, [], claim);
+      // If one fails, the repeated request must find what the other has done.
+      await Promise.allSettled([settling, claiming]);
+      const { rejected, hasKeptNone } = await settling;
+      return { ...(await claiming), rejected, hasKeptNone };
+    }
+    const response = await this.#exchange(queue, settlements, claim);
+    // This worker will not take the jobs that it has returned or unblocked.
+    if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
+    return response;
+  }
+
+  async #exchange(
+    queue: string,
+    settlements: readonly QueueSettlement[],
+    claim: QueueClaimRequest | undefined,
+  ): Promise<QueueExchange> {
+    const wanted = claim && [
+      claim.claimId,
+      claim.ttlMs,
+      Math.min(claim.limit, CLAIM_MAX),
+      claim.acceptsSuspect ? 1 : 0,
+      ...(claim.keyQueue === undefined ? [] : [claim.keyQueue]),
+    ];
+    const [settling, floors] = [settlingOf(settlements), this.#floors.of(queue)];
+    const checksLists = settling === 'mixed' && settlements.some(({ follows }) => follows !== undefined);
+    const passesSlots = settling !== 'none' && claim !== undefined && this.#keyed.get(queue) === true;
+    const statement = this.#exchanges.exchange({
+      settling,
+      checksLists,
+      restarts: settlements.some((each) => each.kind === 'release' && each.restart !== undefined),
+      hasClaim: claim !== undefined,
+      readsLists: claim?.keyQueue !== undefined,
+      mayBatch: claim !== undefined && !passesSlots && !this.#isNearlyEmpty.get(queue) && mayBatch(claim, floors),
+      runningMax: claim?.runningMax,
+      versions: [0, ...(claim?.versions ?? [])],
+      passesSlots,
+      floors,
+    });
+    const lookups = checksLists || passesSlots ? settlements.length : 0;
+    const query = floors === undefined ? this.#batchQuery(lookups) : this.#query;
+    const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
+    const [row = {}] = await query(statement, [queue, given, ...(wanted ?? [])]);
+    if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
+    const settledIds = fieldsIn(row['settled']);
+    const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
+    const isSettled = ({ id }: QueueClaim): boolean => settled?.has(id) ?? true;
+    if (settling === 'mixed') await this.#restoreDedupeKeys(queue, settlements.filter(isSettled));
+    const claimed = await this.#claimedJobs(queue, row, claim?.keyQueue);
+    this.#floors.exchanged(queue, claimed.length);
+    if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
+    if (claim !== undefined) this.#isNearlyEmpty.set(queue, claimed.length < Math.min(claim.limit, BATCH_MIN));
+    return {
+      jobs: claimed,
+      rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
+      dueInMs: isNull(row['due']) ? undefined : Math.max(0, Number(row['due'])),
+      hasKeptNone: settling === 'deletions' && settled === undefined,
+      // Without notifications, the next claim is the quickest way to find new jobs.
+      isDrained: row['drained'] === true && this.#wakeups.reaches(queue),
+    };
+  }
+
+  /** Returns the jobs of a claim in order. It reads them if they were too large for the claim's response. */
+  async #claimedJobs(queue: string, response: Row, keyQueue?: string): Promise<readonly ClaimedQueueJob[]> {
+    const ids = fieldsIn(response['ids']);
+    if (ids.length === 0) return [];
+    const [readsLists, parameters] = [keyQueue !== undefined, [queue, response['ids']]];
+    const rows = isNull(response['jobs'])
+      ? await this.#query(
+          claimedJobsRead(this.#tables, readsLists),
+          readsLists ? [...parameters, keyQueue] : parameters,
+        )
+      : [response];
+    const [jobs, lists] = [claimedIn(rows), listsIn(listIn<ListsRow>(summaryIn(rows)['lists']))];
+    return inOrderOf(ids, lists.size === 0 ? jobs : jobs.map((job) => ({ lists: lists.get(job.id), ...job })));
+  }
+
+  /** It is a statement of its own, because a conflict over a key must not fail the exchange. */
+  async #restoreDedupeKeys(queue: string, settled: readonly QueueSettlement[]): Promise<void> {
+    const ids = new Map<string, string>();
+    for (const each of settled)
+      if (each.kind === 'release' && each.dedupeKey !== undefined) ids.set(each.dedupeKey, each.id);
+    if (ids.size === 0) return;
+    const keys = JSON.stringify(Object.fromEntries([...ids].map(([key, id]) => [id, key])));
+    await this.#query(this.#sql.restoreDedupeKeys(LOCK_TIMEOUT_MS), [queue, keys]).catch(() => {});
+  }
+
+  async pin(queue: string, claim: QueueClaim, { ttlMs, maxMs, isForced }: QueuePin): Promise<boolean> {
+    if (!this.#needsPins && !isForced) return false;
+    const [row] = await this.#query(pinStatement(this.#tables), [queue, byId([claim]), ttlMs, maxMs, isForced]);
+    this.#needsPins = row?.['needed'] === true;
+    return row?.['pinned'] === true;
+  }
+
+  async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
+    const [row] = await this.#renewalQuery(this.#sql.extend(claims.some(({ isPinned }) => isPinned)), [
+      queue,
+      byId(claims),
+      ttlMs,
+    ]);
+    return { lost: listIn<string>(row?.['lost']), cancelled: listIn<string>(row?.['cancelled']) };
+  }
+}
