@@ -48,7 +48,7 @@ const NOT_MEASURED = {
   // `admin` runs, pauses and resumes jobs with the same code.
   job: 'pause resume runNow stop',
   cache: '',
-  limit: 'acquire refillMs run tryAcquire warnOnce',
+  limit: 'acquire run tryAcquire warnOnce',
   kv: 'atomic close commitVersionstamp delete set transaction watch',
   actorAdmin: '',
 };

@@ -39,6 +39,25 @@ export const workflowStepCases: readonly EngineCase[] = [
     }),
   ),
 
+  workflowCase('keys take turns at a rate limit', async ({ client, queue, until }) => {
+    const served: string[] = [];
+    const rateLimit = client.shared.limit(queue.name, { perSecond: 0.001, burst: 1 });
+    const calls = client.shared.workflow(queue.name, (wf, tenant: string) =>
+      wf.step('call', () => void served.push(tenant), { rateLimit, concurrencyKey: `${queue.name} ${tenant}` }),
+    );
+    calls.work(QUICK);
+    await rateLimit.acquire();
+    for (const [index, tenant] of ['large', 'large', 'large', 'small'].entries()) {
+      await calls.start(`${index}`, tenant);
+      await until('the wait', async () => (await calls.get(`${index}`))?.steps.length === 1);
+    }
+    await rateLimit.reset();
+    await calls.cancel('0');
+    await until('a step', async () => served.length > 0);
+    expectEqual(served, ['small'], 'the step that follows the first one of the backlog');
+    for (const id of ['1', '2']) await calls.terminate(id);
+  }),
+
   workflowCase('a step that waits for its rate limit frees its worker, and can be cancelled', async (world) => {
     const { client, queue, until } = world;
     const rateLimit = client.shared.limit(queue.name, { perSecond: 0.001, burst: 1 });

@@ -2,13 +2,13 @@
 import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import { TIMER_QUEUE_PREFIX } from '../schedule/store.ts';
 import { DEADLINE_QUEUE_PREFIX } from '../workflow/storage/deadline-jobs.ts';
-import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
+import { QUEUE_PREFIX, signalQueueOf, TICKET_QUEUE } from '../workflow/storage/format.ts';
 
 const INTAKE_PREFIXES = [INTAKE_PREFIX, signalQueueOf('')];
-const TIMER_PREFIXES = [TIMER_QUEUE_PREFIX, DEADLINE_QUEUE_PREFIX];
+const TIMER_PREFIXES = [TIMER_QUEUE_PREFIX, DEADLINE_QUEUE_PREFIX, TICKET_QUEUE];
 const QUEUE_PREFIXES = [QUEUE_PREFIX, ...TIMER_PREFIXES, ...INTAKE_PREFIXES];
 
-/** Whether the jobs of an internal queue only wake a worker at a time. */
+/** Whether the jobs of an internal queue only wake a worker or a run. */
 export const isTimerQueue = (name: string): boolean => TIMER_PREFIXES.some((prefix) => name.startsWith(prefix));
 
 /** Whether an internal queue passes messages on. Its dead letters are those that were rejected. */

@@ -125,11 +125,6 @@ export class RateLimiter {
     this.#queueOf(options.key).forgetDenials();
   }
 
-  /** The least time in which an exhausted limit regains `amount`, in milliseconds. @internal */
-  refillMs(amount: number): number {
-    return this.#policy.refillMs(amount);
-  }
-
   /** For middleware, which has no coordinator. @internal */
   warnOnce(message: string): void {
     this.#context.warnings.once('QUORATE_RATE_LIMIT', message);

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { WorkflowLimitOptions } from './scope.ts';
+import { TICKET_QUEUE } from './storage/format.ts';
 import { type Setting, simulated, untilAborted } from './workflow.fixture.ts';
 
 const ids = (count: number): string[] => Array.from({ length: count }, (_, index) => `run ${index}`);
@@ -91,6 +92,85 @@ test.each([
     expect(tookMs).toBeLessThan(1.25 * lastMs);
   }),
 );
+
+test.each([
+  { max: 5, limits: { concurrencyKey: 'acme', concurrentMax: 5 } },
+  { max: 3, limits: {} },
+])('a backlog uses every window of a quota of $max with $limits', ({ max, limits }) =>
+  simulated(async ({ env, shared, pass }) => {
+    const load = new Load(env);
+    const calls = load.define(shared, { ...limits, rateLimit: shared.limit('api', { max, windowMs: 60_000 }) }, 0);
+    await Promise.all(ids(10 * max).map((id) => calls.start(id, undefined)));
+    calls.work();
+    await pass(570_000);
+    const minutes = load.started.map(({ atMs }) => Math.floor((atMs - load.started[0]!.atMs) / 60_000));
+    expect(minutes).toEqual(ids(10 * max).map((_, index) => Math.floor(index / max)));
+  }),
+);
+
+test('keys take turns at a rate limit, across workers and workflows, and after a deployment', () =>
+  simulated(async ({ open, pass }) => {
+    const served: string[] = [];
+    const define = (shared: Coordinator, name: string) =>
+      shared.workflow(name, (wf, tenant: string) =>
+        wf.step('call', () => void served.push(tenant), {
+          rateLimit: shared.limit('api', { max: 4, windowMs: 60_000 }),
+          concurrencyKey: tenant,
+          concurrentMax: 50,
+        }),
+      );
+    const before = open().shared;
+    const reports = define(before, 'reports');
+    reports.work();
+    for (const id of ids(40)) await reports.start(id, 'large');
+    await pass(10_000);
+    await before.close();
+    const [first, second] = [define(open().shared, 'reports'), define(open().shared, 'exports')];
+    for (const each of [first, second]) each.work();
+    await second.start('only', 'small');
+    await pass(60_000);
+    expect(served).toHaveLength(8);
+    expect(served).toContain('small');
+  }));
+
+test('terminated runs, and a workflow without workers, do not hold up a line', () =>
+  simulated(async ({ shared, pass }) => {
+    const rateLimit = shared.limit('api', { max: 1, windowMs: 60_000 });
+    const define = (name: string) => shared.workflow(name, (wf) => wf.step('call', () => 'done', { rateLimit }));
+    const [stopped, running] = [define('stopped'), define('running')];
+    const worker = stopped.work();
+    for (const id of ids(10)) await stopped.start(id, undefined);
+    await pass(1000);
+    await worker.stop();
+    for (const id of ids(5)) await stopped.terminate(id);
+    running.work();
+    await running.start('a', undefined);
+    expect(await running.result('a', { waitMaxMs: 60_000 })).toBe('done');
+  }));
+
+test('a step that was stored as waiting, and is in no line, runs', () =>
+  simulated(async ({ env, shared, backend, pass }) => {
+    const load = new Load(env);
+    const calls = load.define(shared, { concurrencyKey: 'acme' }, 10_000);
+    calls.work();
+    // Commit e23f4470 wrote the same entry, and no ticket.
+    const add = backend.queues!.add.bind(backend.queues);
+    backend.queues!.add = async (queue, jobs) => (queue === TICKET_QUEUE ? [] : add(queue, jobs));
+    for (const id of ids(3)) await calls.start(id, undefined);
+    await pass(1000);
+    backend.queues!.add = add;
+    await pass(700_000);
+    expect({ peak: load.peak, count: load.started.length }).toEqual({ peak: 1, count: 3 });
+  }));
+
+test('stopWhenEmpty() runs the steps that only wait for each other', () =>
+  simulated(async ({ env, shared }) => {
+    const load = new Load(env);
+    const calls = load.define(shared, { concurrentMax: 2 }, 1000);
+    for (const id of ids(9)) await calls.start(id, undefined);
+    await calls.work().stopWhenEmpty();
+    expect({ peak: load.peak, count: load.started.length }).toEqual({ peak: 2, count: 9 });
+  }));
 
 test('the parallel steps of one run share their limit, and count once towards entriesMax', () =>
   simulated(async ({ env, shared }) => {

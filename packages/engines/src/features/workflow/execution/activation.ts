@@ -144,7 +144,7 @@ export class Activation implements StepRun, ParentRun {
   }
 
   get gate(): StepGate {
-    this.#gate ??= new StepGate(this, this.#wake);
+    this.#gate ??= new StepGate(this, (work) => this.#track(work));
     return this.#gate;
   }
 
@@ -211,6 +211,7 @@ export class Activation implements StepRun, ParentRun {
     this.#writes++;
     this.#track(written, () => this.#writes--);
     if (entry.kind === 'done') this.#output?.confirm(entry.call, written);
+    if (entry.kind === 'abandoned' && this.#host.taskOf(entry.call)?.limits) this.#track(this.gate.abandon(entry.call));
     return written;
   }
 

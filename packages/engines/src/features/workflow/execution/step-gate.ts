@@ -1,7 +1,8 @@
 /**
- * Applies `rateLimit` and `concurrentMax` to the steps of a run. A refused step waits like one between two attempts, so
- * its run can be released. See docs/decisions/0055-step-limits-and-output.md.
+ * Applies `rateLimit` and `concurrentMax` to the steps of a run. A refused step joins a line, and its run can be
+ * released until the step's turn. See docs/decisions/0055-step-limits-and-output.md.
  */
+import { after } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import { type WorkflowCallId, type WorkflowReplay, workflowCallKey } from '@quorate/patterns/transactions';
 import { isCausedByClose, isOutage } from '../../../runtime/errors/classify.ts';
@@ -10,21 +11,25 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { LockHandle } from '../../lock/lock-handle.ts';
-import { checkLimit, type RateLimiter } from '../../rate-limit/rate-limiter.ts';
+import { checkLimit } from '../../rate-limit/rate-limiter.ts';
 import { checkSize, Semaphore } from '../../semaphore/semaphore.ts';
 import type { WorkflowLimitOptions } from '../scope.ts';
 import type { Entry } from '../storage/format.ts';
 import type { ClaimedRun } from './journal.ts';
-import { WaitLines } from './wait-lines.ts';
+import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.ts';
 
 const WAIT = new Operation('workflow.wait');
 
-/** Unless it is woken, the first step in line for a permit waits this fraction of its wait so far, within bounds. */
-const POLL_FRACTION = 0.1;
-const POLL_MIN_MS = 500;
+/** Nothing reports the release of a permit whose holder was in no line, so the steps that have their turn poll. */
+const POLL_FRACTION = 0.05;
+const POLL_MIN_MS = 100;
 const POLL_MAX_MS = 5000;
-/** The steps ahead may have been cancelled, so they add no more to a delay than this and the wait so far. */
-const PATIENCE_MS = 5000;
+/** A step in a line looks at its place after this time, or as long as it has waited, in case a failover has lost it. */
+const SLEEP_MIN_MS = 600_000;
+/** The bounds of the interval at which an executing run looks at the places of its steps. */
+const WATCH_MIN_MS = 5;
+const WATCH_MAX_MS = 1000;
+const LINGER_MS = 20;
 /** How long a step waits if its limits cannot be checked. */
 const UNCHECKED_DELAY_MS = 1000;
 
@@ -57,129 +62,147 @@ export interface Admission extends AsyncDisposable {
   readonly permit: LockHandle<unknown> | undefined;
 }
 
-interface Refusal {
-  /** The name of the line to join. */
-  readonly line?: string;
-  /** Returns the least delay, and the time that the steps ahead add to it. */
-  delayOf(ahead: number, waitedMs: number): { readonly leastMs: number; readonly queuedMs: number };
-  /** Set if a free permit ends the wait. */
-  readonly semaphore?: Semaphore<unknown>;
-}
+/** The milliseconds until a refused step tries again, or `in-line` if it waits for its turn. */
+type Refusal = number | 'in-line';
 
 export class StepGate {
   readonly #run: GatedRun;
-  readonly #lines: WaitLines;
-  readonly #onChange: () => void;
+  readonly #lines: StepLines;
+  readonly #track: (work: Promise<unknown>) => void;
+  readonly #openedAtMs: number;
+  /** The number of steps whose limits are being checked. */
+  #checks = 0;
+  #hasStepsInLine = false;
+  /** When an attempt with limits last ended. */
+  #endedAtMs: number | undefined;
+  #stopWatching: (() => void) | undefined;
   #isClosed = false;
 
-  /** @param onChange Makes the run look at its kernel again. */
-  constructor(run: GatedRun, onChange: () => void) {
-    this.#onChange = onChange;
+  /** @param track Keeps the run claimed until the work has ended, and then makes it look at its kernel. */
+  constructor(run: GatedRun, track: (work: Promise<unknown>) => void) {
+    this.#track = track;
     this.#run = run;
-    this.#lines = run.definition.context.state(WaitLines);
+    this.#lines = run.definition.context.state(StepLines);
+    this.#openedAtMs = this.#nowMs;
   }
 
   /** Resolves with undefined if the step must wait. The kernel then asks for it again later. Never rejects. */
   async admit(limits: WorkflowLimitOptions, request: GatedStep): Promise<Admission | undefined> {
+    this.#checks++;
     const verdict = await this.#check(limits, request).catch((error: unknown) => this.#unchecked(error));
-    if ('permit' in verdict) return verdict;
-    this.#putOff(request, verdict);
-    return undefined;
+    this.#checks--;
+    if (typeof verdict !== 'object') this.#putOff(request, verdict);
+    this.#watchLines();
+    return typeof verdict === 'object' ? verdict : undefined;
   }
 
-  /** Lets a refused step try again now. Returns false if it is no longer waiting here. */
-  wake(call: WorkflowCallId): boolean {
-    const isWoken = this.#run.kernel.unblock(call);
-    this.#onChange();
-    return isWoken;
+  /** Gives up the place of a step that will not run. */
+  abandon(call: WorkflowCallId): Promise<void> {
+    return this.#lines.leave(this.#stepOf(call));
   }
 
   /** Call this once the run has stopped looking at its kernel. */
   close(): void {
-    const { gates } = this.#lines;
     this.#isClosed = true;
-    if (gates.get(this.#run.jobId) === this) gates.delete(this.#run.jobId);
+    this.#stopWatching?.();
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#run.definition.context.serverClock.now());
+  }
+
+  #stepOf(call: WorkflowCallId): WaitingStep {
+    return [this.#run.definition.name, this.#run.jobId, workflowCallKey(call)];
   }
 
   async #check(limits: WorkflowLimitOptions, { call, blockedAtMs }: GatedStep): Promise<Admission | Refusal> {
-    const { rateLimit } = limits;
-    const semaphore = this.#semaphoreOf(limits, call);
-    for (const refusal of [semaphore && noPermit(semaphore), rateLimit && overRate(rateLimit, 0)]) {
-      const line = this.#lines.find(refusal?.line);
-      line?.delete(this.#keyOf(call));
-      // A new step does not overtake those that are waiting.
-      if (blockedAtMs === undefined && line !== undefined && line.length > 0) return refusal!;
-    }
-    const permit = await semaphore?.tryAcquire();
-    if (semaphore !== undefined && permit === undefined) return noPermit(semaphore);
-    const release = async (): Promise<void> => {
-      await permit?.[Symbol.asyncDispose]();
-      if (semaphore !== undefined) void this.#lines.wakeFirst(semaphore.name);
-    };
-    const refusal = rateLimit && (await this.#consume(rateLimit));
-    if (refusal === undefined) return { permit, [Symbol.asyncDispose]: release };
-    await release();
-    return refusal;
-  }
-
-  #semaphoreOf(limits: WorkflowLimitOptions, call: WorkflowCallId): Semaphore<unknown> | undefined {
-    const { concurrencyKey: key, concurrentMax: size } = limits;
-    if (size === undefined) return undefined;
     const { context, name: workflow } = this.#run.definition;
+    const { rateLimit, concurrencyKey: key, concurrentMax: size } = limits;
     // The name of a lease has no room for those of both a workflow and a step.
     const name = key === undefined ? `workflow-step/${fingerprintOf([workflow, call.name])}` : `workflow-key/${key}`;
-    const ttlMs = Math.max(this.#run.ttlMs, context.backend.guarantees.ttlMinMs);
-    return new Semaphore(context, name, { size, ttlMs });
-  }
+    const [step, lines] = [this.#stepOf(call), linesOf(name, limits)];
+    const join = (rest: typeof lines): Promise<Refusal> => this.#lines.join(step, rest).then(() => 'in-line');
+    let stages: readonly Stage[] = [];
+    if (blockedAtMs === undefined) {
+      for (const line of lines) if (line.stage !== 'share' && (await this.#lines.isBusy(line))) return join(lines);
+    } else {
+      const place = await this.#lines.placeOf(step, lines);
+      if (place.isWaiting) return 'in-line';
+      stages = place.stages;
+    }
+    const leaveRate = () =>
+      this.#lines.leave(
+        step,
+        stages.filter((stage) => stage !== 'permit'),
+      );
 
-  #consume(rateLimit: RateLimiter): Promise<Refusal | undefined> {
-    return rateLimit.tryAcquire().then(
-      ({ taken, retryAfterMs }) => (taken ? undefined : overRate(rateLimit, retryAfterMs)),
-      (error: unknown) => this.#unchecked(error),
-    );
+    const ttlMs = Math.max(this.#run.ttlMs, context.backend.guarantees.ttlMinMs);
+    const permit = size === undefined ? undefined : await new Semaphore(context, name, { size, ttlMs }).tryAcquire();
+    if (size !== undefined && permit === undefined) {
+      await leaveRate();
+      if (!stages.includes('permit')) return join(lines);
+      return clamp(POLL_FRACTION * (this.#nowMs - blockedAtMs!), POLL_MIN_MS, POLL_MAX_MS);
+    }
+    const usage = await rateLimit?.tryAcquire().catch(async (error: unknown) => {
+      await permit?.[Symbol.asyncDispose]();
+      throw error;
+    });
+    if (usage?.taken === false) {
+      await permit?.[Symbol.asyncDispose]();
+      const rest = lines.slice(lines.findLastIndex(({ stage }) => stages.includes(stage)) + 1);
+      // Otherwise all steps that have their turn at a high rate would come back for each single token.
+      const leastMs = Math.min(POLL_MIN_MS, POLL_FRACTION * rateLimit!.windowMs);
+      return rest.length > 0 ? join(rest) : Math.max(leastMs, usage.retryAfterMs);
+    }
+    const leaving = leaveRate();
+    const end = async (): Promise<void> => {
+      await Promise.all([leaving, permit?.[Symbol.asyncDispose]()]);
+      if (stages.includes('permit')) await this.#lines.leave(step, ['permit']);
+      this.#endedAtMs = this.#nowMs;
+      this.#watchLines();
+    };
+    return { permit, [Symbol.asyncDispose]: end };
   }
 
   #unchecked(error: unknown): Refusal {
     const { context, name } = this.#run.definition;
-    const isExpected = isOutage(error) || (isCausedByClose(error) && context.shutdown.closing.aborted);
+    const isClosing = isCausedByClose(error) && context.shutdown.closing.aborted;
+    const isExpected = isOutage(error) || isClosing || Object(error).reason === 'job-stopping';
     const message = `workflow ${name} cannot check the limits of a step, which waits meanwhile: ${reasonOf(error)}`;
     if (!isExpected) context.warnings.once('QUORATE_WORKFLOW', message, { key: `limits ${name}`, error });
-    return { delayOf: () => ({ leastMs: UNCHECKED_DELAY_MS, queuedMs: 0 }) };
+    return UNCHECKED_DELAY_MS;
   }
 
-  #putOff({ call, blockedAtMs }: GatedStep, { line, delayOf, semaphore }: Refusal): void {
-    const { definition, store, id, jobId, kernel } = this.#run;
+  #putOff({ call, blockedAtMs }: GatedStep, refusal: Refusal): void {
+    const { definition, store, id, kernel } = this.#run;
     const { context, name } = definition;
-    const nowMs = Math.floor(context.serverClock.now());
-    const sinceMs = blockedAtMs ?? nowMs;
-    const waitedMs = Math.max(0, nowMs - sinceMs);
-    const { leastMs, queuedMs } = delayOf(this.#lines.find(line)?.countAhead(sinceMs) ?? 0, waitedMs);
-    const untilMs = nowMs + Math.ceil(Math.max(1, leastMs + Math.min(queuedMs, PATIENCE_MS + waitedMs)));
+    const nowMs = this.#nowMs;
     if (blockedAtMs === undefined) {
       void this.#run.append({ kind: 'waiting', call, atMs: nowMs });
       if (WAIT.isObserved) WAIT.begin({ engine: context.backend.name, name, id, step: call.name })();
     }
-    kernel.block(call, untilMs, semaphore !== undefined);
-    if (line !== undefined)
-      this.#lines.add(line, { key: this.#keyOf(call), store, jobId, call, sinceMs, untilMs }, semaphore);
-    if (semaphore !== undefined && !this.#isClosed) this.#lines.gates.set(jobId, this);
+    // A store that cannot end the delay of a job cannot wake a run.
+    const sleepMs = store.port.update ? Math.max(SLEEP_MIN_MS, nowMs - (blockedAtMs ?? nowMs)) : POLL_MAX_MS;
+    kernel.block(call, nowMs + Math.ceil(refusal === 'in-line' ? sleepMs : refusal), refusal === 'in-line');
+    this.#hasStepsInLine ||= refusal === 'in-line';
   }
 
-  #keyOf(call: WorkflowCallId): string {
-    return `${this.#run.jobId} ${workflowCallKey(call)}`;
+  /** A run cannot be woken while it is executing, so it looks at the places of its steps itself. */
+  #watchLines(): void {
+    this.#stopWatching?.();
+    if (this.#isClosed || this.#checks > 0 || !this.#hasStepsInLine) return;
+    const quietMs = this.#nowMs - (this.#endedAtMs ?? this.#openedAtMs);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const timer = after(this.#run.definition.context.env, clamp(quietMs / 2, WATCH_MIN_MS, WATCH_MAX_MS), () => {
+      this.#hasStepsInLine = false;
+      this.#run.kernel.unblock();
+      this.#track(promise);
+      resolve();
+    });
+    this.#stopWatching = () => resolve(timer[Symbol.dispose]());
+    // The step that follows an attempt of this run is probably its own, and a release would only delay it.
+    if (this.#endedAtMs !== undefined && quietMs < LINGER_MS) this.#track(promise);
   }
 }
 
-const noPermit = (semaphore: Semaphore<unknown>): Refusal => ({
-  line: semaphore.name,
-  semaphore,
-  delayOf(ahead, waitedMs) {
-    const pollMs = Math.min(POLL_MAX_MS, Math.max(POLL_MIN_MS, POLL_FRACTION * waitedMs));
-    return { leastMs: pollMs, queuedMs: ahead * pollMs };
-  },
-});
-
-const overRate = (limit: RateLimiter, retryAfterMs: number): Refusal => ({
-  line: `limit/${limit.name}`,
-  delayOf: (ahead) => ({ leastMs: retryAfterMs, queuedMs: limit.refillMs(ahead) }),
-});
+const clamp = (ms: number, minMs: number, maxMs: number): number => Math.min(maxMs, Math.max(minMs, ms));

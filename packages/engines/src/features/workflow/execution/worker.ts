@@ -18,6 +18,7 @@ import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 import { type RelayedStart, relay } from '../storage/signal-relay.ts';
 import { Activation, type WorkerState } from './activation.ts';
 import { RunCache } from './run-cache.ts';
+import { StepLines } from './step-lines.ts';
 
 const OPTIONS: Names<WorkflowWorkOptions> = {
   concurrentMax: true,
@@ -97,7 +98,7 @@ function runWorker(
   const receive = (id: string, data: RelayedSignal | RelayedStart): Promise<void> =>
     'start' in data ? start(data.id, data.start.input, { whenUsed: data.whenUsed }) : relay(store, id, data);
 
-  const workers = [
+  const workOnRuns = (): QueueWorker =>
     store.jobQueue.workOn(
       execute,
       { concurrentMax, ttlMs, pollMs, keepMs, runMaxMs: Number.MAX_SAFE_INTEGER },
@@ -106,8 +107,10 @@ function runWorker(
         versions: [...definition.functions.keys()],
         keyQueue: store.signalQueue.name,
       },
-    ),
-  ];
+    );
+  const workers = [workOnRuns()];
+  const lines = context.state(StepLines);
+  const stopServingLines = lines.serve({ ttlMs, pollMs });
   if (store.acceptsTransactions)
     workers.push(
       store.signalQueue.work(({ id, data }) => receive(id, data), {
@@ -125,13 +128,21 @@ function runWorker(
   const stop = async (): Promise<void> => {
     offAbort(context.shutdown.draining, onDrain);
     draining.abort();
-    await Promise.all(workers.map((worker) => worker.stop()));
+    await Promise.all([stopServingLines(), ...workers.map((worker) => worker.stop())]);
     cache.clear();
   };
   const stopWhenEmpty: QueueWorker['stopWhenEmpty'] = async (emptyOptions) => {
     try {
+      // The runs would seem to be done while a step is being given its turn, so the two alternate.
+      const alternates = emptyOptions?.includeDelayed !== true;
+      if (alternates) await stopServingLines();
       // The signals go first, because they wake runs.
       for (const worker of workers.toReversed()) await worker.stopWhenEmpty(emptyOptions);
+      while (alternates && (await lines.serveOnce({ ttlMs, pollMs }, ([workflow]) => workflow === name))) {
+        if (draining.signal.aborted) break;
+        workers[0] = workOnRuns();
+        await workers[0].stopWhenEmpty(emptyOptions);
+      }
     } finally {
       await stop();
     }

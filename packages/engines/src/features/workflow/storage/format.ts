@@ -30,6 +30,9 @@ import { checkTags, termsOf } from '../finding/terms.ts';
 /** A worker leaves a run with a later format to a newer release. */
 export const FORMAT = 3;
 
+/** The queue in which steps wait for their limits. */
+export const TICKET_QUEUE = 'quorate/tickets/steps';
+
 /** The limit of an input, a result or a signal, as JSON. */
 export const VALUE_MAX_BYTES: number = 2 ** 19;
 

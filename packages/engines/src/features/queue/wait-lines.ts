@@ -1,0 +1,201 @@
+/**
+ * Durable lines for work that is not a job itself, such as the steps of workflows. A line is a key of an internal
+ * queue, and a waiter has a ticket: a job with that key. It is the waiter's turn while its ticket has one of the key's
+ * slots. A waiter can pass several lines in order, and keeps its slot in each while it waits in the next.
+ */
+import { Batcher } from '@quorate/env/async';
+import { LruMap } from '@quorate/patterns/resilience';
+import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
+import { type HeldJob, RELEASE } from './attempt.ts';
+import { type CompanionOptions, Companions, Standby } from './companions.ts';
+import { storedIdOf } from './job-ids.ts';
+import { UNFINISHED } from './keyed-jobs.ts';
+import { newJob } from './new-jobs.ts';
+import { queueStoreOf } from './store.ts';
+
+export interface Line<Stage> {
+  /** A waiter is in at most one line of each stage. */
+  readonly stage: Stage;
+  readonly key: string;
+  readonly slots: number;
+  /** How long after the beginning of its turn a waiter is first checked. */
+  readonly checkMs: number;
+}
+
+/** Tells a waiter to look at its place. Returns false if it may have missed that. */
+type Wake<Waiter> = (waiter: Waiter) => Promise<boolean>;
+
+/** A waiter is a list of strings that identifies it. */
+export interface WaitLinesOptions<Waiter, Stage> {
+  readonly queue: string;
+  /** In the order in which waiters pass them. */
+  readonly stages: readonly Stage[];
+  readonly wake: Wake<Waiter>;
+  /** Whether a waiter whose turn has begun still needs its place. It may have ended without leaving. */
+  isWaiting(waiter: Waiter, turn: { readonly sinceMs: number; readonly isWoken: boolean }): Promise<boolean>;
+}
+
+/** The payload of a ticket. It is in the first of `lines`. */
+interface Ticket<Waiter, Stage> {
+  readonly waiter: Waiter;
+  readonly lines: readonly Line<Stage>[];
+}
+
+/** The `options` of a ticket whose turn has begun. */
+interface Turn {
+  readonly sinceMs: number;
+  /** Whether the waiter has joined its next line, or has been woken. */
+  readonly isPassedOn: boolean;
+}
+
+const TICKETS_AT_ONCE = 100;
+const BATCH_MAX = 500;
+const BUSY_LINES_MAX = 10_000;
+const WAKE_AGAIN_MS = 5;
+const RETRY_MS = 1000;
+/** The interval between the checks of a waiter doubles up to this. */
+const CHECK_MAX_MS = 60_000;
+
+export class WaitLines<Waiter extends readonly string[], Stage extends string> {
+  readonly #context: Context<unknown>;
+  readonly #options: WaitLinesOptions<Waiter, Stage>;
+  /** The keys of the lines that had waiters when this process last looked. */
+  readonly #busy = new LruMap<true>(BUSY_LINES_MAX);
+  readonly #adds: Batcher<NewQueueJob, undefined>;
+  readonly #reads: Batcher<string, StoredQueueJob | undefined>;
+  readonly #removals: Batcher<string, undefined>;
+  #serving: { readonly standby: Standby; users: number } | undefined;
+
+  constructor(context: Context<unknown>, options: WaitLinesOptions<Waiter, Stage>) {
+    this.#context = context;
+    this.#options = options;
+    const [port, { queue }] = [queueStoreOf(context), options];
+    const batch = { itemsMax: BATCH_MAX, concurrentMax: 1, defer: afterMicrotasks };
+    this.#adds = new Batcher({
+      ...batch,
+      isolates: (error) => !isTransient(error),
+      send: async (jobs) => {
+        await this.#request(() => port.add(queue, [...new Map(jobs.map((job) => [job.id, job])).values()]));
+        return jobs.map(() => undefined);
+      },
+    });
+    this.#removals = new Batcher({
+      ...batch,
+      send: (ids) => this.#request(() => port.cancel(queue, [...new Set(ids)])).then(() => ids.map(() => undefined)),
+    });
+    this.#reads = new Batcher({
+      ...batch,
+      send: async (ids) => {
+        const jobs = await this.#request(() => port.get(queue, [...new Set(ids)]));
+        const found = new Map(jobs.filter(({ state }) => UNFINISHED.includes(state)).map((job) => [job.id, job]));
+        return ids.map((id) => found.get(id));
+      },
+    });
+  }
+
+  /** Begins the turns of waiters until the returned function is called. All callers share one worker. */
+  serve(options: CompanionOptions): () => Promise<void> {
+    this.#serving ??= { standby: this.#standby(options, this.#options.wake), users: 0 };
+    const serving = this.#serving;
+    serving.users++;
+    let stopping: Promise<void> | undefined;
+    const stop = async (): Promise<void> => {
+      if (--serving.users > 0) return;
+      this.#serving = undefined;
+      await serving.standby.stop();
+    };
+    return () => (stopping ??= stop());
+  }
+
+  /** Begins the turns that have come, and then stops. Returns whether it has woken one of the caller's own waiters. */
+  async serveOnce(options: CompanionOptions, isOwn: (waiter: Waiter) => boolean): Promise<boolean> {
+    let hasWoken = false;
+    const wake = (waiter: Waiter): Promise<boolean> => {
+      hasWoken ||= isOwn(waiter);
+      return this.#options.wake(waiter);
+    };
+    await this.#standby(options, wake).stopWhenEmpty({});
+    return hasWoken;
+  }
+
+  /** Whether a newcomer would overtake others. It costs a request only after this process has put a waiter there. */
+  async isBusy({ key, slots }: Line<Stage>): Promise<boolean> {
+    if (this.#busy.get(key) === undefined) return false;
+    const page = await this.#request(async () =>
+      queueStoreOf(this.#context).listKey?.(this.#options.queue, key, slots),
+    );
+    const count = page?.ids.length ?? 0;
+    if (count === 0) this.#busy.delete(key);
+    return count >= slots;
+  }
+
+  /** Puts a waiter into the first of `lines`. It joins the others as its turns come. */
+  async join(waiter: Waiter, lines: readonly Line<Stage>[]): Promise<void> {
+    const { stage, key, slots } = lines[0]!;
+    const ticket: Ticket<Waiter, Stage> = { waiter, lines };
+    const job = newJob(this.#context.env, JSON.stringify(ticket), { key, keyConcurrentMax: slots });
+    for (const line of lines) this.#busy.set(line.key, true);
+    await this.#adds.add({ ...job, id: this.#idOf(waiter, stage), isNamed: true, replacesCancelled: true });
+    this.#context.state(Companions).wake(this.#options.queue);
+  }
+
+  /** Returns those of `lines` that a waiter is in, and whether it waits for its turn in the last of them. */
+  async placeOf(
+    waiter: Waiter,
+    lines: readonly Line<Stage>[],
+  ): Promise<{ readonly stages: Stage[]; readonly isWaiting: boolean }> {
+    const stages = lines.map(({ stage }) => stage);
+    const tickets = await Promise.all(stages.map((stage) => this.#reads.add(this.#idOf(waiter, stage))));
+    const last = tickets.findLast((job) => job !== undefined);
+    const isWaiting = last !== undefined && last.startedAtMs === undefined;
+    return { stages: stages.filter((_, index) => tickets[index] !== undefined), isWaiting };
+  }
+
+  /** Never rejects, because a ticket that is left behind ends at a later check. */
+  async leave(waiter: Waiter, stages: readonly Stage[] = this.#options.stages): Promise<void> {
+    await Promise.allSettled(stages.map((stage) => this.#removals.add(this.#idOf(waiter, stage))));
+  }
+
+  #idOf(waiter: Waiter, stage: Stage): string {
+    return storedIdOf(this.#options.queue, JSON.stringify([stage, waiter]));
+  }
+
+  #standby(options: CompanionOptions, wake: Wake<Waiter>): Standby {
+    // The health monitor reports outages.
+    const handle = (held: HeldJob): Promise<QueueOutcome> =>
+      this.#handle(held, wake).catch(() => ({ kind: 'release', delayMs: RETRY_MS }));
+    const companion = { queue: this.#options.queue, concurrentMax: TICKETS_AT_ONCE, handler: () => handle };
+    return new Standby(this.#context, companion, options);
+  }
+
+  /** Begins or checks the turn of a ticket. Releasing it with a delay keeps its slot. */
+  async #handle({ job }: HeldJob, wake: Wake<Waiter>): Promise<QueueOutcome> {
+    const { waiter, lines }: Ticket<Waiter, Stage> = JSON.parse(job.data);
+    const { isWaiting } = this.#options;
+    const later = lines.slice(1);
+    await this.#context.serverClock.refresh();
+    const nowMs = Math.floor(this.#context.serverClock.now());
+    const { sinceMs = nowMs, isPassedOn: wasPassedOn = false }: Partial<Turn> = JSON.parse(job.options ?? '{}');
+    const isPassedOn =
+      wasPassedOn || (await (later.length > 0 ? this.join(waiter, later).then(() => true) : wake(waiter)));
+    const isWoken = wasPassedOn && later.length === 0;
+    if ((wasPassedOn || !isPassedOn) && !(await isWaiting(waiter, { sinceMs, isWoken }))) {
+      await this.leave(waiter);
+      // It may have begun to wait again meanwhile, with the tickets that are now gone.
+      await wake(waiter);
+      return RELEASE;
+    }
+    const delayMs = Math.min(CHECK_MAX_MS, Math.max(isPassedOn ? lines[0]!.checkMs : WAKE_AGAIN_MS, nowMs - sinceMs));
+    const turn: Turn = { sinceMs, isPassedOn };
+    return Object.assign({ kind: 'release', delayMs } as const, { options: JSON.stringify(turn) });
+  }
+
+  #request<T>(send: () => Promise<T>): Promise<T> {
+    return withTimeout(this.#context.env, REQUEST_TIMEOUT_MS, `request for queue ${this.#options.queue}`, send);
+  }
+}

@@ -1,0 +1,68 @@
+/** The lines in which the steps of all workflows wait for their limits. They only decide the order. */
+import { workflowCallKey } from '@quorate/patterns/transactions';
+import type { Context } from '../../../runtime/context.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { UNFINISHED } from '../../queue/keyed-jobs.ts';
+import { type Line, WaitLines } from '../../queue/wait-lines.ts';
+import type { WorkflowLimitOptions } from '../scope.ts';
+import { TICKET_QUEUE } from '../storage/format.ts';
+import { listStartsOf } from '../storage/generations.ts';
+import { RunStores } from '../storage/run-store.ts';
+
+const STAGES = ['permit', 'share', 'rate'] as const;
+export type Stage = (typeof STAGES)[number];
+
+export type WaitingStep = readonly [workflow: string, jobId: string, callKey: string];
+
+/** As many steps have their turn as a rate limit admits in this time, which is enough for them to be woken. */
+const WAKE_MS = 300;
+/** The first check of a step that has been woken, and that of one which waits in a further line. */
+const WOKEN_CHECK_MS = 1000;
+const WAITING_CHECK_MS = 10_000;
+
+/**
+ * Only the few steps that have their turn in a key's `share` are in the line of the rate limit, so keys take turns. The
+ * steps of a key wait for permits separately for each rate limit, so that one limit does not hold up the others.
+ */
+export function linesOf(key: string, { rateLimit, concurrentMax }: WorkflowLimitOptions): Line<Stage>[] {
+  const lineOf = (stage: Stage, slots: number, checkMs: number): Line<Stage> => {
+    const parts = [stage, stage === 'rate' ? '' : key, rateLimit?.name];
+    return { stage, key: fingerprintOf([parts]).slice(0, 24), slots, checkMs };
+  };
+  if (rateLimit === undefined) return [lineOf('permit', concurrentMax!, WOKEN_CHECK_MS)];
+  const intervalMs = rateLimit.windowMs / rateLimit.capacity;
+  const slots = Math.min(999, Math.ceil(WAKE_MS / intervalMs));
+  return [
+    ...(concurrentMax === undefined ? [] : [lineOf('permit', concurrentMax, WAITING_CHECK_MS)]),
+    lineOf('share', slots + 1, WAITING_CHECK_MS),
+    lineOf('rate', slots, Math.ceil(Math.min(WOKEN_CHECK_MS, Math.max(WAKE_MS, intervalMs)))),
+  ];
+}
+
+export class StepLines extends WaitLines<WaitingStep, Stage> {
+  constructor(context: Context<unknown>) {
+    const stores = context.state(RunStores);
+    super(context, {
+      queue: TICKET_QUEUE,
+      stages: STAGES,
+      // A run that is executing cannot be changed, and may be about to wait without having seen its turn.
+      async wake([workflow, jobId]) {
+        const store = stores.of(workflow);
+        const due = { delayMs: 0, runAtMs: undefined };
+        return (await store.request(async () => store.port.update?.(store.queue, [jobId], { due }))) !== 0;
+      },
+      async isWaiting([workflow, jobId, callKey], { sinceMs, isWoken }) {
+        const store = stores.of(workflow);
+        const run = await store.job(jobId);
+        if (run === undefined || !UNFINISHED.includes(run.state)) return false;
+        // No worker has been free for it. If the line waited for this run, the limit would stay unused.
+        if (isWoken && run.state === 'waiting' && (run.startedAtMs ?? 0) < sinceMs) return false;
+        if (context.serverClock.now() - sinceMs < WOKEN_CHECK_MS) return true;
+        let kind = run.state === 'running' ? 'waiting' : undefined;
+        for await (const item of store.items(jobId, 'journal', listStartsOf(run).journal))
+          if ('call' in item && workflowCallKey(item.call) === callKey) kind = item.kind;
+        return kind === 'waiting' || kind === 'running';
+      },
+    });
+  }
+}
