@@ -171,6 +171,7 @@ export const schedules = scene({
     'schedules.list': paged(({ reports }) => reports.schedules.list()),
     'schedules.list of a page': flat(({ reports }) => reports.schedules.list({ ...PAGE, cursor: 's-1' })),
     'shared.schedules': flat(({ shared }) => shared.schedules(PAGE)),
+    'schedules.runNow': flat(({ reports }) => reports.schedules.runNow('s-1')),
     'schedules.pause': flat(({ reports }) => reports.schedules.pause('s-1')),
     'schedules.resume': flat(({ reports }) => reports.schedules.resume('s-1')),
     'schedules.delete': flat(({ reports }) => reports.schedules.delete('s-1')),

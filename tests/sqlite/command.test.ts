@@ -63,6 +63,8 @@ describe('SQLite by URL', () => {
     const [owners, listed] = await Promise.all([run('schedules'), run('schedules', 'workflow/reports')]);
     expect(owners).toMatch(/workflow\/reports +0/);
     expect(listed).toMatch(/acme +0 7 \* \* \* UTC +paused/);
+    const [started] = /acme@\S+/.exec(await run('schedules', 'run', 'workflow/reports', 'acme'))!;
+    expect(await shared.admin.workflow('reports').get(started)).toMatchObject({ input: [1], tags: ['a'] });
   });
 
   test('a command with a mistyped path fails, and creates no file', async () => {

@@ -151,6 +151,7 @@ export const QUEUES: Scenarios = {
     expect([stale.lines('Next times').length, stale.fact('Last job')]).toEqual([5, expect.stringMatching(/^\w+$/)]);
     expect((await stale.button('Pause').click()).status).toBe(200);
     expect((await stale.button('Delete').click()).status).toBe(409);
+    expect((await (await list()).button('Run now', name).click()).status).toBe(200);
     expect((await (await list()).button('Resume', name).click()).status).toBe(200);
     expect((await (await list()).button('Delete', name).click()).status).toBe(200);
     expect(await queue.schedules.get(`${name}-often`)).toBeUndefined();

@@ -1,6 +1,6 @@
 /** The stored schedules of queues and workflows. */
 import { createHash } from 'node:crypto';
-import type { ScheduleInfo, ScheduleOutcome, Schedules } from '@quorate/engines';
+import { EngineError, type ScheduleInfo, type ScheduleOutcome, type Schedules } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
 import { conflict, expectSeen, notFound, required, type Section, type Shared } from '../section.ts';
 import type { Action, Badge, Params, Table, Value, View } from '../views.ts';
@@ -50,13 +50,16 @@ function seenOf({ nextAt: _next, last: _last, error: _error, ...definition }: Sc
 }
 
 const change =
-  (method: 'pause' | 'resume' | 'delete', verb: string) =>
+  (method: 'runNow' | 'pause' | 'resume' | 'delete', verb: string) =>
   async (shared: Shared, params: Params): Promise<string> => {
     const schedules = schedulesOf(shared, ownerIn(params));
     const id = required(params, 'schedule');
     const schedule = await schedules.get(id);
     expectSeen(params, schedule && seenOf(schedule), 'The schedule');
-    if (!(await schedules[method](id))) throw conflict('The schedule has just been deleted.');
+    const changing = schedules[method](id).catch((error: unknown) => {
+      throw error instanceof EngineError && error.reason === 'run-unfinished' ? conflict(error.message) : error;
+    });
+    if (!(await changing)) throw conflict('The schedule has just been deleted.');
     return `${verb} ${id}.`;
   };
 
@@ -72,6 +75,7 @@ export const schedulesSection: Section = {
     return { title: owner.name, trail: [link(TITLE, {})], blocks: [await schedulesTable(shared, owner, params)] };
   },
   actions: {
+    run: change('runNow', 'Started'),
     pause: change('pause', 'Paused'),
     resume: change('resume', 'Resumed'),
     delete: change('delete', 'Deleted'),
@@ -190,6 +194,7 @@ function actionsOf(owner: Owner, schedule: ScheduleInfo): Action[] {
   const params = { ...paramsOf(owner), schedule: schedule.id, seen: seenOf(schedule) };
   const confirm = `Delete the schedule ${schedule.id}? What it has started continues.`;
   return [
+    { label: 'Run now', name: 'run', params, confirm: `Start ${schedule.id} now? Its times do not change.` },
     schedule.isPaused ? { label: 'Resume', name: 'resume', params } : { label: 'Pause', name: 'pause', params },
     { label: 'Delete', name: 'delete', params, confirm, facts: [['Times', timesOf(schedule)]] },
   ];

@@ -117,6 +117,16 @@ const actions: readonly Action[] = [
       return show(schedules, owner!, id!);
     },
   },
+  {
+    name: 'run',
+    arguments: [OWNER, '<id>'],
+    description: 'start a run or job now, without changing the times of the schedule',
+    async run(shared, [owner, id], time) {
+      const started = await ownerOf(shared, owner!, time).schedules.runNow(id!);
+      if (started === undefined) throw missing(owner!, id!);
+      return { message: `schedule ${id} of ${owner}: started ${started}`, object: { name: owner, id, started } };
+    },
+  },
   changing('pause', 'stop a schedule until it is resumed'),
   changing('resume', 'undo pause'),
   changing('delete', 'delete a schedule; what it has started continues'),
@@ -130,7 +140,7 @@ function seconds(text: string): number {
 
 export const schedules: Listing = {
   name: 'schedules',
-  description: 'list the stored schedules of queues and workflows, or show, put, pause, resume or delete one',
+  description: 'list the stored schedules of queues and workflows, or show, put, run, pause, resume or delete one',
   argument: ['owner', 'list the schedules of this queue/NAME or workflow/NAME, without their inputs'],
   examples: [
     'quorate schedules --engine postgres://app@db.example/shop',

@@ -104,6 +104,18 @@ test('schedules, consumers and cron jobs whose processes have gone are late', as
   ]);
 });
 
+test('a schedule that keeps skipping is a problem until its job has ended', async () => {
+  const reports = shared.queue('reports');
+  const worker = reports.work((job) => job.postpone({ delayMs: 60 * MINUTE_MS }));
+  await reports.schedules.put('often', { everyMs: MINUTE_MS });
+  await vi.advanceTimersByTimeAsync(5 * MINUTE_MS);
+  expect(await problems()).toEqual([expect.stringContaining('error reports: 1 schedule that cannot start')]);
+  await reports.cancelAll();
+  await vi.advanceTimersByTimeAsync(MINUTE_MS + 10_000);
+  expect(await problems()).toEqual([]);
+  await passing(worker.stop());
+});
+
 test('the metrics have a series for each problem, and say when they could not be read', async () => {
   const registry = new Registry();
   using _ = measureProblems(registry, shared);

@@ -2,32 +2,32 @@
 
 import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
-import { scheduleCompanion } from '../schedule/timers.ts';
+import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
 import type { Companion } from './companions.ts';
 import { intakeCompanion } from './intake.ts';
 import { newJob, VALUE_MAX_BYTES } from './new-jobs.ts';
-import type { QueueJobOptions } from './options.ts';
 
 interface Owner {
   readonly name: string;
   addJobs(jobs: readonly NewQueueJob[]): Promise<AddedIds>;
 }
 
+export function scheduleTargetOf({ env, values }: Context<unknown>, queue: Owner): ScheduleTarget {
+  return {
+    queue: queue.name,
+    subject: `queue ${queue.name}`,
+    unfinished: ['waiting', 'delayed', 'running'],
+    start(id, input = values.encode('input', null, VALUE_MAX_BYTES), options) {
+      // A repeat must not bring back a job that has been cancelled meanwhile.
+      return queue.addJobs([{ ...newJob(env, input, { ...options, id }, queue.name), replacesCancelled: false }]);
+    },
+  };
+}
+
 export function companionsOf(context: Context<unknown>, queue: Owner): Companion[] {
-  const { env, values } = context;
-  const { name } = queue;
-  /** A repeat must not bring back a job that has been cancelled meanwhile. */
-  const addOnce = (data: string, options: QueueJobOptions): Promise<AddedIds> =>
-    queue.addJobs([{ ...newJob(env, data, options, name), replacesCancelled: false }]);
   const hasIntake = context.backend.queues?.hasIntake === true;
   return [
-    ...(hasIntake ? [intakeCompanion(context, name, (job) => queue.addJobs([job]))] : []),
-    scheduleCompanion(context, {
-      queue: name,
-      subject: `queue ${name}`,
-      unfinished: ['waiting', 'delayed', 'running'],
-      start: (id, input, options) =>
-        addOnce(input ?? values.encode('input', null, VALUE_MAX_BYTES), { ...options, id }),
-    }),
+    ...(hasIntake ? [intakeCompanion(context, queue.name, (job) => queue.addJobs([job]))] : []),
+    scheduleCompanion(context, scheduleTargetOf(context, queue)),
   ];
 }

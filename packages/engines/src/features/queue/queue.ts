@@ -46,7 +46,7 @@ import {
   type WorkSettings,
   workSettings,
 } from './options.ts';
-import { companionsOf } from './own-companions.ts';
+import { companionsOf, scheduleTargetOf } from './own-companions.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Producer } from './producer.ts';
 import { sharedLimitsOf } from './rate-limits.ts';
@@ -97,8 +97,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** The stored schedules that add jobs to this queue. Its workers serve them. */
   get schedules(): Schedules<In, Tx> {
-    const owner = { queue: this.name, timeoutMs: this.#timeoutMs, schema: this.#schema, defaultInput: null };
-    this.#schedules ??= new Schedules(this.#context, owner);
+    const owner = { timeoutMs: this.#timeoutMs, schema: this.#schema, defaultInput: null };
+    this.#schedules ??= new Schedules(this.#context, { ...scheduleTargetOf(this.#context, this), ...owner });
     return this.#schedules;
   }
 

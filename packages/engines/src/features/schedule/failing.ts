@@ -1,5 +1,6 @@
 /**
- * Tells operators of the schedules that cannot start. Finding them in the store would take a read of every schedule.
+ * Tells operators of the schedules that cannot start or keep skipping. Finding them in the store would take a read of
+ * every schedule.
  */
 import type { Context } from '../../runtime/context.ts';
 import { ProcessDirectory, type ProcessTask } from '../inspection/process-directory.ts';

@@ -61,6 +61,6 @@ export interface ScheduleInfo<I = unknown> extends ScheduleDefinition<I> {
   readonly nextAt: readonly Date[];
   /** What became of its latest time. */
   readonly last: ScheduleOutcome | undefined;
-  /** Why the time that is due cannot be started. Workers keep trying. */
+  /** Why the time that is due cannot be started, or why the schedule keeps skipping. Workers keep trying. */
   readonly error: string | undefined;
 }

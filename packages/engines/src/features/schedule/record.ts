@@ -10,7 +10,7 @@ import { type MissedRunPolicy, passedLocally } from '../cron/missed.ts';
 import type { ScheduleDefinition, ScheduleOutcome } from './options.ts';
 
 /** A worker leaves a schedule with a later format to a newer release. */
-export const FORMAT = 1;
+export const FORMAT = 2;
 const CALENDARS_MAX = 256;
 
 export interface StoredDefinition extends Omit<ScheduleDefinition, 'input'> {
@@ -27,11 +27,19 @@ export interface StoredOutcome {
   readonly missedSince?: number | undefined;
 }
 
+/** The times that a schedule had from `since` until it was changed. */
+export interface FormerTimes extends ScheduleOptions {
+  readonly since: number;
+  readonly until: number;
+}
+
 export interface ScheduleRecord {
   readonly format: number;
   readonly definition: StoredDefinition;
   /** When its times were last changed. Earlier times of its calendar do not count. */
   readonly since: number;
+  /** Oldest first. They are kept until their times have been handled. Missing in the first format. */
+  readonly former?: readonly FormerTimes[] | undefined;
   /** The first time that has not been handled, and the only one that may be started. Undefined if none is left. */
   readonly nextAt?: number | undefined;
   /** `nextAt` in the writer's local time. */
@@ -45,6 +53,8 @@ export interface ScheduleRecord {
   readonly last?: StoredOutcome | undefined;
   /** The latest time that started something, unless that is `last`. */
   readonly started?: StoredOutcome | undefined;
+  /** Set while the latest run or job has held up its successors for too long. */
+  readonly isHeldUp?: true | undefined;
   /** From `values.encodeText`. */
   readonly error?: string | undefined;
 }
@@ -55,6 +65,13 @@ export const startedIdOf = (schedule: string, scheduledAt: number): string =>
 
 export const lastStarted = ({ last, started }: ScheduleRecord): StoredOutcome | undefined =>
   last?.outcome === 'started' ? last : started;
+
+/** Says why a schedule is held up, or returns undefined if it is not. */
+export function holdUpOf(schedule: string, record: ScheduleRecord): string | undefined {
+  if (record.isHeldUp !== true || record.isPaused || record.definition.overlap !== 'skip') return undefined;
+  const id = startedIdOf(schedule, lastStarted(record)!.scheduledAt);
+  return `its times are skipped or put off, because ${id} has not finished: redrive or cancel it, or set overlap: 'allow'`;
+}
 
 /** Changes the records of one coordinator's schedules. */
 export class ScheduleRules {
@@ -74,11 +91,28 @@ export class ScheduleRules {
   }
 
   /** The time that follows `nextAt`. */
-  following({ definition, nextAt, nextLocal, since }: ScheduleRecord): number | undefined {
-    const calendar = this.calendarOf(definition);
-    return nextAt === undefined
-      ? undefined
-      : calendar.next(Math.max(since, passedLocally(calendar, nextAt, nextLocal)));
+  following(record: ScheduleRecord): number | undefined {
+    const { definition, nextAt, nextLocal } = record;
+    if (nextAt === undefined) return undefined;
+    return this.next(record, passedLocally(this.calendarOf(definition), nextAt, nextLocal));
+  }
+
+  /** The first time of a schedule after `time`. */
+  next({ definition, since, former = [] }: ScheduleRecord, time: number): number | undefined {
+    for (const times of former) {
+      const next = this.calendarOf(times).next(Math.max(times.since, time));
+      if (next !== undefined && next <= times.until) return next;
+    }
+    return this.calendarOf(definition).next(Math.max(since, time));
+  }
+
+  /** The latest time of a schedule up to `now`. */
+  last({ definition, since, former = [] }: ScheduleRecord, now: number): number | undefined {
+    for (const times of [...former, { ...definition, since, until: now }].reverse()) {
+      const last = this.calendarOf(times).last(Math.min(now, times.until));
+      if (last !== undefined && last > times.since) return last;
+    }
+    return undefined;
   }
 
   defined(record: ScheduleRecord | undefined, definition: StoredDefinition, now: number): ScheduleRecord {
@@ -89,9 +123,14 @@ export class ScheduleRules {
     }
     const since = Math.max(now, record?.last?.scheduledAt ?? now);
     const changed = { ...record, format: FORMAT, definition, since, error: undefined };
-    // A time that has come is still owed, and a worker may be starting it.
-    const isOwed = record?.nextAt !== undefined && record.nextAt <= now && record.isPaused !== true;
-    if (isOwed) return this.withNewTimer({ ...changed, nextLocal: undefined });
+    // The times that have come are still owed, and a worker may be starting the first.
+    if (record?.nextAt !== undefined && record.nextAt <= now) {
+      const { cron, timeZone, everyMs } = record.definition;
+      const isOwed = (this.last(record, since) ?? 0) > Math.max(record.since, record.nextAt);
+      const times = { cron, timeZone, everyMs, since: record.since, until: since };
+      const former = isOwed ? [...(record.former ?? []), times] : record.former;
+      return this.withNewTimer({ ...changed, former, nextLocal: undefined });
+    }
     return this.withNewTimer(this.movedTo(changed, this.calendarOf(definition).next(since)));
   }
 
@@ -105,9 +144,12 @@ export class ScheduleRules {
     return { ...record, timer: isActive ? randomId(this.#context.env) : undefined };
   }
 
-  movedTo(record: ScheduleRecord, nextAt: number | undefined, missedSince?: number): ScheduleRecord {
+  movedTo(before: ScheduleRecord, nextAt: number | undefined, missedSince?: number): ScheduleRecord {
+    const former = before.former?.filter(({ until }) => until > (nextAt ?? until));
+    const record = { ...before, former: former?.length ? former : undefined };
     if (nextAt === undefined) return { ...record, nextAt, nextLocal: undefined, missedSince, timer: undefined };
-    return { ...record, nextAt, nextLocal: this.calendarOf(record.definition).zone?.localOf(nextAt), missedSince };
+    const zone = nextAt > record.since ? this.calendarOf(record.definition).zone : undefined;
+    return { ...record, nextAt, nextLocal: zone?.localOf(nextAt), missedSince };
   }
 
   /** Records what became of a time. The schedule may have been changed since that was decided. */
@@ -116,7 +158,10 @@ export class ScheduleRules {
     const isCorrection = known === last.scheduledAt && last.outcome === 'started' && record.last?.outcome !== 'started';
     const isNext = record.nextAt === last.scheduledAt;
     if (!isNext && !isCorrection && known >= last.scheduledAt) return record;
-    const noted = { ...record, last, started: last.outcome === 'started' ? undefined : lastStarted(record) };
+    const noted =
+      last.outcome === 'started'
+        ? { ...record, last, started: undefined, isHeldUp: undefined }
+        : { ...record, last, started: lastStarted(record) };
     return isNext ? this.movedTo({ ...noted, error: undefined }, this.following(record)) : noted;
   }
 }

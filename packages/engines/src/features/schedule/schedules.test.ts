@@ -135,6 +135,95 @@ test('new times count from the change, but a time that has come is still started
     expect(minutes).toHaveLength(2);
   }));
 
+test.each([
+  ['last', [6]],
+  ['all', [1, 2, 3, 4, 6]],
+  ['none', []],
+] as const)('after two changes without a worker, missed: %s starts the minutes %j', (missed, expected) =>
+  simulated(async (open, env) => {
+    await sleep(env, 10 * MINUTE_MS - (env.clock.wall() % (10 * MINUTE_MS)));
+    const first = env.clock.wall() / MINUTE_MS;
+    const { queue } = open();
+    for (const everyMs of [MINUTE_MS, 2 * MINUTE_MS]) {
+      await queue.schedules.put('s', { everyMs, missed });
+      await sleep(env, 3.75 * MINUTE_MS);
+    }
+    await queue.schedules.put('s', { everyMs: 10 * MINUTE_MS, missed });
+    const next = (await queue.schedules.get('s'))!.nextAt.map((at) => at.getTime() / MINUTE_MS - first);
+    const minutes = collect(queue, (id) => Date.parse(id.split('@')[1]!) / MINUTE_MS - first);
+    await sleep(env, MINUTE_MS);
+    expect({ next, minutes }).toEqual({ next: [1, 2, 3, 4, 6], minutes: expected });
+  }),
+);
+
+test('a stored record of format 2 starts its former times', () =>
+  simulated(async (open, env) => {
+    const { queue, backend } = open();
+    await queue.schedules.put('s', EVERY_MINUTE);
+    const [{ key, revision }] = (await backend.records.list('schedule/')) as [{ key: string; revision: bigint }];
+    const stored = `{"format":2,"definition":{"everyMs":70000000000,"missed":"all","overlap":"allow"},"since":1735689000000,
+      "former":[{"everyMs":60000,"since":1735688870000,"until":1735689000000}],"nextAt":1735688880000,"queue":"q"}`;
+    await backend.records.put(key, new TextEncoder().encode(stored), revision);
+    await queue.schedules.pause('s');
+    await queue.schedules.resume('s');
+    const times = collect(queue, (id) => Date.parse(id.split('@')[1]!));
+    await sleep(env, 1000);
+    expect(times).toEqual([1735688880000, 1735688940000, 1735689000000]);
+  }));
+
+test.each(['last', 'all'] as const)(
+  'with missed: %s, a job that outlasts three times is reported until it ends',
+  (missed) =>
+    simulated(async (open, env) => {
+      await align(env);
+      const { queue } = open();
+      await queue.schedules.put('s', { ...EVERY_MINUTE, missed });
+      await sleep(env, 2 * MINUTE_MS);
+      const { promise, resolve } = Promise.withResolvers<void>();
+      queue.work(() => promise);
+      const error = async () => (await queue.schedules.get('s'))?.error;
+      await sleep(env, 2 * MINUTE_MS);
+      expect(await error()).toBeUndefined();
+      await sleep(env, 2 * MINUTE_MS);
+      expect(await error()).toMatch(/skipped .* s@.* has not finished/);
+      resolve();
+      await sleep(env, 1.5 * MINUTE_MS);
+      expect(await error()).toBeUndefined();
+    }),
+);
+
+test('a stuck run is reported at the first time that it makes skip', () =>
+  simulated(async (open, env) => {
+    await align(env);
+    const reports = open().shared.workflow('reports', async () => JSON.parse('null').rows);
+    reports.work();
+    await reports.schedules.put('s', EVERY_MINUTE);
+    await sleep(env, 2 * MINUTE_MS);
+    expect((await reports.schedules.get('s'))?.error).toContain('has not finished');
+  }));
+
+test('runNow() starts a paused schedule without moving its times, and refuses to overlap', () =>
+  simulated(async (open, env) => {
+    await align(env);
+    const { shared } = open();
+    const { schedules } = shared.admin.workflow('reports');
+    await schedules.put('s', { ...EVERY_MINUTE, input: 7, tags: ['a'] });
+    const { nextAt } = (await schedules.get('s'))!;
+    await schedules.pause('s');
+    const id = (await schedules.runNow('s'))!;
+    await expect(schedules.runNow('s')).rejects.toMatchObject({ code: 'refused', reason: 'run-unfinished' });
+    const reports = shared.workflow('reports', async (_wf, input: number) => 2 * input, { version: 3 });
+    reports.work();
+    await reports.result(id);
+    expect(await reports.get(id)).toMatchObject({ result: 14, tags: ['a'], version: 3 });
+    await schedules.resume('s');
+    expect(await schedules.get('s')).toMatchObject({ nextAt, last: { id, outcome: 'started' } });
+    expect([await schedules.runNow('s'), await schedules.runNow('other')]).toEqual([
+      expect.not.stringContaining(id),
+      undefined,
+    ]);
+  }));
+
 test('a schedule that cannot start shows why, and starts its time once it can', () =>
   simulated(async (open, env) => {
     const minuteOf = await align(env);

@@ -1,16 +1,26 @@
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkFrom, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { checkMissed } from '../cron/missed.ts';
+import { storedIdOf } from '../queue/job-ids.ts';
 import { JOB_OPTIONS, jobOptionsFor } from '../queue/job-options.ts';
 import { newJob } from '../queue/new-jobs.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
+import { queueStoreOf } from '../queue/store.ts';
 import { checkTags } from '../workflow/finding/terms.ts';
 import type { ScheduleCallOptions, ScheduleDefinition, ScheduleInfo, ScheduleListOptions } from './options.ts';
-import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredDefinition, startedIdOf } from './record.ts';
+import {
+  holdUpOf,
+  lastStarted,
+  type ScheduleRecord,
+  ScheduleRules,
+  type StoredDefinition,
+  startedIdOf,
+} from './record.ts';
 import { type Change, ScheduleStore } from './store.ts';
+import type { ScheduleTarget } from './timers.ts';
 
 const FIELDS: Names<ScheduleDefinition> = {
   cron: true,
@@ -32,9 +42,7 @@ const NEXT_TIMES = 5;
 /** The request for the server's time may have to wait for the connection that the transaction is using. */
 const CLOCK_WAIT_MS = 250;
 
-export interface ScheduleOwner {
-  /** The queue that receives the jobs, or that holds the runs. */
-  readonly queue: string;
+export interface ScheduleOwner extends ScheduleTarget {
   readonly timeoutMs: number;
   readonly schema?: QueueSchema | undefined;
   /** Stands in for a missing input. */
@@ -63,7 +71,7 @@ export class Schedules<I = unknown, Tx = never> {
 
   /**
    * Creates a schedule, or replaces its definition. It keeps its pause and its last outcome, so you can call this at
-   * every start. New times count from now.
+   * every start. New times count from now, and `missed` still applies to those that were due.
    *
    * @example
    * await reports.schedules.put('acme-daily', { cron: '0 7 * * *', timeZone: 'Europe/Berlin', input: { tenant: 'acme' } });
@@ -116,6 +124,44 @@ export class Schedules<I = unknown, Tx = never> {
     const tx = txOf('resume', id, options);
     await this.#readClock(tx);
     return (await this.#store.change(id, this.#pausing(false), tx)).existed;
+  }
+
+  /**
+   * Starts a run or job now, with the schedule's input and options, even if it is paused. Its times do not change.
+   * Returns the id of the run or job, or undefined if the schedule does not exist.
+   *
+   * Unless the schedule has `overlap: 'allow'`, it rejects with the reason `run-unfinished` while the previous run or
+   * job is unfinished.
+   */
+  async runNow(id: string): Promise<string | undefined> {
+    const { env, limiters, values } = this.#context;
+    const { queue, subject, unfinished, timeoutMs } = this.#owner;
+    const found = await this.#store.read(checkId(id));
+    if (found.record === undefined) return undefined;
+    const { definition, last } = found.record;
+    const previous = definition.overlap === 'skip' ? lastStarted(found.record) : undefined;
+    if (previous !== undefined) {
+      const previousId = startedIdOf(id, previous.scheduledAt);
+      const read = () => queueStoreOf(this.#context).get(queue, [storedIdOf(queue, previousId)], 0);
+      const [job] = await limiters
+        .calls('queue')
+        .run(() => withTimeout(env, timeoutMs, `request for ${subject}`, read));
+      const message = `schedule ${id} of ${subject} cannot run now, because ${previousId} has not finished: wait for it, cancel it, or set overlap: 'allow'`;
+      if (job !== undefined && unfinished.includes(job.state))
+        throw new EngineError('refused', message, { reason: 'run-unfinished', outcome: 'not-applied' });
+    }
+    await this.#readClock(undefined);
+    // The time is part of the id, which must be a new one.
+    const scheduledAt = Math.max(this.#now, (last?.scheduledAt ?? 0) + 1);
+    const options = { ...jobOptionsFor('schedule', definition), tags: definition.tags };
+    await this.#owner.start(startedIdOf(id, scheduledAt), definition.input && values.reseal(definition.input), options);
+    const outcome = { scheduledAt, at: this.#now, outcome: 'started' } as const;
+    await this.#store
+      .change(id, (record) => record && this.#rules.handled(record, outcome), undefined, found)
+      .catch((error: unknown) => {
+        throw error instanceof EngineError ? asUnknown(error) : error;
+      });
+    return startedIdOf(id, scheduledAt);
   }
 
   /** Deletes a schedule. What it has started continues. Returns false if it does not exist. */
@@ -212,16 +258,15 @@ export class Schedules<I = unknown, Tx = never> {
         id: started && startedIdOf(id, started.scheduledAt),
         missedSince: last.missedSince === undefined ? undefined : new Date(last.missedSince),
       },
-      error: values.inspectText(record.error),
+      error: values.inspectText(record.error) ?? holdUpOf(id, record),
     };
   }
 
   #nextTimes(record: ScheduleRecord): number[] {
     const times = record.nextAt === undefined ? [] : [record.nextAt];
     try {
-      const calendar = this.#rules.calendarOf(record.definition);
       let next = this.#rules.following(record);
-      while (next !== undefined && times.push(next) < NEXT_TIMES) next = calendar.next(next);
+      while (next !== undefined && times.push(next) < NEXT_TIMES) next = this.#rules.next(record, next);
     } catch {
       // This process does not know the time zone. The schedule must still be listed.
     }

@@ -24,7 +24,14 @@ import { type JobOptionsFor, jobOptionsFor } from '../queue/job-options.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { FailingSchedules } from './failing.ts';
 import type { ScheduleDefinition } from './options.ts';
-import { lastStarted, type ScheduleRecord, ScheduleRules, type StoredOutcome, startedIdOf } from './record.ts';
+import {
+  holdUpOf,
+  lastStarted,
+  type ScheduleRecord,
+  ScheduleRules,
+  type StoredOutcome,
+  startedIdOf,
+} from './record.ts';
 import { type Change, type Found, ScheduleStore, TIMER_QUEUE_PREFIX, type Timer, UNNAMED_MAX_MS } from './store.ts';
 
 const START = new Operation('schedule.start');
@@ -35,6 +42,8 @@ const RETRY_MIN_MS = 100;
 /** The longest waits before another attempt: after a transient error or for a previous run, and after other errors. */
 const SOON_MS = 5000;
 const LATER_MS = 60_000;
+/** A run or job that is unfinished at this many further times holds its schedule up. */
+const OUTLASTED_MAX = 3;
 /** A write waits for a transaction that is changing the schedule. Repeating it would only occupy more connections. */
 const WRITE_TIMEOUT_MS = 30_000;
 const DONE: QueueOutcome = { kind: 'complete', result: undefined };
@@ -113,12 +122,17 @@ class Timers {
       turn.found = await this.#store.read(timer.id);
       if (turn.found.record?.timer !== held.job.id) return await this.#unnamed(timer, turn.found);
       const waiting = await this.#handleDue(turn, turn.found.record);
-      this.#failing.resolved(timer.id);
+      const { last, isHeldUp: wasHeldUp } = turn.found.record ?? {};
+      const mayBeHeldUp = waiting !== undefined || wasHeldUp === true || last?.outcome === 'skipped';
+      const isHeldUp = mayBeHeldUp && (await this.#checkHoldUp(turn));
+      if (!isHeldUp) this.#failing.resolved(timer.id);
       if (waiting !== undefined) return waiting;
       // Crashes would add up over the life of a timer, and make it a suspect.
       if (held.job.crashes > 0) await this.#change(turn, (record) => record && this.#rules.withNewTimer(record));
       const { record } = turn.found;
-      return record?.timer === held.job.id ? releaseFor(record.nextAt! - this.#now) : DONE;
+      if (record?.timer !== held.job.id) return DONE;
+      // The report must be renewed, and must end soon after its cause.
+      return releaseFor(Math.min(record.nextAt! - this.#now, isHeldUp ? LATER_MS : Infinity));
     } catch (error) {
       return this.#failed(turn, error);
     }
@@ -170,11 +184,29 @@ class Timers {
     return this.#record(turn, scheduledAt, 'started');
   }
 
-  #choose({ definition, since, resumedAt }: ScheduleRecord, due: number, now: number): ChosenTime {
-    const last = (until: number): number | undefined => {
-      const time = this.#rules.calendarOf(definition).last(until);
-      return time !== undefined && time > since ? time : undefined;
-    };
+  /** Reports a schedule whose latest run or job is stuck, or has outlasted several times. Returns whether it is. */
+  async #checkHoldUp(turn: Turn): Promise<boolean> {
+    const { id, found } = turn;
+    const previous = found.record?.definition.overlap === 'skip' ? lastStarted(found.record) : undefined;
+    const state = previous && (await this.#stateOf(id, previous.scheduledAt));
+    let time = previous?.at;
+    for (let count = 0; count < OUTLASTED_MAX && time !== undefined; count++)
+      time = this.#rules.next(found.record!, time);
+    const isLong = state === 'dead' || (time ?? Infinity) <= this.#now;
+    const isHeldUp = (isLong && state !== undefined && this.#target.unfinished.includes(state)) || undefined;
+    await this.#change(turn, (record) =>
+      record !== undefined && record.isHeldUp !== isHeldUp && lastStarted(record)?.at === previous?.at
+        ? { ...record, isHeldUp }
+        : record,
+    );
+    const text = turn.found.record && holdUpOf(id, turn.found.record);
+    if (text !== undefined) this.#failing.failed(id, text);
+    return text !== undefined;
+  }
+
+  #choose(record: ScheduleRecord, due: number, now: number): ChosenTime {
+    const { definition, resumedAt } = record;
+    const last = (until: number): number | undefined => this.#rules.last(record, until);
     return chooseTime({ calendar: { last }, missed: definition.missed }, due, now, { blockedUntil: resumedAt });
   }
 

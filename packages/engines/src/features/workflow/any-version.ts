@@ -5,13 +5,24 @@ import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { checkSize } from '../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
 import { MissingVersions } from './missing-versions.ts';
-import type { Definition } from './options.ts';
-import { type RunData, storedLimits } from './storage/format.ts';
+import type { Definition, WorkflowStartOptions } from './options.ts';
+import { type RunData, runJob, storedLimits } from './storage/format.ts';
+import type { RunStore } from './storage/run-store.ts';
 
 /** The version of such a run until it is claimed. Its job has no version, so any worker may claim it. */
 export const ANY_VERSION = 0;
 
 const CODEC_RETRY_MS = 5000;
+
+/** Starts a run unless it exists. A worker applies its schema and its codec when it claims the run. */
+export async function startAnyVersion(
+  store: RunStore,
+  id: string,
+  input: unknown,
+  options: WorkflowStartOptions = {},
+): Promise<void> {
+  await store.start([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
+}
 
 /** The version of this worker, unless another that is running has a newer one. Never rejects. */
 export async function newestVersion({ context, name, version, functions }: Definition): Promise<number> {

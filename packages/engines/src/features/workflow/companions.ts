@@ -1,6 +1,7 @@
 /** What the worker of a workflow serves beside its runs. */
+import type { Reading } from '../../runtime/values/values.ts';
 import type { Companion } from '../queue/companions.ts';
-import { scheduleCompanion } from '../schedule/timers.ts';
+import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
 import { deadlineCompanion } from './deadline-timers.ts';
 import type { WorkflowStartOptions } from './options.ts';
 import type { RunStore } from './storage/run-store.ts';
@@ -8,16 +9,15 @@ import type { RunStore } from './storage/run-store.ts';
 /** Starts a run on behalf of a schedule or of SQL. */
 export type StartRun = (id: string, input: unknown, options: WorkflowStartOptions) => Promise<void>;
 
-export function companionsOf(store: RunStore, start: StartRun): Companion[] {
-  const { context } = store;
-  return [
-    deadlineCompanion(store),
-    scheduleCompanion(context, {
-      queue: store.queue,
-      subject: `workflow ${store.workflow}`,
-      unfinished: ['waiting', 'delayed', 'running', 'dead'],
-      // An earlier attempt may have started this time, before the schedule's input was changed.
-      start: (id, input, options) => start(id, context.values.decode(input), { ...options, whenUsed: 'ignore' }),
-    }),
-  ];
-}
+export const scheduleTargetOf = (store: RunStore, start: StartRun, reading: Reading): ScheduleTarget => ({
+  queue: store.queue,
+  subject: `workflow ${store.workflow}`,
+  unfinished: ['waiting', 'delayed', 'running', 'dead'],
+  // An earlier attempt may have started this time, before the schedule's input was changed.
+  start: (id, input, options) => start(id, store.context.values[reading](input), { ...options, whenUsed: 'ignore' }),
+});
+
+export const companionsOf = (store: RunStore, start: StartRun): Companion[] => [
+  deadlineCompanion(store),
+  scheduleCompanion(store.context, scheduleTargetOf(store, start, 'decode')),
+];

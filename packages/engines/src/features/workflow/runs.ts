@@ -10,6 +10,8 @@ import { checkAbove, checkKnown, checkName } from '../../runtime/validation/argu
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
+import { startAnyVersion } from './any-version.ts';
+import { scheduleTargetOf } from './companions.ts';
 import { cancelRuns, redriveRuns } from './finding/bulk.ts';
 import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
@@ -99,8 +101,14 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /** The stored schedules that start runs of this workflow. Its workers serve them. */
   get schedules(): Schedules<I, Tx> {
-    const { queue, timeoutMs } = this.store;
-    return new Schedules(this.#context, { kind: 'workflow', queue, timeoutMs, schema: this.#schema });
+    const { store } = this;
+    const target = scheduleTargetOf(store, (...run) => startAnyVersion(store, ...run), 'inspect');
+    return new Schedules(this.#context, {
+      ...target,
+      kind: 'workflow',
+      timeoutMs: store.timeoutMs,
+      schema: this.#schema,
+    });
   }
 
   /**
