@@ -168,7 +168,7 @@ const quorate: Contender = {
       signal: (id) => listener.signal(id, 'go'),
       emit: (id, emission) => emitter.start(id, emission).then(() => () => emitter.result(id)),
       async *read(id) {
-        for await (const { value } of emitter.output<number>(id)) yield value;
+        for await (const { value } of emitter.output<number>(id)) if (value !== '') yield value;
       },
       sleep: (id) => sleeper.start(id),
       turnCosts: (restarts) => turnCosts(shared, restarts),

@@ -126,6 +126,7 @@ export const workflows = scene({
     'workflow.cancel': flat(({ orders }) => orders.cancel('rare-2')),
     'workflow.terminate': flat(({ orders }) => orders.terminate('rare-3')),
     'workflow.cancelAll of a rare tag': flat(({ orders }) => orders.cancelAll({ tag: 'rare' })),
+    'workflow.redrivePlan': flat(({ orders }) => orders.redrivePlan('failed-1')),
     'workflow.redrive': flat(({ orders }) => orders.redrive('failed-1')),
     'workflow.redriveAll': flat(({ orders }) => orders.redriveAll({ state: 'failed' })),
     'workflow.delete': flat(({ orders }) => orders.delete('rare-1')),

@@ -128,6 +128,7 @@ export type {
 export type { Stream, StreamAdmin } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
 export type { AdminWorkflow } from './features/workflow/admin-workflow.ts';
+export type { WorkflowRedriveAllOptions } from './features/workflow/finding/bulk.ts';
 export type {
   WorkflowCountOptions,
   WorkflowFindOptions,
@@ -143,6 +144,7 @@ export type {
   WorkflowWorkOptions,
 } from './features/workflow/options.ts';
 export type { WorkflowChunk, WorkflowOutputOptions } from './features/workflow/output/reader.ts';
+export type { WorkflowPlannedCall, WorkflowRedrivePlan } from './features/workflow/redrive-plan.ts';
 export type { WorkflowHistory, WorkflowReplayReport } from './features/workflow/replay.ts';
 export type {
   WorkflowRunInfo,

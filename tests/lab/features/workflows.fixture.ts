@@ -103,7 +103,7 @@ export const WORKFLOWS: Scenarios = {
     expect(screen.table('Children').rows).toMatchObject([{ depth: 0 }, { depth: 1 }]);
     expect(screen.lines('Children')[1]).toMatch(/^grow .*Completed.*green/);
     const rewind = screen.button('Redrive from step');
-    expect((await rewind.preview()).message).toMatch(/1 call,.*: slow\.$/);
+    expect((await rewind.preview()).message).toMatch(/^Runs again with a new key: step "slow"\. Kept/);
     expect((await rewind.click()).status).toBe(200);
     await workflow.result('7');
     expect(calls).toEqual(['quick', 'slow', 'slow']);

@@ -371,6 +371,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     const run = (...args: string[]): Promise<Ended> => ask('workflows', ...args, '--schema', 'asked');
     expect((await run('request', 'orders', '7', 'quote', '4', '--dedupe-key', 'k')).out).toBe('{"total":8}\n');
     await expect(orders.result('7')).rejects.toThrow('timed out');
+    expect((await run('redrive', 'orders', '7', '--dry-run')).out).toMatch(/step +charge +retry +failed +[0-9a-f]{32}/);
     await run('redrive', 'orders', '7');
     expect(await orders.result('7')).toBe(2);
     expect(await run('redrive', 'orders', '7')).toMatchObject({

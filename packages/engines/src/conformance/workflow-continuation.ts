@@ -97,7 +97,15 @@ export const workflowContinuationCases: readonly EngineCase[] = [
       orders.work(QUICK);
       await orders.start('o', undefined, { key: 'k' });
       await expectCode(() => orders.result('o'), 'refused', 'the first result');
-      expectEqual(await orders.redrive('o'), true, 'the redrive');
+      if (whenFailed === 'compensate') await expectCode(() => orders.redrive('o'), 'refused', 'an undecided redrive');
+      const plan = await client.shared.admin.workflow(queue.name).redrivePlan('o', { afterUndone: 'keep' });
+      const actions = [whenFailed === 'stuck' ? 'keep' : 'repeat', 'keep', 'retry'];
+      expectEqual(
+        plan?.calls.map(({ action }) => action),
+        actions,
+        'the plan',
+      );
+      expectEqual(await orders.redrive('o', { afterUndone: 'keep' }), true, 'the redrive');
       await orders.signal('o', 'paid', 5);
       expectEqual([await orders.result('o'), counts()], [5, [reserves, [1, 1], [2, 1]]], 'the executions and keys');
       await orders.redrive('o', { fromStep: 'charge' });

@@ -6,13 +6,16 @@ export {
   type WorkflowCallEntry,
   type WorkflowCallEvent,
   type WorkflowCallId,
+  type WorkflowCauses,
   type WorkflowEntry,
+  type WorkflowFailure,
   type WorkflowMessage,
   type WorkflowOutcome,
   type WorkflowRedrive,
   workflowCallKey,
 } from '../workflow/journal.ts';
-export { type ContinuedJournal, continuedJournal, failedCallOf } from '../workflow/redrive.ts';
+export { type ContinuedJournal, continuedJournal } from '../workflow/redrive.ts';
+export { type PlannedCall, planRedrive, type RedriveChoices, type RedrivePlan } from '../workflow/redrive-plan.ts';
 export { WorkflowReplay } from '../workflow/replay.ts';
 export {
   CommitCoordinator,

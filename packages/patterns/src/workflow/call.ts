@@ -6,6 +6,8 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compen
   readonly id: WorkflowCallId;
   /** Its place among the calls of the run. */
   readonly sequence: number;
+  /** The number of calls that had ended when it was made. */
+  after: number;
   workflow?: string | undefined;
   /** `new`: it has not begun. `busy`: the driver is working on it. `waiting`: for a time or a message. */
   phase: 'new' | 'busy' | 'waiting' | 'over';
@@ -49,6 +51,7 @@ export const newCall = <E>(
 ): Call<E> => ({
   id,
   sequence,
+  after: 0,
   turn,
   waitMs: call.waitMs,
   endMs: call.endMs,

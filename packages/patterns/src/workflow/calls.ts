@@ -19,6 +19,8 @@ export class Calls<E> {
   readonly open: Map<string, Call<E>> = new Map();
   /** The number of calls so far. */
   count = 0;
+  /** The number of calls that have ended. */
+  ended = 0;
   /** Rises between any two turns of the function. */
   turn = 0;
   /** The number of calls on which the driver is working. */
@@ -66,6 +68,7 @@ export class Calls<E> {
 
   add(id: WorkflowCallId, options?: WorkflowCall): Call<E> {
     const call = newCall<E>(id, this.count++, this.turn, options);
+    call.after = this.ended;
     this.open.set(workflowCallKey(id), call);
     if (isChild(id)) this.children++;
     if (call.compensates === true) this.#toUndo.push(call);
@@ -77,12 +80,19 @@ export class Calls<E> {
     return this.open.get(workflowCallKey(id));
   }
 
+  /** Adds to an entry when its call was made, unless its place in the journal shows that. A redrive needs it. */
+  stamp(entry: WorkflowCallEntry<E>): WorkflowCallEntry<E> {
+    const call = this.get(entry.call);
+    if (call === undefined || (this.open.size === 1 && call.after === this.ended)) return entry;
+    return { ...entry, after: call.after };
+  }
+
   move(call: Call<E>, phase: Call<E>['phase'], untilMs?: number): void {
     this.busy += Number(phase === 'busy') - Number(call.phase === 'busy');
     this.wakeable.delete(call);
     call.phase = phase;
     call.untilMs = untilMs;
-    if (phase === 'over') this.open.delete(workflowCallKey(call.id));
+    if (phase === 'over' && this.open.delete(workflowCallKey(call.id))) this.ended++;
     if (phase === 'over' && isChild(call.id)) this.children--;
     this.review(call);
   }
@@ -138,7 +148,7 @@ export class Calls<E> {
   /** Returns the effect that records an event, if it needs one. */
   effectOf(event: AgendaEvent<E>, atMs: number): WorkflowEffect<E> | undefined {
     if (event.kind === 'attempt')
-      return event.entry === undefined ? { kind: 'commit', call: event.id } : this.#record(event.entry);
+      return event.entry === undefined ? { kind: 'commit', call: event.id } : { kind: 'record', entry: event.entry };
     const call = event.call.id;
     if (event.kind === 'timer') {
       if (isWait(call)) return { kind: 'record', entry: { kind: 'done', call, atMs } };
@@ -152,12 +162,7 @@ export class Calls<E> {
     const replyTo = message.kind === 'signal' ? message.replyTo : undefined;
     const entry = { ...outcome, call, atMs, message: position, ...(replyTo !== undefined && { replyTo }) };
     const isAbandoned = entry.kind === 'failed' && event.call.cancellation !== undefined;
-    return this.#record(isAbandoned ? { ...entry, kind: 'abandoned' } : entry);
-  }
-
-  #record(entry: WorkflowCallEntry<E>): WorkflowEffect<E> {
-    const isConcurrent = entry.kind === 'failed' && this.open.size > 1;
-    return { kind: 'record', entry: isConcurrent ? { ...entry, isConcurrent } : entry };
+    return { kind: 'record', entry: isAbandoned ? { ...entry, kind: 'abandoned' } : entry };
   }
 
   #start(call: Call<E>, nowMs: number): WorkflowEffect<E> {

@@ -1,5 +1,5 @@
 /** What a `WorkflowReplay` tells its driver. `E` is the stored form of an error. */
-import type { WorkflowCallEntry, WorkflowCallId, WorkflowEntry, WorkflowOutcome } from './journal.ts';
+import type { WorkflowCallEntry, WorkflowCallId, WorkflowCauses, WorkflowEntry, WorkflowOutcome } from './journal.ts';
 
 /** What the driver of a `WorkflowReplay` must do. */
 export type WorkflowEffect<E = unknown> =
@@ -55,6 +55,8 @@ export interface WorkflowDefect<E = unknown> {
   readonly error?: E | undefined;
   /** Set if it is an ordinary failure, at which the run was asked to pause. */
   readonly isPause?: boolean | undefined;
+  /** For a pause, the calls that have led to the error. */
+  readonly causes?: WorkflowCauses | undefined;
 }
 
 /** What a `WorkflowReplay` needs next. */

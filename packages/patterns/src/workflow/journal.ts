@@ -68,7 +68,9 @@ export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
   readonly replyTo?: string | undefined;
   /** Set for a step, a transaction or a child that cleans up. */
   readonly isCleanup?: true | undefined;
-  /** Set for a failure while other calls had not ended. */
+  /** The number of outcomes that the function had seen when it made the call. Left out if those are all so far. */
+  readonly after?: number | undefined;
+  /** In place of `after`, earlier releases have set this for a failure while other calls had not ended. */
   readonly isConcurrent?: true | undefined;
   /** For a child, the epoch in its id. Left out if it is 0. */
   readonly epoch?: number | undefined;
@@ -80,10 +82,25 @@ export interface WorkflowRedrive {
   readonly atMs: number;
   /** The calls that must not be taken for their earlier executions get this number. */
   readonly epoch: number;
-  /** The call whose failure has ended the function. */
+  /** The number of entries that are replayed, and for each call a letter that says what becomes of it. */
+  readonly plan?: { readonly cut: number; readonly actions: string } | undefined;
+  /** In place of a plan, earlier releases have stored the call that had failed, and the first that was rewound. */
   readonly failed?: WorkflowCallId | undefined;
-  /** This call, and all that began after it, are rewound. */
   readonly rewound?: WorkflowCallId | undefined;
+}
+
+/** The failed calls whose errors are part of the error that a function has thrown. */
+export interface WorkflowCauses {
+  /** The places of their outcomes among all outcomes, from 1. */
+  readonly outcomes: readonly number[];
+  /** Whether the function has collected errors, as in an `AggregateError`, instead of passing one on. */
+  readonly isCollected: boolean;
+}
+
+/** What a function has thrown. Earlier releases have not stored the causes. */
+export interface WorkflowFailure<E = unknown> {
+  readonly error: E;
+  readonly causes?: WorkflowCauses | undefined;
 }
 
 /** An entry of the journal. */
@@ -95,9 +112,9 @@ export type WorkflowEntry<E = unknown> =
   /** The function has taken the changed code behind `patched(name)`. It precedes all entries of that code. */
   | { readonly kind: 'patched'; readonly name: string; readonly atMs: number }
   /** The function has thrown, and the run is stuck instead of being compensated. It only informs a redrive. */
-  | { readonly kind: 'paused'; readonly error: E; readonly atMs: number }
+  | ({ readonly kind: 'paused'; readonly atMs: number } & WorkflowFailure<E>)
   /** With `cancelling` a cancellation takes effect. With `aborted` the function has ended, and will be compensated. */
-  | { readonly kind: 'cancelling' | 'aborted'; readonly error: E; readonly atMs: number }
+  | ({ readonly kind: 'cancelling' | 'aborted'; readonly atMs: number } & WorkflowFailure<E>)
   /** A cancellation in the first format. It rejects all calls together, and lets the function run further steps. */
   | { readonly kind: 'cancelled'; readonly error: E; readonly atMs: number }
   /** The function has returned, and a cancellation comes too late. A run that can finish at once may omit this. */

@@ -1,10 +1,11 @@
 /**
- * Continues a run that has ended. Its journal only grows: a `redriven` entry says where the run continues, and these
- * functions derive the journal that a replay must see.
+ * Continues a run that has ended. Its journal only grows: a `redriven` entry stores a plan, and these functions derive
+ * the journal that a replay must see.
  *
- * A replay can use only the entries before the first call that runs again. Later calls that have ended are not repeated
- * for that reason alone. Their outcomes are kept, and the driver records them again when the function makes the call.
+ * A replay can use only the entries before the first call that runs again. The outcomes of later calls that the plan
+ * keeps are set aside, and the driver records them again when the function makes the call.
  */
+import { workflowTraitsOf } from './call-types.ts';
 import {
   startOf,
   type WorkflowCallEntry,
@@ -21,125 +22,143 @@ export interface ContinuedJournal<E = unknown> {
   entries: WorkflowEntry<E>[];
   /** The outcomes of the calls that must not be executed again, although they are not among those entries. */
   readonly kept: Map<string, WorkflowCallEntry<E> & WorkflowOutcome<E>>;
-  /** The epochs of the calls that were compensated or rewound. */
+  /** The epochs of the calls that have been given a new identity. */
   readonly epochs: Map<string, number>;
   /** The calls that have failed or were cancelled, and continue under their old identity. */
   readonly retried: Set<string>;
 }
 
 /** The entries of one call. */
-interface Span<E> {
+export interface Span<E> {
   readonly id: WorkflowCallId;
-  /** The indexes of its first entry and of its outcome. */
+  /** The indexes of its first entry and of its outcome. What the journal lacks comes after all entries. */
   readonly first: number;
   end: number;
   readonly startMs: number;
+  /** The number of outcomes that the function had seen when it made the call. */
+  readonly after: number;
+  /** The place of its outcome among all outcomes, from 1. */
+  ordinal: number;
   outcome: WorkflowCallEntry<E> | undefined;
+  workflow?: string | undefined;
   isCleanup: boolean;
+  isCompensated: boolean;
 }
+
+/** The letters of the `actions` of a `redriven` entry. */
+export const ACTION_LETTERS = { keep: 'k', retry: 't', repeat: 'p' } as const;
 
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 /** From these entries on, the run is ending. */
 const ENDINGS: readonly string[] = ['cancelling', 'cancelled', 'aborted', 'returned'];
+const NEVER = Number.POSITIVE_INFINITY;
 
 /** A compensation has the name and occurrence of the call that it undoes. */
 const nameKey = ({ name, occurrence = 0 }: WorkflowCallId): string => `${occurrence} ${name}`;
 
-function spansOf<E>(entries: readonly WorkflowEntry<E>[]): Map<string, Span<E>> {
+/** Returns the index of the entry from which the run is ending, or else the number of entries. */
+export function endingOf(entries: readonly WorkflowEntry[]): number {
+  const index = entries.findIndex(({ kind }) => ENDINGS.includes(kind));
+  return index < 0 ? entries.length : index;
+}
+
+/** Whether a receive has taken a signal, which it gets from the inbox again. */
+export const hasSignal = <E>({ id, outcome }: Span<E>): boolean =>
+  workflowTraitsOf(id).takesSignal && outcome?.message !== undefined;
+
+/**
+ * Returns the calls in the order of their first entries, followed by the kept ones that the function has not reached.
+ * Stored plans depend on this order.
+ */
+export function spansOf<E>({ entries, kept }: ContinuedJournal<E>): Span<E>[] {
   const spans = new Map<string, Span<E>>();
-  for (const [index, entry] of entries.entries()) {
-    if (!('call' in entry) || entry.call.type === 'compensation') continue;
+  const compensated = new Set<string>();
+  let outcomes = 0;
+  const add = (entry: WorkflowCallEntry<E>, first: number, after: number): Span<E> => {
     const key = workflowCallKey(entry.call);
-    const span = spans.get(key) ?? {
-      id: entry.call,
-      first: index,
-      end: Number.POSITIVE_INFINITY,
-      startMs: startOf(entry),
-      outcome: undefined,
-      isCleanup: false,
-    };
+    const blank = { end: NEVER, ordinal: NEVER, outcome: undefined, isCleanup: false, isCompensated: false };
+    const span = spans.get(key) ?? { id: entry.call, first, after, startMs: startOf(entry), ...blank };
     spans.set(key, span);
     span.isCleanup ||= entry.isCleanup === true;
-    if (!OUTCOMES.includes(entry.kind)) continue;
-    span.end = index;
-    span.outcome = entry;
+    if (entry.kind === 'waiting') span.workflow = entry.workflow;
+    if (OUTCOMES.includes(entry.kind)) span.outcome = entry;
+    return span;
+  };
+  for (const [index, entry] of entries.entries()) {
+    if (!('call' in entry)) continue;
+    if (workflowTraitsOf(entry.call).isCalled) {
+      const span = add(entry, index, entry.after ?? outcomes);
+      if (span.outcome === entry) Object.assign(span, { end: index, ordinal: ++outcomes });
+    } else if (entry.kind === 'done') compensated.add(nameKey(entry.call));
   }
-  return spans;
+  for (const span of spans.values()) span.isCompensated = compensated.has(nameKey(span.id));
+  for (const [key, outcome] of kept) if (!spans.has(key)) add(outcome, NEVER, NEVER);
+  return [...spans.values()];
 }
 
 /** Applies the `redriven` entries of a stored journal. */
 export function continuedJournal<E>(stored: readonly WorkflowEntry<E>[]): ContinuedJournal<E> {
   const journal: ContinuedJournal<E> = { entries: [], kept: new Map(), epochs: new Map(), retried: new Set() };
   for (const entry of stored) {
-    if (entry.kind === 'redriven') redrive(journal, entry);
+    if (entry.kind === 'redriven') apply(journal, entry);
     else journal.entries.push(entry);
   }
   return journal;
 }
 
-function redrive<E>(journal: ContinuedJournal<E>, { epoch, failed, rewound }: WorkflowRedrive): void {
+function apply<E>(journal: ContinuedJournal<E>, redrive: WorkflowRedrive): void {
   const { entries, kept, epochs, retried } = journal;
-  const spans = spansOf(entries);
-  const ending = entries.findIndex(({ kind }) => ENDINGS.includes(kind));
-  const failedAt = Math.min(
-    ending < 0 ? entries.length : ending,
-    (failed && spans.get(workflowCallKey(failed))?.end) ?? Infinity,
-  );
-  const rewoundAt = (rewound && spans.get(workflowCallKey(rewound))?.first) ?? Infinity;
-  const compensated = new Set(
-    entries.flatMap((entry) =>
-      entry.kind === 'done' && entry.call.type === 'compensation' ? nameKey(entry.call) : [],
-    ),
-  );
-  // What has cleaned up after the failure must do so again when the run ends.
-  const isRenewed = ({ id, first, isCleanup }: Span<E>): boolean =>
-    compensated.has(nameKey(id)) || first >= rewoundAt || (isCleanup && first > failedAt);
-  let cut = failedAt;
-  for (const span of spans.values()) if (isRenewed(span)) cut = Math.min(cut, span.first);
-  // The calls that an earlier redrive has kept, and that the function has not reached, come after all others.
-  for (const key of rewound === undefined ? [] : kept.keys()) if (!spans.has(key)) epochs.set(key, epoch);
-  for (const key of kept.keys()) if (spans.has(key) || rewound !== undefined) kept.delete(key);
-  for (const [key, span] of spans) {
-    const { outcome } = span;
+  const spans = spansOf(journal);
+  const { cut, actions } = redrive.plan ?? impliedPlan(entries, spans, redrive);
+  const replayed = new Set<string>();
+  for (const [index, { id, end, outcome }] of spans.entries()) {
+    const key = workflowCallKey(id);
+    kept.delete(key);
     retried.delete(key);
-    if (span.end < cut) continue;
-    if (isRenewed(span)) epochs.set(key, epoch);
-    // A signal is received again from the inbox.
-    else if (outcome?.kind === 'done' && (span.id.type !== 'receive' || outcome.message === undefined))
-      kept.set(key, outcome);
-    else if (outcome?.kind === 'failed' && span.end < failedAt) kept.set(key, outcome);
+    if (end < cut) replayed.add(key);
+    else if (actions[index] === ACTION_LETTERS.repeat) epochs.set(key, redrive.epoch);
+    else if (actions[index] === ACTION_LETTERS.keep)
+      kept.set(key, outcome as WorkflowCallEntry<E> & WorkflowOutcome<E>);
     else if (outcome !== undefined) retried.add(key);
   }
   journal.entries = entries
     .slice(0, cut)
-    .filter((entry) => ('call' in entry ? spans.get(workflowCallKey(entry.call))!.end < cut : entry.kind !== 'paused'));
+    .filter((entry) => ('call' in entry ? replayed.has(workflowCallKey(entry.call)) : entry.kind !== 'paused'));
+  if (
+    redrive.plan !== undefined &&
+    spans.some(({ first }, at) => first === cut && actions[at] === ACTION_LETTERS.repeat)
+  )
+    advanceClock(journal.entries, redrive.atMs);
 }
 
-/**
- * Returns the first call whose failure has ended the function, if there is one. The function has handled a failure if
- * it went on to make a call that succeeded.
- *
- * @param entries The `entries` of a {@link ContinuedJournal}.
- * @param isCause Whether the error of a call is, or has caused, the one that the function threw.
- */
-export function failedCallOf<E>(
+/** Moves the last event that the function replays, so that the call which begins anew sees the time of the redrive. */
+function advanceClock<E>(entries: WorkflowEntry<E>[], atMs: number): void {
+  const index = entries.findLastIndex(({ kind }) => kind === 'begun' || OUTCOMES.includes(kind));
+  const entry = entries[index];
+  if (entry !== undefined)
+    entries[index] = { ...entry, atMs, ...('call' in entry && { tookMs: atMs - startOf(entry) }) };
+}
+
+/** Returns the plan of an entry that names only the failed and the rewound call, as earlier releases stored it. */
+function impliedPlan<E>(
   entries: readonly WorkflowEntry<E>[],
-  isCause: (error: E, thrown: E) => boolean,
-): WorkflowCallId | undefined {
-  const end = entries.findLast(({ kind }) => kind === 'aborted' || kind === 'paused');
-  const isCancelled = entries.some(({ kind }) => kind === 'cancelling' || kind === 'cancelled');
-  if (end === undefined || !('error' in end) || isCancelled) return undefined;
-  const spans = [...spansOf(entries).values()].filter(({ outcome }) => outcome !== undefined);
-  const isThrown = ({ outcome }: Span<E>): boolean => outcome?.kind === 'failed' && isCause(outcome.error, end.error!);
-  spans.sort((a, b) => a.end - b.end);
-  const thrown = spans.findLast(isThrown);
-  const successes = spans.filter(
-    ({ outcome, isCleanup, first }) => outcome!.kind === 'done' && !isCleanup && first < (thrown?.end ?? Infinity),
-  );
-  const latestMs = successes.reduce((ms, { startMs }) => Math.max(ms, startMs), -Infinity);
-  const latest = successes.reduce((index, { first }) => Math.max(index, first), -1);
-  // Beside other calls, only the times show whether a later entry belongs to a later call.
-  const isHandled = ({ end, outcome }: Span<E>): boolean =>
-    latest > end && (outcome!.isConcurrent !== true || latestMs > outcome!.atMs);
-  return spans.find((span) => span.outcome!.kind === 'failed' && !isHandled(span))?.id;
+  spans: readonly Span<E>[],
+  { failed, rewound }: WorkflowRedrive,
+): NonNullable<WorkflowRedrive['plan']> {
+  const find = (call: WorkflowCallId | undefined): Span<E> | undefined =>
+    call && spans.find(({ id }) => workflowCallKey(id) === workflowCallKey(call));
+  const failedAt = Math.min(endingOf(entries), find(failed)?.end ?? NEVER);
+  const rewoundAt = find(rewound)?.first ?? NEVER;
+  const isRepeated = ({ first, isCompensated, isCleanup }: Span<E>): boolean =>
+    first === NEVER ? rewound !== undefined : isCompensated || first >= rewoundAt || (isCleanup && first > failedAt);
+  const isKept = (span: Span<E>): boolean =>
+    span.outcome?.kind === 'failed'
+      ? span.end < failedAt || span.first === NEVER
+      : span.outcome?.kind === 'done' && !hasSignal(span);
+  return {
+    cut: spans.filter(isRepeated).reduce((cut, { first }) => Math.min(cut, first), failedAt),
+    actions: spans
+      .map((span) => ACTION_LETTERS[isRepeated(span) ? 'repeat' : isKept(span) ? 'keep' : 'retry'])
+      .join(''),
+  };
 }

@@ -27,6 +27,7 @@ import {
   type WorkflowCall,
   type WorkflowCallEntry,
   type WorkflowCallId,
+  type WorkflowCauses,
   type WorkflowEntry,
   type WorkflowMessage,
   type WorkflowOutcome,
@@ -58,6 +59,8 @@ export class WorkflowReplay<E = unknown> {
   #applied = 0;
   readonly #agenda = new Agenda<E>();
   readonly #calls = new Calls<E>(this.#agenda);
+  /** Numbers the outcomes, and relates each call to them. */
+  readonly order: Readonly<Pick<Calls<E>, 'ended' | 'stamp'>> = this.#calls;
   readonly #rejections = new Rejections<E>();
   readonly #races = new UnseenRaces<E>(this.#calls);
   readonly #patches = new Patches();
@@ -235,7 +238,7 @@ export class WorkflowReplay<E = unknown> {
    *
    * @param defect Makes the run stuck instead of failing it, unless it is cancelled.
    */
-  ended(outcome: WorkflowOutcome<E>, defect?: WorkflowDefect<E>): void {
+  ended(outcome: WorkflowOutcome<E> & { readonly causes?: WorkflowCauses }, defect?: WorkflowDefect<E>): void {
     if (this.#end !== undefined) return;
     this.#end = outcome;
     this.#endDefect = defect;
@@ -476,7 +479,7 @@ export class WorkflowReplay<E = unknown> {
   #closing(nowMs: number): WorkflowEntry<E> | undefined {
     if (this.#end === undefined || this.#closed !== undefined) return undefined;
     const failure = this.#failure;
-    if (failure !== undefined) return { kind: 'aborted', error: failure.error, atMs: nowMs };
+    if (failure !== undefined) return { ...failure, kind: 'aborted', atMs: nowMs };
     return this.recordsReturn || this.#calls.open.size > 0 ? { kind: 'returned', atMs: nowMs } : undefined;
   }
 

@@ -25,6 +25,9 @@ export interface ListingFlags {
   readonly position?: number;
   readonly unencoded?: boolean;
   readonly fromStep?: string;
+  readonly afterUndone?: 'keep' | 'repeat';
+  readonly calls?: 'failed';
+  readonly dryRun?: boolean;
   readonly dedupeKey?: string;
   readonly whenUsed?: 'refuse' | 'ignore';
   readonly id?: string;

@@ -24,6 +24,7 @@ import {
   whenUsedOption,
 } from './engine-command.ts';
 import { FILTER_FLAGS, filterOf, filterOptions, hasFilter, refuseFilter } from './run-filters.ts';
+import { redrive, redriveOptions } from './workflow-redrive.ts';
 
 const STATES = ['stuck', 'running', 'queued', 'waiting', 'failed', 'cancelled', 'terminated', 'completed'] as const;
 const COUNTS = ['queued', 'running', 'waiting', 'stuck', 'completed', 'failed', 'cancelled', 'terminated'] as const;
@@ -186,8 +187,9 @@ const request: Action = {
   }),
 };
 
-function lineOf({ position, step, attempt, value }: WorkflowChunk): string {
-  return [position, step, `attempt ${attempt}`, toJsonText(value) ?? 'undefined'].map(withoutControls).join('  ');
+function lineOf({ position, step, attempt, value, isReset }: WorkflowChunk): string {
+  const text = isReset ? 'withdrawn' : (toJsonText(value) ?? 'undefined');
+  return [position, step, `attempt ${attempt}`, text].map(withoutControls).join('  ');
 }
 
 const output: Action = {
@@ -285,29 +287,7 @@ const actions: readonly Action[] = [
     isLong: true,
     run: stopping('terminate', 'terminated'),
   },
-  {
-    name: 'redrive',
-    arguments: ['<name>', '<id | --all>'],
-    description: 'let a stuck or failed run continue, or rewind a run with --from-step',
-    isLong: true,
-    flags: [...FILTER_FLAGS, 'fromStep'],
-    run: onWorkflow(async (workflow, [id], flags) => {
-      const { fromStep } = flags;
-      if (id !== undefined) refuseFilter(flags);
-      if (id === undefined && fromStep !== undefined) throw new SettingsError('--from-step needs the id of one run');
-      const count =
-        id === undefined ? await workflow.redriveAll(filterOf(flags)) : +(await workflow.redrive(id, { fromStep }));
-      if (count > 0)
-        return { message: `workflow ${workflow.name}: resumed ${pluralize(count, 'run')}`, object: { id, count } };
-      if (id === undefined)
-        throw new Error(
-          `workflow ${workflow.name} has no ${flags.state ?? 'stuck'} runs${hasFilter(flags) ? ' that match' : ''}`,
-        );
-      const { state, finishedAt } = await findRun(workflow, id);
-      const advice = finishedAt === undefined ? 'it has not stopped' : 'pass --from-step to rewind it';
-      throw new Error(`run ${id} is ${state}, and only a stuck or failed run can be continued: ${advice}`);
-    }),
-  },
+  redrive,
   deletion,
 ];
 
@@ -324,7 +304,7 @@ export const workflows: Listing = {
     `quorate workflows start orders order-7 '{"total":20}'`,
     `quorate workflows signal orders order-7 payment '{"amount":20}'`,
     'quorate workflows output chats chat-7 --follow',
-    'quorate workflows redrive orders order-7 --from-step charge',
+    'quorate workflows redrive orders order-7 --from-step charge --dry-run',
     'quorate workflows redrive orders --all',
   ],
   options: () => [
@@ -336,7 +316,7 @@ export const workflows: Listing = {
     ).argParser(wholeNumber(1)),
     new Option('-f, --follow', 'make output wait for new chunks'),
     new Option('--after <position>', 'make output begin behind this chunk'),
-    new Option('--from-step <name>', 'make redrive repeat this call and all later ones, such as charge or page#3'),
+    ...redriveOptions(),
     new Option('--dedupe-key <key>', 'a run receives only the first signal or request with this key'),
     whenUsedOption(),
     new Option('--unencoded', 'store the value of a signal in plain text, although the run is stored with a codec'),

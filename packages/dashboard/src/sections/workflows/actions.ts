@@ -1,4 +1,5 @@
 import type {
+  WorkflowRedriveOptions,
   WorkflowRunFilter,
   WorkflowRunInfo,
   WorkflowRunState,
@@ -6,8 +7,8 @@ import type {
   WorkflowStepInfo,
 } from '@quorate/engines';
 import { queueOfWorkflow, wouldExposeSignal } from '@quorate/engines/internal';
-import { changedSince, conflict, expectSeen, HttpError, required, type Section, type Shared } from '../../section.ts';
-import type { Params } from '../../views.ts';
+import { changedSince, conflict, expectSeen, required, type Section, type Shared } from '../../section.ts';
+import type { Params, Preview } from '../../views.ts';
 import { changePages, changeSelected } from '../bulk.ts';
 import { integerIn, jsonIn, oneOf } from '../inputs.ts';
 import { setPaused } from '../queues/actions.ts';
@@ -16,7 +17,6 @@ import { filterIn } from './filter.ts';
 import { COUNT_MAX, isFinished, STATE_NAMES, seenOf } from './states.ts';
 
 const DELETE_PAGE_RUNS = 100;
-const NAMES_SHOWN = 8;
 
 export const workflowOf = (shared: Shared, params: Params): WorkflowRuns =>
   shared.admin.workflow(required(params, 'workflow'));
@@ -58,19 +58,42 @@ async function cancel(workflow: WorkflowRuns, id: string): Promise<boolean> {
   }
 }
 
+/** The choices of a dialog. An empty field leaves one open. */
+const choicesIn = (params: Params): Pick<WorkflowRedriveOptions, 'afterUndone' | 'calls'> => ({
+  afterUndone: params['afterUndone'] ? oneOf(params, 'afterUndone', ['keep', 'repeat'] as const) : undefined,
+  calls: params['calls'] ? oneOf(params, 'calls', ['failed'] as const) : undefined,
+});
+
+/** Turns a refusal into a conflict, which the page shows and which does not stop the other selected runs. */
+function refused(error: unknown): never {
+  throw Object(error).code === 'refused' && ['redrive-undecided', 'run-stuck'].includes(Object(error).reason)
+    ? conflict(`The ${(error as Error).message}.`)
+    : error;
+}
+
+async function previewRedrive(shared: Shared, params: Params): Promise<Preview> {
+  const workflow = workflowOf(shared, params);
+  const { id, state } = await seenRun(workflow, params);
+  const plan = await workflow.redrivePlan(id, { state, fromStep: params['step'], ...choicesIn(params) });
+  if (plan === undefined) throw changedSince('The run', true);
+  if (plan.refusal !== undefined) throw conflict(`The ${plan.refusal}.`);
+  return { message: plan.summary };
+}
+
 /** Each returns false if the run has left its state since it was read. */
 const RUN_ACTIONS = {
-  redrive: (workflow, { id, state }) => workflow.redrive(id, { state }),
+  redrive: (workflow, { id, state }, params) => workflow.redrive(id, { state, ...choicesIn(params) }).catch(refused),
   cancel: (workflow, { id }) => cancel(workflow, id),
   terminate: (workflow, { id }) => workflow.terminate(id),
   delete: async (workflow, { id, state }) => isFinished(state) && workflow.delete(id),
-} satisfies Record<string, (workflow: WorkflowRuns, run: WorkflowRunInfo) => Promise<boolean>>;
+} satisfies Record<string, (workflow: WorkflowRuns, run: WorkflowRunInfo, params: Params) => Promise<boolean>>;
 
 const onRun =
   (name: keyof typeof RUN_ACTIONS, done: string, needsWorker: boolean) =>
   async (shared: Shared, params: Params): Promise<string> => {
     const workflow = workflowOf(shared, params);
-    if (!(await RUN_ACTIONS[name](workflow, await seenRun(workflow, params)))) throw changedSince('The run', true);
+    if (!(await RUN_ACTIONS[name](workflow, await seenRun(workflow, params), params)))
+      throw changedSince('The run', true);
     return needsWorker ? done + (await obstacleOf(shared, workflow)) : done;
   };
 
@@ -107,14 +130,8 @@ export const PREVIEWS: NonNullable<Section['previews']> = {
   'redrive-all': previewAll('continues'),
   'cancel-all': previewAll('cancels'),
   'delete-all': previewAll('deletes'),
-  async rewind(shared, params) {
-    const calls = rewindable(await seenRun(workflowOf(shared, params), params));
-    const index = calls.findIndex((call) => labelOf(call) === params['step']);
-    if (index < 0) throw new HttpError(400, `The run has no call ${params['step']}.`);
-    const names = calls.slice(index).map(({ name }) => name);
-    const listed = names.slice(0, NAMES_SHOWN).join(', ') + (names.length > NAMES_SHOWN ? ', …' : '');
-    return { message: `This forgets ${counted(names.length, 'call')}, whose effects then happen again: ${listed}.` };
-  },
+  redrive: previewRedrive,
+  rewind: previewRedrive,
 };
 
 export const ACTIONS: NonNullable<Section['actions']> = {
@@ -126,7 +143,8 @@ export const ACTIONS: NonNullable<Section['actions']> = {
     const workflow = workflowOf(shared, params);
     const { id, state } = await seenRun(workflow, params);
     const fromStep = required(params, 'step');
-    if (!(await workflow.redrive(id, { state, fromStep }))) throw changedSince('The run', true);
+    if (!(await workflow.redrive(id, { state, fromStep, ...choicesIn(params) }).catch(refused)))
+      throw changedSince('The run', true);
     return `The run will continue from ${fromStep.replace(/#1$/, '')}.${await obstacleOf(shared, workflow)}`;
   },
   async signal(shared, params) {
@@ -146,13 +164,16 @@ export const ACTIONS: NonNullable<Section['actions']> = {
     const change = RUN_ACTIONS[oneOf(params, 'each', ['redrive', 'cancel', 'delete'])];
     return changeSelected(params, 'run', async ({ id, seen }) => {
       const run = await workflow.get(id);
-      return run !== undefined && seenOf(run) === seen && change(workflow, run);
+      return run !== undefined && seenOf(run) === seen && change(workflow, run, params);
     });
   },
   async 'redrive-all'(shared, params) {
     const workflow = workflowOf(shared, params);
-    const count = await workflow.redriveAll(await confirmedFilter(workflow, params));
-    return `${counted(count, 'run')} will continue.${await obstacleOf(shared, workflow)}`;
+    let skipped = 0;
+    const onSkipped = (): void => void skipped++;
+    const count = await workflow.redriveAll(await confirmedFilter(workflow, params), { onSkipped });
+    const rest = skipped === 0 ? '' : ` Skipped ${counted(skipped, 'run')}, whose redrive needs a decision of its own.`;
+    return `${counted(count, 'run')} will continue.${rest}${await obstacleOf(shared, workflow)}`;
   },
   async 'cancel-all'(shared, params) {
     const workflow = workflowOf(shared, params);

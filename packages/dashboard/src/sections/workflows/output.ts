@@ -18,12 +18,12 @@ interface StepOutput {
 async function readOutput(workflow: WorkflowRuns, id: string): Promise<StepOutput[]> {
   const steps = new Map<string, StepOutput>();
   try {
-    for await (const { key, step, attempt, value } of workflow.output(id, { follow: false })) {
+    for await (const { key, step, attempt, value, isReset } of workflow.output(id, { follow: false })) {
       const known = steps.get(key);
       const output = known?.attempt === attempt ? known : { key, step, attempt, texts: [] };
       output.texts.push(typeof value === 'string' ? value : `${toJsonText(value)}\n`);
       steps.delete(key);
-      steps.set(key, output);
+      if (!isReset) steps.set(key, output);
     }
   } catch (error) {
     // The oldest output, or the whole run, may be deleted during the read.

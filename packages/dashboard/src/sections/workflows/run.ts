@@ -1,7 +1,7 @@
 /** The view of one run. */
 import type { WorkflowRunInfo, WorkflowRunSummary } from '@quorate/engines';
 import { required, type Shared } from '../../section.ts';
-import type { Action, Block, Fact, Params, View } from '../../views.ts';
+import type { Action, Block, Fact, Field, Params, View } from '../../views.ts';
 import { pageBy } from '../paging.ts';
 import { serverTime } from '../server-time.ts';
 import { badge, count, errorBlock, group, jsonBlock, jsonExcerpt, link, notice, time } from '../values.ts';
@@ -92,11 +92,39 @@ function signals({ signals }: WorkflowRunInfo, params: Params): Block[] {
 
 const paramsOf = (workflow: string, run: WorkflowRunSummary): Params => ({ workflow, run: run.id, seen: seenOf(run) });
 
+const REDRIVE_FIELDS: readonly Field[] = [
+  {
+    name: 'afterUndone',
+    label: 'Calls that may no longer hold',
+    options: [
+      { value: '', label: 'List them' },
+      { value: 'keep', label: 'Keep their results' },
+      { value: 'repeat', label: 'Repeat them' },
+    ],
+  },
+  {
+    name: 'calls',
+    label: 'Failures that the function has handled',
+    options: [
+      { value: '', label: 'Keep them' },
+      { value: 'failed', label: 'Run those calls again' },
+    ],
+  },
+];
+
 export function redriveActions(workflow: string, run: WorkflowRunSummary): Action[] {
-  const redrive = { label: 'Redrive', name: 'redrive', params: paramsOf(workflow, run) };
-  if (run.state === 'stuck') return [redrive];
-  const confirm = `Continue ${run.id} at its failed call? Steps that were compensated run again.`;
-  return run.state === 'failed' ? [{ ...redrive, confirm }] : [];
+  if (run.state !== 'stuck' && run.state !== 'failed') return [];
+  const params = paramsOf(workflow, run);
+  return [
+    {
+      label: 'Redrive',
+      name: 'redrive',
+      params,
+      confirm: `Continue ${run.id}?`,
+      fields: REDRIVE_FIELDS,
+      hasPreview: true,
+    },
+  ];
 }
 
 function rewindActions(workflow: string, run: WorkflowRunInfo): Action[] {
@@ -110,7 +138,7 @@ function rewindActions(workflow: string, run: WorkflowRunInfo): Action[] {
       name: 'rewind',
       params: paramsOf(workflow, run),
       confirm: `Run ${run.id} again from a step?`,
-      fields: [{ name: 'step', label: 'Step', options, value: options.at(-1)!.value }],
+      fields: [{ name: 'step', label: 'Step', options, value: options.at(-1)!.value }, ...REDRIVE_FIELDS],
       hasPreview: true,
     },
   ];

@@ -76,6 +76,10 @@ export interface WorkflowRedriveOptions {
   readonly fromStep?: string | undefined;
   /** Does nothing unless the run is in this state. */
   readonly state?: WorkflowRunState | undefined;
+  /** Whether to keep or to repeat the calls that may no longer hold. Without it, such a redrive is refused. */
+  readonly afterUndone?: 'keep' | 'repeat' | undefined;
+  /** With `failed`, every failed call runs again, even if the function has handled its failure. */
+  readonly calls?: 'failed' | undefined;
 }
 
 /** Options of {@link Workflow.work}. */

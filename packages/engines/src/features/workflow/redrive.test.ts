@@ -1,39 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import type { WorkflowAttempt, WorkflowScope } from './scope.ts';
+import { Services } from './redrive.fixture.ts';
+import type { WorkflowScope } from './scope.ts';
 import { permanent, simulated } from './workflow.fixture.ts';
-
-/** Logs each execution as its name and the number of its key, and fails those that are `broken`. */
-class Services {
-  readonly log: string[] = [];
-  readonly broken: Set<string>;
-  readonly #keys = new Map<string, string[]>();
-
-  constructor(...broken: string[]) {
-    this.broken = new Set(broken);
-  }
-
-  step(wf: WorkflowScope, name: string, { undo = false, cleanup = false, as = name } = {}): Promise<string> {
-    const work = ({ key }: WorkflowAttempt): string => {
-      this.log.push(this.#label(as, key));
-      if (this.broken.has(as)) throw permanent(`${as} is down`);
-      return this.log.at(-1)!;
-    };
-    const compensate = ({ undoes }: { undoes: string }): void => void this.log.push(`undo ${this.#label(as, undoes)}`);
-    return wf.step(name, work, { cleanup, compensate: undo ? compensate : undefined });
-  }
-
-  /** Repairs everything, and returns the log so far. */
-  repair(): string[] {
-    this.broken.clear();
-    return this.log.splice(0);
-  }
-
-  #label(name: string, key: string): string {
-    const keys = [...new Set([...(this.#keys.get(name) ?? []), key])];
-    this.#keys.set(name, keys);
-    return `${name} ${keys.indexOf(key) + 1}`;
-  }
-}
 
 const FAILED = { reason: 'run-failed' };
 
@@ -54,11 +22,12 @@ test('a failed run repeats what was compensated with new keys, its failed step w
     await orders.signal('o', 'approve', 'yes');
     await expect(orders.result('o')).rejects.toMatchObject(FAILED);
     expect(await orders.redrive('o', { state: 'stuck' })).toBe(false);
-    expect(await orders.redrive('o')).toBe(true);
+    const redrive = (): Promise<boolean> => orders.redrive('o', { afterUndone: 'keep' });
+    expect(await redrive()).toBe(true);
     await expect(orders.result('o', { waitMaxMs: 1000 })).rejects.toMatchObject(FAILED);
     const again = ['reserve 2', 'charge 1', 'undo reserve 2'];
     expect(services.repair()).toEqual(['check 1', 'reserve 1', 'mail 1', 'charge 1', 'undo reserve 1', ...again]);
-    expect((await Promise.all([orders.redrive('o'), orders.redrive('o')])).sort()).toEqual([false, true]);
+    expect((await Promise.all([redrive(), redrive()])).sort()).toEqual([false, true]);
     expect(await orders.result('o', { waitMaxMs: 1000 })).toEqual(['reserve 3', 'yes']);
     expect(services.log).toEqual(['reserve 3', 'charge 1']);
     const { steps, redrivenAt, signals } = (await orders.get('o'))!;
@@ -86,7 +55,7 @@ test('a handled failure stays handled, and what has cleaned up runs again', () =
     await builds.start('b');
     await expect(builds.result('b')).rejects.toMatchObject(FAILED);
     services.repair();
-    await builds.redrive('b');
+    await builds.redrive('b', { afterUndone: 'keep' });
     await builds.result('b');
     expect(services.log).toEqual(['build 1', 'good 1']);
   }));
@@ -125,7 +94,7 @@ test('a failed child and its cancelled sibling continue, and a compensated child
     await whole.start('w');
     await expect(whole.result('w')).rejects.toMatchObject(FAILED);
     services.repair();
-    await whole.redrive('w');
+    await whole.redrive('w', { afterUndone: 'keep' });
     expect(await whole.result('w')).toEqual(['whole/w/bad whole/w/first~r1 -', 'whole/w/slow whole/w/first~r1 -']);
     expect(services.log).toEqual(['first prepare 2', 'first pay 2', 'bad pay 1', 'slow pay 1']);
   }));

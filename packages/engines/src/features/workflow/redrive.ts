@@ -1,41 +1,55 @@
-/** Lets a stuck or finished run continue. Only its payload changes here: its next worker adds the journal's entry. */
-import {
-  continuedJournal,
-  describeWorkflowCall,
-  failedCallOf,
-  type WorkflowCallId,
-  type WorkflowRedrive,
-  workflowCallKey,
-} from '@quorate/patterns/transactions';
+/**
+ * Lets a stuck or finished run continue. Only its payload changes here. Its next worker computes the same plan from the
+ * choices in the payload, and stores it in the journal.
+ */
+import type { RedriveChoices } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { deadlineOf } from './deadline.ts';
 import type { WorkflowRedriveOptions } from './options.ts';
+import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
 import { JOB_STATES, stateOf } from './run-info.ts';
-import { type Entry, isNote, type Redrive, type RunData } from './storage/format.ts';
+import type { Redrive, RunData } from './storage/format.ts';
 import { listStartsOf, nextEpochOf } from './storage/generations.ts';
 import type { RunStore } from './storage/run-store.ts';
 
-const NAMES_SHOWN = 20;
-
-/** Returns false if the run cannot be continued in its state. */
-export async function redriveRun(store: RunStore, jobId: string, options: WorkflowRedriveOptions): Promise<boolean> {
-  checkKnown('workflow.redrive', options, { fromStep: true, state: true });
-  const { fromStep, state: expected } = options;
+export function checkRedrive({ fromStep, state, afterUndone, calls }: WorkflowRedriveOptions): void {
   if (fromStep !== undefined) checkName(fromStep, 'fromStep');
-  if (expected !== undefined && !Object.hasOwn(JOB_STATES, expected))
-    throw invalid(`state must be one of ${Object.keys(JOB_STATES).join(', ')}, not ${shown(expected)}`);
+  if (state !== undefined && !Object.hasOwn(JOB_STATES, state))
+    throw invalid(`state must be one of ${Object.keys(JOB_STATES).join(', ')}, not ${shown(state)}`);
+  if (afterUndone !== undefined && afterUndone !== 'keep' && afterUndone !== 'repeat')
+    throw invalid(`afterUndone must be "keep" or "repeat", not ${shown(afterUndone)}`);
+  if (calls !== undefined && calls !== 'failed') throw invalid(`calls must be "failed", not ${shown(calls)}`);
+}
+
+/** Returns undefined if the run cannot be continued in its state. */
+export async function proposalFor(
+  store: RunStore,
+  jobId: string,
+  options: WorkflowRedriveOptions,
+): Promise<Proposal | undefined> {
+  checkKnown('workflow.redrive', options, { fromStep: true, state: true, afterUndone: true, calls: true });
+  checkRedrive(options);
   const job = await store.job(jobId);
   const state = job && stateOf(job);
-  if (job === undefined || !hasStopped(job) || state !== (expected ?? state)) return false;
-  if (fromStep === undefined && state === 'failed') return reopen(store, job, {});
-  if (fromStep === undefined && state !== 'stuck') return false;
+  if (job === undefined || !hasStopped(job) || state !== (options.state ?? state)) return undefined;
+  if (options.fromStep === undefined && state !== 'failed' && state !== 'stuck') return undefined;
   const entries = await outlineOf(store, job);
-  if (fromStep !== undefined) return reopen(store, job, { rewound: rewoundCall(store, job, entries, fromStep) });
-  const isPaused = entries.at(-1)?.kind === 'paused' && !(await isCancelled(store, job));
-  return isPaused ? reopen(store, job, {}) : store.redrive(jobId);
+  if (options.fromStep !== undefined || state === 'failed') return proposeRedrive(store, job, entries, options);
+  const hasFailure = entries.at(-1)?.kind === 'paused' || options.calls === 'failed';
+  const isRedriven = hasFailure && !(await isCancelled(store, job));
+  return isRedriven ? proposeRedrive(store, job, entries, options) : proposeResumption(job);
+}
+
+/** Applies a proposal that has no refusal. Returns false if the run has changed since. */
+export async function applyProposal(store: RunStore, { job, choices, plan, isIdle }: Proposal): Promise<boolean> {
+  const isApplied = await (choices === undefined ? store.redrive(job.id) : reopen(store, job, choices));
+  if (isApplied && isIdle) {
+    const message = `run ${(JSON.parse(job.data) as RunData).id} of workflow ${store.workflow} was redriven. ${plan.summary}`;
+    store.context.warnings.emit('QUORATE_WORKFLOW', message);
+  }
+  return isApplied;
 }
 
 /**
@@ -44,38 +58,20 @@ export async function redriveRun(store: RunStore, jobId: string, options: Workfl
  * @param wanted The payload with which the parent would start it now. Its input may have changed.
  * @param epoch That of a redrive which the child has not recorded, and which this one replaces.
  */
-export function redriveChild(store: RunStore, job: StoredQueueJob, wanted: string, epoch?: number): Promise<boolean> {
+export function redriveChild(
+  store: RunStore,
+  job: StoredQueueJob,
+  wanted: string,
+  { afterUndone, calls }: RedriveChoices,
+  epoch?: number,
+): Promise<boolean> {
   const { parent, input, $input } = JSON.parse(wanted) as RunData & { $input?: unknown };
   const hasRestarted = listStartsOf(job).journal > 0;
-  return reopen(store, job, { epoch }, hasRestarted ? { parent } : { parent, input, $input });
+  return reopen(store, job, { afterUndone, calls, epoch }, hasRestarted ? { parent } : { parent, input, $input });
 }
-
-/** Returns the entry for the run's latest redrive, unless the journal has it already. */
-export function pendingRedrive(
-  { redrive }: Pick<RunData, 'redrive'>,
-  entries: readonly Entry[],
-  atMs: number,
-): WorkflowRedrive | undefined {
-  const latest = entries.findLast((entry) => entry.kind === 'redriven');
-  if (redrive === undefined || latest?.epoch === redrive.epoch) return undefined;
-  const failed = failedCallOf(continuedJournal(entries).entries, isCause);
-  return { kind: 'redriven', atMs, epoch: redrive.epoch, failed, rewound: redrive.rewound };
-}
-
-const isCause = (error: ErrorDetails, thrown: ErrorDetails): boolean =>
-  (error.name === thrown.name && error.message === thrown.message) ||
-  [thrown.cause ?? [], thrown.errors ?? []].flat().some((inner) => isCause(error, inner));
 
 const hasStopped = ({ state }: StoredQueueJob): boolean =>
   state === 'completed' || state === 'cancelled' || state === 'dead';
-
-/** Reads the journal without its values. */
-async function outlineOf(store: RunStore, job: StoredQueueJob): Promise<Entry[]> {
-  const entries: Entry[] = [];
-  for await (const item of store.items(job.id, 'journal', listStartsOf(job).journal))
-    if (!isNote(item) && item.kind !== 'running') entries.push('value' in item ? { ...item, value: undefined } : item);
-  return entries;
-}
 
 /** Whether the inbox has a cancellation that is in force. */
 export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id' | 'data'>): Promise<boolean> {
@@ -85,35 +81,10 @@ export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id
   return false;
 }
 
-/** A name that several calls have needs a number, because rewinding too far would repeat work. */
-function rewoundCall(store: RunStore, job: StoredQueueJob, stored: readonly Entry[], fromStep: string): WorkflowCallId {
-  const run = `run ${(JSON.parse(job.data) as RunData).id} of workflow ${store.workflow}`;
-  const entries = continuedJournal(stored).entries.filter((entry) => 'call' in entry);
-  const byKey = new Map(entries.map((entry) => [workflowCallKey(entry.call), entry]));
-  const calls = [...byKey.values()].map(({ call }) => call).filter(({ type }) => type !== 'compensation');
-  const labelOf = ({ name, occurrence = 0 }: WorkflowCallId): string => `${name}#${occurrence + 1}`;
-  const named = calls.filter(({ name }) => name === fromStep);
-  if (named.length > 1)
-    throw invalid(
-      `${run} has ${named.length} calls named ${shown(fromStep)}: pass one from ${shown(labelOf(named[0]!))} to ${shown(labelOf(named.at(-1)!))}`,
-    );
-  const call = named[0] ?? calls.find((each) => labelOf(each) === fromStep);
-  if (call === undefined) {
-    const names = [...new Set(calls.map(({ name }) => name))].slice(0, NAMES_SHOWN).map(shown).join(', ');
-    throw invalid(`${run} has no call ${shown(fromStep)}${names === '' ? '' : `: fromStep may be ${names}`}`);
-  }
-  const child = calls
-    .slice(calls.indexOf(call))
-    .find((each) => each.type === 'child' && byKey.get(workflowCallKey(each))!.kind === 'waiting');
-  if (child === undefined || job.state !== 'dead') return call;
-  const message = `${run} cannot be rewound while it waits for ${describeWorkflowCall(child)}: cancel or terminate it first`;
-  throw new EngineError('refused', message, { reason: 'run-stuck' });
-}
-
 async function reopen(
   store: RunStore,
   job: StoredQueueJob,
-  terms: { readonly rewound?: WorkflowCallId; readonly epoch?: number | undefined },
+  terms: RedriveChoices & { readonly epoch?: number | undefined },
   changes: object = {},
 ): Promise<boolean> {
   const { serverClock } = store.context;

@@ -7,7 +7,7 @@ import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import { describeDefect, FunctionHost, isDelivery } from './execution/function-host.ts';
 import { seedOf } from './execution/random.ts';
 import type { Definition } from './options.ts';
-import { pendingRedrive } from './redrive.ts';
+import { pendingRedrive } from './redrive-plan.ts';
 import { type Entry, FORMAT, type Outcome, type RunData, runDataOf } from './storage/format.ts';
 import { packItem, unpackItem } from './storage/records.ts';
 
@@ -45,7 +45,7 @@ export function historyOf(
 ): WorkflowHistory {
   const data = runDataOf(values, job, 'decode') as RunData;
   const { format, id, version, input } = data;
-  const { entries } = continuedJournal(stored.concat(pendingRedrive(data, stored, 0) ?? []));
+  const { entries } = continuedJournal(stored.concat(pendingRedrive(data, stored, 0)?.entry ?? []));
   // A `running` entry only informs people.
   const journal = entries.filter(({ kind }) => kind !== 'running').map((entry) => packItem(WITHOUT_CODEC, entry));
   const end = job.state === 'completed' && packItem(WITHOUT_CODEC, { kind: 'done', value: values.decode(job.result) });

@@ -12,7 +12,7 @@ import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { startAnyVersion } from './any-version.ts';
 import { scheduleTargetOf } from './companions.ts';
-import { cancelRuns, redriveRuns } from './finding/bulk.ts';
+import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from './finding/bulk.ts';
 import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
 import {
@@ -34,7 +34,8 @@ import {
   type WorkflowSignalOptions,
 } from './options.ts';
 import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
-import { redriveRun } from './redrive.ts';
+import { applyProposal, proposalFor } from './redrive.ts';
+import type { WorkflowRedrivePlan } from './redrive-plan.ts';
 import { Request, type RequestTarget } from './requests.ts';
 import {
   abridged,
@@ -407,17 +408,25 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * Lets a stuck run continue from where it stopped, and a failed run from its failed call or the first that was
    * compensated. With `fromStep`, it rewinds any finished or stuck run. Returns false for a run in another state.
    *
-   * Only the calls that were compensated or rewound get new keys.
+   * Rejects with `refused` and the reason `redrive-undecided` if calls that it would keep may no longer hold.
    */
   async redrive(id: string, options: WorkflowRedriveOptions = {}): Promise<boolean> {
-    return redriveRun(this.store, this.jobId(id), options);
+    const proposal = await proposalFor(this.store, this.jobId(id), options);
+    if (proposal?.error !== undefined) throw proposal.error;
+    return proposal !== undefined && applyProposal(this.store, proposal);
+  }
+
+  /** Returns what `redrive()` would do, and changes nothing. Returns undefined where that would return false. */
+  async redrivePlan(id: string, options: WorkflowRedriveOptions = {}): Promise<WorkflowRedrivePlan | undefined> {
+    return (await proposalFor(this.store, this.jobId(id), options))?.plan;
   }
 
   /**
    * Lets the stuck runs that match a filter continue, or with `state: 'failed'` the failed ones. Returns their number.
+   * It skips and reports the runs that `redrive()` would refuse.
    */
-  redriveAll(filter: WorkflowRunFilter = {}): Promise<number> {
-    return redriveRuns(new BulkRunStore(this.store), filter);
+  redriveAll(filter: WorkflowRunFilter = {}, options: WorkflowRedriveAllOptions = {}): Promise<number> {
+    return redriveRuns(new BulkRunStore(this.store), filter, options);
   }
 
   /**

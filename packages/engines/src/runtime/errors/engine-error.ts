@@ -49,6 +49,7 @@ export type EngineErrorCode =
  * - `job-cancelled`: the queue's job has been cancelled.
  * - `run-failed`, `run-cancelled`, `run-stuck`: the workflow's run has no result. Terminated runs count as cancelled.
  * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
+ * - `redrive-undecided`: a redrive would keep calls that may no longer hold. Pass `fromStep` or `afterUndone`.
  * - `job-postponed`: thrown by `job.postpone()`, to end the handler.
  * - `trimmed`: the events of a stream, or the chunks of a run's output, that the reader needs next are gone.
  * - `version-conflict`: the key of a stream no longer has the expected version.
@@ -86,6 +87,7 @@ export type EngineErrorReason =
   | 'run-stuck'
   | 'run-unfinished'
   | 'run-finished'
+  | 'redrive-undecided'
   | 'request-rejected'
   | 'request-unanswered'
   | 'job-postponed'

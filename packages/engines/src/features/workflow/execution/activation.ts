@@ -13,7 +13,7 @@ import {
 } from '@quorate/patterns/transactions';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
-import { EngineError, isEngineError } from '../../../runtime/errors/engine-error.ts';
+import { isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
@@ -23,7 +23,7 @@ import { OutputWriter } from '../output/writer.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
-import { Children, checkChild, KeyDeadlock, type ParentRun } from './children.ts';
+import { Children, KeyDeadlock, type ParentRun } from './children.ts';
 import {
   callbackOutcome,
   finishedOutcome,
@@ -40,13 +40,12 @@ import {
   FunctionHost,
   isDelivery,
   type StepRequest,
-  type Task,
 } from './function-host.ts';
 import { claimLost, Journal, type Reservation } from './journal.ts';
 import { recordKept, spawnsLast } from './kept-calls.ts';
 import { ListsAtClaim } from './lists-at-claim.ts';
 import { Terminated } from './messages.ts';
-import { startFunction } from './opening.ts';
+import { checkerOf, startFunction } from './opening.ts';
 import { isLasting, Postponed } from './persist.ts';
 import type { RunProgress } from './progress.ts';
 import { restartOutcome } from './restart.ts';
@@ -143,6 +142,10 @@ export class Activation implements StepRun, ParentRun {
     return this.#output;
   }
 
+  outputIf(isNeeded: boolean): OutputWriter | undefined {
+    return isNeeded ? this.output : this.#output;
+  }
+
   get gate(): StepGate {
     this.#gate ??= new StepGate(this, (work) => this.#track(work));
     return this.#gate;
@@ -175,7 +178,14 @@ export class Activation implements StepRun, ParentRun {
       this.progress.onChange = () => this.#saveProgress();
       if (isResumed) this.kernel.unblock();
       if (!isResumed) await startFunction(this, this.#host, run, this.#claim.job.crashes > 0);
-      return await this.#loop();
+      // An attempt that has crashed may have left chunks behind.
+      this.outputIf(this.#claim.job.crashes > 0);
+      const outcome = await this.#loop();
+      if (this.#output !== undefined)
+        await this.#output.close(
+          this.kernel.end?.kind === 'failed' || this.journal.messages.cancellation !== undefined,
+        );
+      return outcome;
     } catch (error) {
       if (error instanceof Orphaned) return orphanOutcome(this);
       if (error instanceof OrphanInTheWay) return { kind: 'release', delayMs: this.#worker.pollMs, yieldsSlot: true };
@@ -210,8 +220,10 @@ export class Activation implements StepRun, ParentRun {
     const written = this.journal.append(entry, this.#host.restart !== undefined);
     this.#writes++;
     this.#track(written, () => this.#writes--);
-    if (entry.kind === 'done') this.#output?.confirm(entry.call, written);
     if (entry.kind === 'abandoned' && this.#host.taskOf(entry.call)?.limits) this.#track(this.gate.abandon(entry.call));
+    // A step that is given up between its attempts may have emitted chunks under an earlier claim.
+    if ('call' in entry && entry.call.type === 'step')
+      this.outputIf(entry.kind === 'abandoned' && entry.tookMs === undefined)?.confirm(entry, written);
     return written;
   }
 
@@ -261,7 +273,7 @@ export class Activation implements StepRun, ParentRun {
     // Otherwise a cancellation could still change the outcome that the parent has been told.
     this.#host.kernel.recordsReturn = this.data.parent !== undefined;
     this.journal = new Journal(this, this.#host.kernel);
-    return this.journal.load(() => checkParent(this));
+    return this.journal.load((calls) => checkParent(this).then(() => this.output.forget(calls)));
   }
 
   /** @param isGraceful Whether the steps that still succeed are recorded. */
@@ -458,24 +470,13 @@ export class Activation implements StepRun, ParentRun {
    */
   async #paused(defect: Defect): Promise<QueueOutcome> {
     while (this.journal.lastKind !== 'paused' || this.#writes > 0)
-      await this.append({ kind: 'paused', error: defect.error!, atMs: this.#nowMs });
+      await this.append({ kind: 'paused', error: defect.error!, causes: defect.causes, atMs: this.#nowMs });
     return this.#stuck(defect);
   }
 
   #stuck(defect: Defect): QueueOutcome {
     return { ...stuckOutcome(this, defect), follows: this.journal?.follows };
   }
-}
-
-/** Returns a function that throws if a task is impossible here. */
-function checkerOf({ context }: Definition, store: RunStore): (task: Task) => void {
-  const { backend } = context;
-  const isAsync = backend.transactions !== undefined && store.port.appendWithin !== undefined;
-  return ({ type, child }) => {
-    if (child !== undefined) checkChild(context, child);
-    if (type === 'transaction' && !isAsync && backend.syncTransactions === undefined)
-      throw new EngineError('unsupported', `${backend.name} has no transactions: use wf.step()`);
-  };
 }
 
 /** A function that acts while its run is waiting has awaited something else, such as a timer. */

@@ -179,7 +179,7 @@ async function retry(
 ): Promise<boolean> {
   if (stored === undefined || !isOwn(run, stored, job)) return false;
   if (((JSON.parse(stored.data) as RunData).parent?.redrive ?? 0) >= run.data.redrive!.epoch) return false;
-  if (stored.state === 'cancelled') return redriveChild(store, stored, job.data).then(() => true);
+  if (stored.state === 'cancelled') return redriveChild(store, stored, job.data, run.data.redrive!).then(() => true);
   if (stored.state !== 'running') return false;
   // A child reports its end before its job finishes.
   await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
@@ -208,7 +208,7 @@ async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob
   // One that the lost history has continued has a journal from before. Its epoch stays, because its steps may have
   // run under those keys in another lost history.
   if (redrive === undefined) await reopen(store, stored, job.data);
-  else await redriveChild(store, stored, job.data, redrive.epoch);
+  else await redriveChild(store, stored, job.data, redrive, redrive.epoch);
   return true;
 }
 

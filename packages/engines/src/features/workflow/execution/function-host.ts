@@ -24,6 +24,7 @@ import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, storable } from '../storage/format.ts';
 import { checkPromise, countAwait, follow } from './call-promises.ts';
+import { CallErrors } from './causes.ts';
 import { RunProgress } from './progress.ts';
 import { randomOf } from './random.ts';
 import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
@@ -132,6 +133,7 @@ export class FunctionHost implements ScopeTarget {
   readonly #undoable = new Map<string, Task>();
   /** The errors that calls have thrown into the function, and whether each is that of a cancellation. */
   readonly #thrown = new WeakMap<object, boolean>();
+  readonly #errors = new CallErrors();
   readonly #owner = new PromiseOwner((error) => this.#thrown.get(error as object) === true);
   /** It takes effect after the turn, so that it does not depend on the number of promise callbacks before it. */
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
@@ -297,7 +299,8 @@ export class FunctionHost implements ScopeTarget {
       this.replied.add(task.replyTo);
     if (task.compensate !== undefined) this.#undoable.set(key, task);
     if (delivery.kind === 'reject') reject(this.#toThrow(cancellationOf(delivery.call, delivery.error), true));
-    else if (delivery.outcome.kind === 'failed') reject(this.#toThrow(errorFromDetails(delivery.outcome.error), false));
+    else if (delivery.outcome.kind === 'failed')
+      reject(this.#toThrow(this.#errors.add(errorFromDetails(delivery.outcome.error), this.kernel.order.ended), false));
     else if (task.wrap !== undefined)
       resolve(
         delivery.outcome.message === undefined
@@ -361,9 +364,10 @@ export class FunctionHost implements ScopeTarget {
   #threw(thrown: unknown): void {
     const error = errorDetailsOf(thrown);
     const isMistake = MISTAKES.includes(nameOf(thrown)) && !this.#thrown.has(thrown as object);
-    const pause = this.pauses ? { why: 'the function has failed', error, isPause: true } : undefined;
+    const failure = { error, causes: this.#errors.causesOf(thrown) };
+    const pause = this.pauses ? { why: 'the function has failed', ...failure, isPause: true } : undefined;
     const defect = isMistake ? { why: `the function threw a ${nameOf(thrown)}`, error } : pause;
-    if (this.#isInTurn) this.#end = { outcome: { kind: 'failed', error }, defect };
+    if (this.#isInTurn) this.#end = { outcome: { kind: 'failed', ...failure }, defect };
     else this.#break(FOREIGN_AWAIT, thrown);
   }
 

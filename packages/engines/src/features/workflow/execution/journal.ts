@@ -18,7 +18,7 @@ import type { ListLengths } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { Definition } from '../options.ts';
-import { pendingRedrive } from '../redrive.ts';
+import { type CallWithEpoch, pendingRedrive } from '../redrive-plan.ts';
 import {
   type ChildRun,
   childKey,
@@ -177,13 +177,13 @@ export class Journal {
   }
 
   /** Reads the journal and the inbox. A run that has exceeded its limits is read only in part. */
-  async load(beforeRedrive: () => Promise<void>): Promise<void> {
+  async load(beforeRedrive: (calls: readonly CallWithEpoch[]) => Promise<void>): Promise<void> {
     if (this.#run.data.redrive === undefined)
       return void (await Promise.all([this.#readJournal(false), this.refresh()]));
     this.#stored = [];
     if (!(await this.#readJournal(false))) return;
     const redrive = pendingRedrive(this.#run.data, this.#stored, this.#nowMs);
-    if (redrive !== undefined) await beforeRedrive().then(() => this.append(redrive));
+    if (redrive !== undefined) await beforeRedrive(redrive.calls).then(() => this.append(redrive.entry));
     this.continued = continuedJournal(this.#stored);
     this.#stored = undefined;
     this.#apply(this.continued.entries.splice(0));
@@ -435,7 +435,7 @@ export class Journal {
   }
 
   #textOf(item: Entry | Note): string {
-    return itemText(this.#run.definition.context.values, item);
+    return itemText(this.#run.definition.context.values, 'call' in item ? this.#kernel.order.stamp(item) : item);
   }
 
   #readJournal(isChecked: boolean): Promise<boolean> {

@@ -26,7 +26,7 @@ export function recordKept(
   const outcome = call && kept.get(workflowCallKey(call));
   if (call === undefined || outcome === undefined) return false;
   const atMs = Math.floor(run.definition.context.serverClock.now());
-  const again = { ...outcome, atMs, tookMs: 0, message: undefined };
+  const again = { ...outcome, atMs, tookMs: 0, message: undefined, after: undefined, isConcurrent: undefined };
   if (wait !== undefined) void run.append({ ...wait, untilMs: wait.atMs });
   else if (effect.kind === 'spawn') {
     void run.append({ kind: 'waiting', call, workflow: effect.workflow, epoch: run.journal.epochOf(call), atMs });

@@ -1,11 +1,15 @@
 /** Starts the function of a run: with the output of its schema, its deadline, and its way of replying. */
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
 import { validated } from '../../queue/schema.ts';
 import { deadlineError } from '../deadline.ts';
+import type { Definition } from '../options.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { storable } from '../storage/format.ts';
-import type { FunctionHost } from './function-host.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { checkChild } from './children.ts';
+import type { FunctionHost, Task } from './function-host.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
 import { seedOf } from './random.ts';
 
@@ -36,4 +40,15 @@ export async function startFunction(
   }
   input = journal.begun?.value === undefined ? input : journal.begun.value;
   await host.start(run, { format, acceptsNewOrder, hasCrashed, id, input, seed: () => seedOf(name, data) });
+}
+
+/** Returns a function that throws if a task is impossible here. */
+export function checkerOf({ context }: Definition, store: RunStore): (task: Task) => void {
+  const { backend } = context;
+  const isAsync = backend.transactions !== undefined && store.port.appendWithin !== undefined;
+  return ({ type, child }) => {
+    if (child !== undefined) checkChild(context, child);
+    if (type === 'transaction' && !isAsync && backend.syncTransactions === undefined)
+      throw new EngineError('unsupported', `${backend.name} has no transactions: use wf.step()`);
+  };
 }

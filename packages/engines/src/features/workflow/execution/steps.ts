@@ -33,6 +33,8 @@ export interface StepRun extends GatedRun {
   readonly gate: StepGate;
   readonly output: OutputWriter;
   readonly progress: RunProgress;
+  /** Returns the output if it is needed, or has been used under this claim. */
+  outputIf(isNeeded: boolean): OutputWriter | undefined;
   /** Writes the outcome of an attempt, after those of earlier events. */
   attempted(entry: CallEntry): void;
   /** Leaves an attempt to the next claim. If its call is cancelled before that, nothing has to wait for it. */
@@ -108,6 +110,10 @@ export class StepAttempt implements HandlerRun {
 
   /** Resolves when the run has the outcome, or it needs no entry. Rejects only if the journal cannot be written. */
   async run(): Promise<void> {
+    const { call, attempt, deferredMs } = this.#request;
+    // An earlier attempt may have emitted chunks.
+    const output = call.type === 'step' ? this.#run.outputIf(attempt > 1 || deferredMs > 0) : undefined;
+    if (output !== undefined) await output.load();
     const limits = this.#isCompensation ? undefined : this.#task.limits;
     const admission = limits && (await this.#run.gate.admit(limits, this.#request));
     if (limits !== undefined && admission === undefined) return;
@@ -120,6 +126,7 @@ export class StepAttempt implements HandlerRun {
       this.#hasEnded = true;
       if (admission !== undefined) await admission[Symbol.asyncDispose]();
       if (this.#hasEmitted) await this.#run.output.written;
+      else if (output !== undefined) await output.supersede(call);
       const reservation = this.#reservation;
       if ('value' in ending)
         await (reservation ? reservation.confirm() : this.#run.attempted(this.#done(ending.value)));

@@ -1,7 +1,8 @@
 /** Cancels or redrives the runs that match a filter. */
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkKnown } from '../../../runtime/validation/arguments.ts';
-import { redriveRun } from '../redrive.ts';
+import { type EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkFunction, checkKnown } from '../../../runtime/validation/arguments.ts';
+import type { WorkflowRedriveOptions } from '../options.ts';
+import { applyProposal, checkRedrive, proposalFor } from '../redrive.ts';
 import { jobIdOf } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { CONDITIONS, isUnfiltered, queryOf, type WorkflowRunFilter } from './filter.ts';
@@ -29,11 +30,30 @@ export async function cancelRuns(
   return count + (await changeAll(store, { ...query, phase: 'dead' }, cancelOnce));
 }
 
+/** Options of {@link WorkflowRuns.redriveAll}, besides its filter. */
+export interface WorkflowRedriveAllOptions extends Pick<WorkflowRedriveOptions, 'afterUndone' | 'calls'> {
+  /** Called for each run that is skipped, with the error of its `redrive()`. By default, each causes a warning. */
+  readonly onSkipped?: ((id: string, error: EngineError) => void) | undefined;
+}
+
 /** It goes oldest first, so that the runs of a key continue in their order. */
-export async function redriveRuns(store: RunStore, filter: WorkflowRunFilter): Promise<number> {
+export async function redriveRuns(
+  store: RunStore,
+  filter: WorkflowRunFilter,
+  options: WorkflowRedriveAllOptions,
+): Promise<number> {
   checkKnown('workflow.redriveAll', filter, { ...CONDITIONS, state: true });
+  checkKnown('workflow.redriveAll', options, { afterUndone: true, calls: true, onSkipped: true });
   const { state = 'stuck' } = filter;
   if (state !== 'stuck' && state !== 'failed') throw invalid(`state must be stuck or failed, not ${shown(state)}`);
-  const query = { ...queryOf({ ...filter, state }), isReversed: false };
-  return changeAll(store, query, (id) => redriveRun(store, jobIdOf(store.workflow, id), { state }));
+  const warn = (_: string, { message }: EngineError): void => store.context.warnings.emit('QUORATE_WORKFLOW', message);
+  const { onSkipped = warn, ...choices } = options;
+  checkFunction('onSkipped', onSkipped);
+  checkRedrive(choices);
+  return changeAll(store, { ...queryOf({ ...filter, state }), isReversed: false }, async (id) => {
+    const proposal = await proposalFor(store, jobIdOf(store.workflow, id), { ...choices, state });
+    if (proposal?.error === undefined) return proposal !== undefined && applyProposal(store, proposal);
+    onSkipped(id, proposal.error);
+    return false;
+  });
 }

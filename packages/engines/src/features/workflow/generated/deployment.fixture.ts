@@ -7,10 +7,11 @@ import { Coordinator } from '../../../coordinator.ts';
 import type { JobReopening } from '../../../ports/journal-store.ts';
 import type { QueueSettlement } from '../../../ports/queue-store.ts';
 import { sleep } from '../../../runtime/async/time.ts';
+import type { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { queueOf, type RunData } from '../storage/format.ts';
 import { ForgetfulQueues } from './forgetful-queues.fixture.ts';
 import { define, type GeneratedWorkflow } from './interpreter.fixture.ts';
-import { generationId, ROOT_ID, RunLog, WORKFLOW } from './observation.fixture.ts';
+import { type Choice, generationId, ROOT_ID, RunLog, WORKFLOW } from './observation.fixture.ts';
 import type { Block, Program } from './program.fixture.ts';
 
 export const POLL_MS = 1000;
@@ -146,13 +147,20 @@ export class Deployment {
     );
   }
 
-  /** Continues the failed run. Its logs begin again. */
-  async redrive(): Promise<void> {
+  /** Continues the failed run. Its logs begin again. Returns the choice that it has had to make, if any. */
+  async redrive(afterUndone: Choice = 'keep'): Promise<Choice> {
     this.#isRedriven = true;
     this.#logs.clear();
     this.finishers.clear();
-    if (!(await this.client.redrive(ROOT_ID))) throw new Error('redrive() has refused a failed run');
+    let choice: Choice;
+    const isRedriven = await this.client.redrive(ROOT_ID).catch((error: EngineError) => {
+      if (error.reason !== 'redrive-undecided') throw error;
+      choice = afterUndone;
+      return this.client.redrive(ROOT_ID, { afterUndone });
+    });
+    if (!isRedriven) throw new Error('redrive() has ignored a failed run');
     this.#safeWrites = this.store.writes;
+    return choice;
   }
 
   rollBackTo(kept: number): void {

@@ -71,7 +71,20 @@ class Generator {
       }),
     );
     if (dice.chance(isRedriven ? 0.1 : 0.4)) inputs.push({ kind: 'cancel', atMs: this.#ms(INPUTS_WITHIN_MS) });
-    return { body, restarts, isRedriven, inputs: inputs.sort((a, b) => a.atMs - b.atMs) };
+    inputs.sort((a, b) => a.atMs - b.atMs);
+    if (!isRedriven) return { body, restarts, isRedriven, inputs };
+    if (dice.chance(0.5)) body.push(this.#guarded(body.splice(dice.below(body.length)), place));
+    return { body, restarts, isRedriven, afterUndone: dice.pick(['keep', 'repeat'] as const), inputs };
+  }
+
+  /** Surrounds the statements that fail. A step with one name reports both their success and their failure. */
+  #guarded(body: Block, place: Place): Statement {
+    const dice = this.#dice;
+    const cleaning = { ...inside(place), isCleaning: dice.chance(0.3) };
+    const status = { ...this.#step(cleaning), compensates: false };
+    const handler = dice.chance(0.7) ? [status, ...(dice.chance(0.3) ? this.#block(cleaning) : [])] : undefined;
+    const finalizer = handler === undefined || dice.chance(0.3) ? this.#block(cleaning) : undefined;
+    return { kind: 'try', body: [...body, status], handler, rethrows: true, finalizer };
   }
 
   /** A block begins with a call, so no member of a combinator settles by the mere order of microtasks. */

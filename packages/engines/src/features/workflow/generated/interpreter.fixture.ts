@@ -82,12 +82,14 @@ class Interpreter {
     }
   }
 
-  async #try(wf: WorkflowScope, { body, handler, finalizer }: Try): Promise<unknown> {
+  async #try(wf: WorkflowScope, { body, handler, rethrows, finalizer }: Try): Promise<unknown> {
     try {
       return await this.block(wf, body);
     } catch (error) {
       if (handler === undefined) throw error;
-      return await this.block(wf, handler);
+      const value = await this.block(wf, handler);
+      if (rethrows) throw error;
+      return value;
     } finally {
       if (finalizer !== undefined) await this.block(wf, finalizer);
     }

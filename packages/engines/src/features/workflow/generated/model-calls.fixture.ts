@@ -36,6 +36,8 @@ export interface ModelCall {
   /** The function had ended, and only waits that had lost a race were left, such as this one. */
   isLeftOver?: boolean;
   outcome?: Outcome;
+  /** The turn that its outcome has begun. */
+  endTurn?: number;
   isKept?: boolean | undefined;
 }
 
@@ -177,16 +179,6 @@ function childEndings(call: ModelCall, child: Child, situation: Situation, immed
   return 'value' in end.outcome ? [end] : orOnTie(call, [end], situation, [{ ...end, outcome: REJECTION }]);
 }
 
-/** Whether a call that a redriven function makes again gets its earlier outcome, without being executed. */
-function keepingOf({ id, node }: ModelCall, { earlier }: ObservedRun): 'must' | 'may' | 'never' {
-  const outcome = earlier?.recorded.get(id);
-  if (outcome === undefined || earlier!.compensated.has(id)) return 'never';
-  // A signal is received again like any other.
-  if (node.kind === 'receive' && 'value' in outcome && outcome.value !== undefined) return 'never';
-  // A failure stays if the function has handled it. What has cleaned up after the failure must do so again.
-  return 'error' in outcome || node.cleanup ? 'may' : 'must';
-}
-
 /** Adds the earlier outcome to the endings of a call. It comes at once, at any place among the older events. */
 function withKept(
   call: ModelCall,
@@ -194,7 +186,7 @@ function withKept(
   own: Ending[],
   rejection: Ending[],
 ): Ending[] {
-  const keeping = keepingOf(call, run);
+  const keeping = run.earlier?.recorded.has(call.id) ? (run.earlier.fates?.get(call.id)?.keeping ?? 'may') : 'never';
   if (keeping === 'never') return own;
   const outcome = run.earlier!.recorded.get(call.id)!;
   const untilMs = call.calledAt.untilMs + allowances.lagMs;

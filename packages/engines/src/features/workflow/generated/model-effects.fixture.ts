@@ -51,7 +51,7 @@ function checkRedrivenCall(run: ObservedRun, call: ModelCall, earlier: ObservedR
   const keyBefore = earlier.log.executions.get(id)?.[0]?.key;
   const hasNewKey = key !== undefined && keyBefore !== undefined ? key !== keyBefore : undefined;
   const isNew = child === undefined ? hasNewKey : child.id !== childId(run, id);
-  const expected = hasNewIdentity(call, earlier) ?? isNew;
+  const expected = earlier.fates?.get(id)?.isNew ?? isNew;
   ensure(isNew === undefined || isNew === expected, `${id} ${expected ? 'has kept its' : 'has a new'} key or id`);
 }
 
@@ -175,9 +175,4 @@ function checkCompensations(model: ModelRun, runs: Runs): void {
   const order = allowances.repeats ? ids.filter((id, index) => id !== ids[index - 1]) : ids;
   const wanted = expected.map(({ id }) => id);
   ensure(order.join() === wanted.join(), `expected the compensations [${wanted}], but saw [${ids}]`);
-}
-
-/** "Only calls that were compensated or rewound get new keys." Undefined if either is right. */
-function hasNewIdentity({ id, node }: ModelCall, earlier: ObservedRun): boolean | undefined {
-  return earlier.compensated.has(id) || (node.cleanup ? undefined : false);
 }

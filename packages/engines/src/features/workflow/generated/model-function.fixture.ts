@@ -115,11 +115,13 @@ export class ModelFunction {
     }
   }
 
-  #try({ body, handler, finalizer = [] }: Try, part: Part, then: Continuation): void {
+  #try({ body, handler, rethrows, finalizer = [] }: Try, part: Part, then: Continuation): void {
     const finish: Continuation = (outcome) =>
       this.block(finalizer, part, (last) => then('error' in last ? last : outcome));
     this.block(body, part, (outcome) =>
-      'error' in outcome && handler ? this.block(handler, part, finish) : finish(outcome),
+      'error' in outcome && handler
+        ? this.block(handler, part, (last) => finish(rethrows && 'value' in last ? outcome : last))
+        : finish(outcome),
     );
   }
 

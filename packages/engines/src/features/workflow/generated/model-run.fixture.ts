@@ -174,6 +174,7 @@ export class ModelRun implements Runtime, Situation {
       this.pending = this.pending.filter((other) => other !== call);
       this.signals = this.signals.filter((other) => other !== signal);
       call.outcome = outcome;
+      call.endTurn = this.#turn;
       call.isKept = isKept;
       this.#surroundings.checkCall(call);
       call.continuation(outcome);

@@ -8,6 +8,7 @@
 import type { ChildEnd, ModelCall } from './model-calls.fixture.ts';
 import { checkCall, checkEffects } from './model-effects.fixture.ts';
 import { deadlineOf } from './model-function.fixture.ts';
+import { expectRedrive } from './model-redrive.fixture.ts';
 import { ModelRun } from './model-run.fixture.ts';
 import {
   type Allowances,
@@ -99,7 +100,7 @@ class Judge {
 }
 
 /** Returns the models of the runs, or throws a {@link RunDisagreement}. */
-export function judge(program: Program, { runs, replies }: Life, allowances: Allowances): ModelRun[] {
+export function judge(program: Program, { runs, replies, redrive }: Life, allowances: Allowances): ModelRun[] {
   const judge = new Judge(runs, allowances);
   const stuck = [...runs.values()].find(({ state }) => state === 'stuck');
   if (stuck !== undefined && isRefusedRace(program, stuck)) return [];
@@ -115,6 +116,7 @@ export function judge(program: Program, { runs, replies }: Life, allowances: All
   const keys = [...runs.values()].flatMap(({ log }) => [...log.executions.values()].map(([first]) => first!.key));
   if (new Set(keys).size < keys.length) throw new RunDisagreement('two steps have the same key');
   for (const [request, reply] of replies) checkReply(models, request, reply, allowances);
+  if (redrive !== undefined) expectRedrive(models, redrive.choice);
   return models;
 }
 

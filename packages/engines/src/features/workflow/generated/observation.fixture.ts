@@ -37,6 +37,17 @@ export class RunLog {
   readonly compensations: Compensation[] = [];
 }
 
+/** The `afterUndone` of a redrive. Undefined if the redrive was accepted without one. */
+export type Choice = 'keep' | 'repeat' | undefined;
+
+/** What becomes of a call in a redrive. */
+export interface Fate {
+  /** Whether it gets its earlier outcome without being executed. */
+  readonly keeping: 'must' | 'may' | 'never';
+  /** Whether it has a new key or id if it is executed. Undefined if either is right. */
+  readonly isNew: boolean | undefined;
+}
+
 /** A run, or its part between two restarts, or its part since a redrive. */
 export interface ObservedRun {
   readonly id: string;
@@ -44,6 +55,8 @@ export interface ObservedRun {
   readonly generation: number;
   /** The same run before it was redriven. */
   readonly earlier?: ObservedRun | undefined;
+  /** By call, what a redrive must do. The model of this run sets it for that of the redriven one. */
+  fates?: ReadonlyMap<string, Fate>;
   readonly log: RunLog;
   /** The trace of the function that has ended the run. Empty if no worker was involved. */
   readonly trace: readonly TraceLine[];
@@ -73,6 +86,8 @@ export interface Life {
   readonly runs: ReadonlyMap<string, ObservedRun>;
   /** By the value of a request, its reply or the reason of its rejection. */
   readonly replies: ReadonlyMap<string, string>;
+  /** Set if a redrive has followed. */
+  readonly redrive?: { readonly choice: Choice };
 }
 
 /** What a way of running permits. */

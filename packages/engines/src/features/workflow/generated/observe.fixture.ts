@@ -24,11 +24,14 @@ export function observe(deployment: Deployment, program: Program): Promise<Life[
     const first = { runs: await observeRuns(deployment, sender.inputs, undefined), replies };
     if (!program.isRedriven || first.runs.get(ROOT_ID)!.state !== 'failed') return [first];
     const obsolete = sender.inputs.filter(({ kind }) => kind === 'cancel');
-    await deployment.redrive();
+    const choice = await deployment.redrive(program.afterUndone);
     await untilOver(deployment, sender, obsolete.length);
     await sender.settled();
     const inputs = sender.inputs.filter((input) => !obsolete.includes(input));
-    return [first, { runs: await observeRuns(deployment, inputs, first.runs), replies }];
+    return [
+      { ...first, redrive: { choice } },
+      { runs: await observeRuns(deployment, inputs, first.runs), replies },
+    ];
   });
   return world.settle(observed, 4 * FINISHED_BY_MS);
 }

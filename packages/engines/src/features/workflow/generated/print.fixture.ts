@@ -14,7 +14,7 @@ function statement(node: Statement): string {
     case 'if':
       return `if (await ${expression(node.condition)}) ${block(node.body)} else ${block(node.otherwise)}`;
     case 'try': {
-      const handler = node.handler ? ` catch ${block(node.handler)}` : '';
+      const handler = node.handler ? ` catch ${block(node.handler)}${node.rethrows ? ' and rethrow' : ''}` : '';
       return `try ${block(node.body)}${handler}${node.finalizer ? ` finally ${block(node.finalizer)}` : ''}`;
     }
     case 'remind':
@@ -58,11 +58,15 @@ function work({ durationMs, failures, retryDelayMs, ending, ignoresAbort }: Step
   return `<${[`takes ${durationMs} ms`, retries, ending, ignoresAbort && 'ignores its signal'].filter(Boolean).join(', ')}>`;
 }
 
-export function print({ body, restarts, isRedriven, inputs }: Program): string {
+export function print({ body, restarts, isRedriven, afterUndone = 'keep', inputs }: Program): string {
   const sent = inputs.map(
     (input) =>
       `at ${input.atMs} ms: ${input.kind === 'cancel' ? 'cancel()' : `signal('${input.name}', '${input.value}')`}`,
   );
   const functions = [`async (wf) => ${block(body)}`, ...restarts.map((each) => `then it restarts: ${block(each)}`)];
-  return [...functions, ...sent, ...(isRedriven ? ['if it fails: redrive()'] : [])].join('\n');
+  return [
+    ...functions,
+    ...sent,
+    ...(isRedriven ? [`if it fails: redrive(), if necessary with ${afterUndone}`] : []),
+  ].join('\n');
 }

@@ -79,6 +79,8 @@ export interface Try {
   readonly kind: 'try';
   readonly body: Block;
   readonly handler: Block | undefined;
+  /** Whether the handler ends by throwing the error that it has caught. */
+  readonly rethrows?: boolean;
   readonly finalizer: Block | undefined;
 }
 
@@ -104,6 +106,8 @@ export interface Program {
   readonly restarts: readonly Block[];
   /** Whether the run is redriven if it fails. */
   readonly isRedriven: boolean;
+  /** What the caller passes if the redrive is refused. Default `keep`. */
+  readonly afterUndone?: 'keep' | 'repeat';
   /** In the order of their times, which count from the start of the run. */
   readonly inputs: readonly Input[];
 }

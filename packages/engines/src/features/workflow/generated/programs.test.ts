@@ -3,7 +3,7 @@ import { findDisagreement, report, seedsFrom, type Trial } from './check.fixture
 import { WAY_NAMES, type WayName } from './ways.fixture.ts';
 
 /** A replayed program costs three times as much as another. */
-const PROGRAMS: Readonly<Record<WayName, number>> = { uninterrupted: 60, replayed: 25, interrupted: 80, failover: 60 };
+const PROGRAMS: Readonly<Record<WayName, number>> = { uninterrupted: 60, replayed: 32, interrupted: 80, failover: 60 };
 const SEED = process.env['QUORATE_SEED'];
 
 /** Names the situations that a trial has reached, to show that the programs and the faults are not idle. */

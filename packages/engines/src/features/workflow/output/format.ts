@@ -7,6 +7,8 @@ export interface OutputSource {
   readonly call: WorkflowCallId;
   readonly key: string;
   readonly attempt: number;
+  /** Set if its one chunk only withdraws those of that attempt. */
+  readonly isReset?: true | undefined;
 }
 
 /** Consecutive chunks of one source. Each is packed by `Values`. */

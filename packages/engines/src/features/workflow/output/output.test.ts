@@ -126,7 +126,12 @@ test('output and progress outlast a restart and a redrive, and go with the run',
     isBroken = false;
     await chats.redrive('a');
     const chunks = await all(chats.output('a'));
-    expect(chunks.map(({ value, attempt }) => `${value} in ${attempt}`)).toEqual(['1 in 1', '2 in 1', '2 in 2']);
+    expect(chunks.map(({ value, attempt }) => `${value} in ${attempt}`)).toEqual([
+      '1 in 1',
+      '2 in 1',
+      ' in 1',
+      '2 in 2',
+    ]);
     expect((await chats.get('a'))?.progress).toBe('restarted');
     await portOf(shared.backend).delete!('workflow/chats', [jobIdOf('chats', 'a')]);
     await chats.start('a', 2);
@@ -146,7 +151,7 @@ test('a step that has timed out emits nothing more', () =>
     });
     chats.work();
     await chats.start('a', undefined);
-    expect(await valuesOf(chats.output('a'))).toEqual(['early']);
+    expect(await valuesOf(chats.output('a'))).toEqual(['early', '']);
   }));
 
 test('the oldest output is dropped at the limit, and only a reader that has missed some gets an error', () =>

@@ -26,8 +26,8 @@ export interface WorkflowOutputOptions {
 export interface WorkflowChunk<T = unknown> {
   /** Pass it as `after` to continue behind this chunk, in any process. It is short ASCII text. */
   readonly position: string;
-  /** The value. */
-  readonly value: T;
+  /** The value, or an empty string with `isReset`. */
+  readonly value: T | '';
   /** The name of the step. */
   readonly step: string;
   /** The `key` of the step, which tells it from others with its name. */
@@ -36,6 +36,8 @@ export interface WorkflowChunk<T = unknown> {
   readonly attempt: number;
   /** The number of chunks that the attempt has emitted before. At 0, discard those of the step's earlier attempts. */
   readonly index: number;
+  /** Set if the chunk was not emitted, and only withdraws the earlier ones with its `key`. Its `index` is 0. */
+  readonly isReset?: true;
 }
 
 const OPTIONS: Names<WorkflowOutputOptions> = { after: true, follow: true, signal: true };
@@ -215,7 +217,7 @@ class Reader<T> {
     const { values } = this.#runs.context;
     const total = parts.reduce((sum, { chunks }) => sum + chunks.length, 0);
     let count = 0;
-    for (const { call, key, attempt, index, chunks } of parts)
+    for (const { call, key, attempt, isReset, index, chunks } of parts)
       for (const [offset, packed] of chunks.entries()) {
         if (++count <= (place?.count ?? 0)) continue;
         yield {
@@ -225,6 +227,7 @@ class Reader<T> {
           key,
           attempt,
           index: index + offset,
+          ...(isReset && { isReset }),
         };
       }
   }

@@ -10,7 +10,8 @@ import { randomId } from '../../../runtime/random-id.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { byteLength, checkSize } from '../../../runtime/values/size.ts';
 import { type ClaimedRun, claimLost, type Journal } from '../execution/journal.ts';
-import { storable } from '../storage/format.ts';
+import type { CallWithEpoch } from '../redrive-plan.ts';
+import { type CallEntry, stepKeyOf, storable } from '../storage/format.ts';
 import type { OutputMark, OutputRecord, OutputSource } from './format.ts';
 import { type OutputStore, outputStoreOf } from './output-store.ts';
 
@@ -32,8 +33,8 @@ const RECENT_MAX_LENGTH = 4 * 2 ** 20;
 
 /** What a writer needs of its run. */
 export interface WritingRun extends ClaimedRun {
-  readonly journal: Pick<Journal, 'persist'>;
-  readonly kernel: { isOpen(call: WorkflowCallId): boolean };
+  readonly journal: Pick<Journal, 'persist' | 'epochOf' | 'continued'>;
+  readonly kernel: { readonly isReplaying: boolean; isOpen(call: WorkflowCallId): boolean };
 }
 
 interface Emitter extends OutputSource {
@@ -71,11 +72,14 @@ export class OutputWriter {
   readonly #sources = new Map<string, OutputSource>();
   /** The calls that have emitted chunks under this claim, and whose result has not been recorded. */
   readonly #unconfirmed = new Set<string>();
+  /** By call, how its latest attempt under this claim has ended. */
+  readonly #endings = new Map<string, CallEntry['kind']>();
   readonly #recent: OutputWrite[] = [];
   #recentLength = 0;
   #tail: Tail | undefined;
   #pending: Pending | undefined;
   #backlogBytes = 0;
+  #isClosed = false;
   /** Settles when all writes so far have. After a failure, all later ones fail too. */
   #written: Promise<void> = Promise.resolve();
 
@@ -95,17 +99,88 @@ export class OutputWriter {
   open(source: OutputSource): (value: unknown) => void {
     const emitter: Emitter = { ...source, isNumbered: false, count: 0 };
     this.#unconfirmed.add(workflowCallKey(source.call));
-    return (value) => this.#emit(emitter, value);
+    this.#endings.delete(workflowCallKey(source.call));
+    return (value) => void (this.#isClosed || this.#emit(emitter, value));
   }
 
   /**
-   * Call this for the entry of a step's result. If a failover has lost its last chunks but kept the claim, the journal
-   * accepts that entry, and the step never runs again. So they are looked for afterwards, and written again.
+   * Call this for each entry of a step. If a failover has lost its last chunks but kept the claim, the journal accepts
+   * its result, and the step never runs again. So they are looked for afterwards, and written again.
    */
-  confirm(call: WorkflowCallId, recorded: Promise<void>): void {
+  confirm({ call, kind }: CallEntry, recorded: Promise<void>): void {
+    if (kind !== 'running' && kind !== 'waiting') this.#endings.set(workflowCallKey(call), kind);
     const mayForget = this.#run.definition.context.backend.guarantees.afterFailover !== 'kept';
-    if (this.#unconfirmed.delete(workflowCallKey(call)) && mayForget)
+    if (kind === 'done' && this.#unconfirmed.delete(workflowCallKey(call)) && mayForget)
       this.#track(recorded.then(() => this.#enqueue(() => this.#restore())));
+  }
+
+  /** Finds out which steps have emitted chunks under earlier claims. */
+  async load(): Promise<void> {
+    if (this.#tail !== undefined) return;
+    await this.#enqueue(async () => {
+      this.#tail ??= await this.#readTail();
+    });
+  }
+
+  /** Call this after `load()` if an attempt has emitted nothing. It withdraws the chunks of the attempt before it. */
+  async supersede(call: WorkflowCallId): Promise<void> {
+    const source = this.#sources.get(workflowCallKey(call));
+    if (source !== undefined && this.#isCurrent(source)) await this.#reset([source]);
+  }
+
+  /**
+   * Call this before the claim ends. It withdraws the chunks of interrupted attempts, which the next claim would not
+   * know of, and those of steps without a result.
+   *
+   * @param hasFailed Whether the run has failed or was cancelled. What its last attempts have emitted then stays.
+   */
+  async close(hasFailed: boolean): Promise<void> {
+    const { kernel, journal } = this.#run;
+    this.#isClosed = true;
+    await this.load();
+    await this.#written;
+    const isStale = ({ call }: OutputSource): boolean => {
+      const name = workflowCallKey(call);
+      if (this.#endings.has(name)) return !hasFailed && this.#isUnsuccessful(call);
+      return kernel.isOpen(call) && !kernel.isReplaying && journal.continued?.kept.has(name) !== true;
+    };
+    await this.#reset([...this.#sources.values()].filter((source) => isStale(source) && this.#isCurrent(source)));
+  }
+
+  /** Withdraws the chunks of the steps that a redrive does not keep. It can be repeated. */
+  async forget(planned: readonly CallWithEpoch[]): Promise<void> {
+    const { definition, data, journal, jobId } = this.#run;
+    const steps = planned.filter(({ id, action }) => id.type === 'step' && action !== 'keep');
+    const keys = new Set(steps.map(({ id, epoch }) => stepKeyOf(definition.name, data, id, epoch)));
+    const latest = new Map<string, OutputSource>();
+    for (let from = 0, isComplete = keys.size === 0; !isComplete;) {
+      const page = await journal.persist(() => this.#store.read(jobId, from));
+      for (const { position, parts } of page.records.map((text) => JSON.parse(text) as OutputRecord)) {
+        for (const { call, key, attempt, isReset } of parts)
+          if (keys.has(key)) latest.set(key, { call, key, attempt, isReset });
+        from = position + 1;
+      }
+      ({ isComplete } = page);
+    }
+    await this.#reset([...latest.values()]);
+  }
+
+  #isUnsuccessful(call: WorkflowCallId): boolean {
+    const kind = this.#endings.get(workflowCallKey(call));
+    return kind === 'failed' || kind === 'abandoned';
+  }
+
+  /** A source with another key belongs to a call before a restart or a redrive. */
+  #isCurrent({ call, key }: OutputSource): boolean {
+    const { definition, data, journal } = this.#run;
+    return key === stepKeyOf(definition.name, data, call, journal.epochOf(call));
+  }
+
+  /** A reader discards the chunks of a key when it gets another with the index 0. */
+  #reset(sources: readonly OutputSource[]): Promise<void> {
+    for (const source of sources)
+      if (!source.isReset) this.#emit({ ...source, isReset: true, isNumbered: false, count: 0 }, '');
+    return this.#written;
   }
 
   #emit(emitter: Emitter, value: unknown): void {
@@ -183,23 +258,26 @@ export class OutputWriter {
   }
 
   #textOf({ emitter, index, texts }: PendingPart): string {
-    const { call, key } = emitter;
+    const { call, key, isReset } = emitter;
     if (!emitter.isNumbered) {
       // An attempt that a crash has ended does not count for the step, but readers must tell it from the next.
       const earlier = this.#sources.get(workflowCallKey(call));
-      if (earlier?.key === key) emitter.attempt = Math.max(emitter.attempt, earlier.attempt + 1);
+      if (earlier?.key === key && !isReset) emitter.attempt = Math.max(emitter.attempt, earlier.attempt + 1);
       emitter.isNumbered = true;
       this.#setSource(emitter);
     }
-    return `${JSON.stringify({ call, key, attempt: emitter.attempt, index }).slice(0, -1)},"chunks":[${texts}]}`;
+    return `${JSON.stringify({ call, key, attempt: emitter.attempt, isReset, index }).slice(0, -1)},"chunks":[${texts}]}`;
   }
 
-  #setSource({ call, key, attempt }: OutputSource): void {
-    this.#sources.set(workflowCallKey(call), { call, key, attempt });
+  #setSource({ call, key, attempt, isReset }: OutputSource): void {
+    this.#sources.set(workflowCallKey(call), { call, key, attempt, isReset });
   }
 
   #openBeside(parts: readonly PendingPart[]): OutputSource[] {
-    for (const [name, { call }] of this.#sources) if (!this.#run.kernel.isOpen(call)) this.#sources.delete(name);
+    // A redrive withdraws chunks before the function has made its calls.
+    const isRunning = parts.some(({ emitter }) => !emitter.isReset);
+    for (const [name, { call }] of isRunning ? this.#sources : [])
+      if (!this.#run.kernel.isOpen(call) && !this.#isUnsuccessful(call)) this.#sources.delete(name);
     const present = new Set(parts.map(({ emitter }) => emitter.key));
     return [...this.#sources.values()].filter(({ key }) => !present.has(key)).slice(-OPEN_MAX);
   }

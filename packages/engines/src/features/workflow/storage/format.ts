@@ -6,6 +6,7 @@
  * letter is a stuck run.
  */
 import type {
+  RedriveChoices,
   WorkflowCallEntry,
   WorkflowCallId,
   WorkflowEntry,
@@ -134,11 +135,9 @@ export interface Restart extends Epoch {
   readonly fingerprints?: string | undefined;
 }
 
-export interface Redrive extends Epoch {
+export interface Redrive extends Epoch, RedriveChoices {
   /** The number of messages in the inbox. Of those, only the signals still count. */
   readonly messages: number;
-  /** The call that `fromStep` has named. */
-  readonly rewound?: WorkflowCallId | undefined;
 }
 
 export interface RunData {

@@ -1,0 +1,45 @@
+/** Finds the failed calls whose errors are part of the error that a function throws. A redrive runs them again. */
+import { fieldOf } from '@quorate/patterns/base';
+import type { WorkflowCauses } from '@quorate/patterns/transactions';
+
+/** Bounds the walk through an error whose getters keep returning new ones. */
+const PARTS_MAX = 1_000_000;
+
+export class CallErrors {
+  /** By the error that a call has thrown into the function, the number of its outcome. */
+  readonly #outcomes = new Map<Error, number>();
+
+  add(error: Error, outcome: number): Error {
+    this.#outcomes.set(error, outcome);
+    return error;
+  }
+
+  causesOf(thrown: unknown): WorkflowCauses {
+    const parts = new Set([thrown]);
+    const messages: string[] = [];
+    const outcomes: number[] = [];
+    let isCollected = false;
+    for (const part of parts) {
+      const outcome = this.#outcomes.get(part as Error);
+      if (outcome !== undefined) outcomes.push(outcome);
+      if (outcome !== undefined || parts.size > PARTS_MAX) continue;
+      const [errors, message] = [fieldOf(part, 'errors'), fieldOf(part, 'message') ?? part];
+      if (typeof message === 'string') messages.push(message);
+      isCollected ||= Array.isArray(errors);
+      // These are the fields of a wrapping error, of a `SuppressedError`, and of a result of `Promise.allSettled()`.
+      for (const field of ['cause', 'error', 'suppressed', 'reason']) parts.add(fieldOf(part, field));
+      for (const each of Array.isArray(errors) ? errors : []) parts.add(each);
+    }
+    const found = outcomes.length > 0 ? outcomes : this.#quotedIn(messages.join('\n'), isCollected);
+    return { outcomes: found, isCollected: isCollected || found.length > 1 };
+  }
+
+  /** A function may copy messages in place of errors. Unless it has collected several, it has copied the latest. */
+  #quotedIn(text: string, isCollected: boolean): number[] {
+    const quoted = [...this.#outcomes].filter(
+      ([{ message }]) => typeof message === 'string' && message !== '' && text.includes(message),
+    );
+    const latest = new Map(quoted.map(([{ message }, outcome]) => [message, outcome]));
+    return isCollected ? quoted.map(([, outcome]) => outcome) : [...latest.values()];
+  }
+}
