@@ -9,9 +9,9 @@ import { REPOSITORY, tarball, temporaryProjects } from './project.fixture.ts';
 const app = temporaryProjects()('orms');
 const programs = postgresPrograms();
 
-const LIBRARIES = ['drizzle-orm@0.45', 'knex@3', 'kysely@0.28', 'sequelize@6', 'typeorm@1'];
-const DRIVERS = ['pg', '@types/pg', 'postgres@4', 'postgres-3@npm:postgres@3', 'mysql2'];
-const PRISMA = ['prisma@7', '@prisma/client@7', '@prisma/adapter-pg@7'];
+const LIBRARIES = ['drizzle-orm@0.45', 'knex@3', 'kysely@0.29', 'sequelize@6', 'typeorm@1'];
+const DRIVERS = ['pg', '@types/pg', 'postgres@4', 'mysql2'];
+const PRISMA = ['prisma@7', '@prisma/client@7', '@prisma/adapter-pg@7', '@prisma/orm-postgres@8'];
 const SCHEMA = `
 generator client {
   provider = "prisma-client-js"
@@ -62,7 +62,7 @@ test.skipIf(programs === undefined)('PostgreSQL: each ORM shares its transaction
   const offline = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
   await app.run(app.path('node_modules/.bin/prisma'), ['generate'], offline);
   const url = `postgres://postgres@${server.host}:${server.port}/postgres`;
-  await expectAdapters('postgres', url, [...ON_BOTH, 'prisma', 'drizzle-postgres-3', 'drizzle-postgres-4']);
+  await expectAdapters('postgres', url, [...ON_BOTH, 'prisma-7', 'prisma-8', 'drizzle-postgres-js']);
 });
 
 test.each(mysqlPrograms())('$name: each ORM shares its transactions with Quorate', async (program) => {

@@ -114,7 +114,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(await patient).toMatchObject(Array(4).fill({ status: 0 }));
   });
 
-  test.each(['pg', 'postgres', 'postgres-3'])('leave no session waiting for a table lock, with %s', async (name) => {
+  test.each(['pg', 'postgres'])('leave no session waiting for a table lock, with %s', async (name) => {
     await postgres(pool, { schema: 'locked' }).prepare();
     const [cwd, client] = [await applicationWith(name), await pool.connect()];
     const { rows } = await client.query("select tablename from pg_tables where schemaname = 'locked'");
@@ -164,7 +164,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(ended).toMatchObject({ status: 0, err: '' });
   });
 
-  test.skipIf(pgbouncerProgram() === undefined).each(['postgres', 'postgres-3'])(
+  test.skipIf(pgbouncerProgram() === undefined).each(['postgres'])(
     'list many sagas through PgBouncer, with %s',
     async (name) => {
       const shared = postgres(pool, { schema: `of ${name}` });

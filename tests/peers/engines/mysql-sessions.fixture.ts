@@ -1,5 +1,5 @@
 /** Defines tests that the engine preserves an application's session settings and transaction semantics. */
-import { mysql } from '@quorate/engines/mysql';
+import { type MysqlClient, mysql } from '@quorate/engines/mysql';
 import type { Connection } from 'mysql2';
 import { createPool, type PoolConnection, type RowDataPacket } from 'mysql2/promise';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -205,6 +205,62 @@ export function testSessions(port: () => number): void {
     expect((await pool.query('select name from quorate_record union all select name from quorate_outbox'))[0]).toEqual(
       [],
     );
+  });
+
+  test('no write is committed if a rollback is queued just ahead of it', async () => {
+    const { pool, tx, shared } = await opened('ahead');
+    const [queue, stream] = [shared.queue('q'), shared.stream('s')];
+    await queue.add('twin', { dedupeKey: 'd', debounce: true, delayMs: 60_000 });
+    const { records, logs } = shared.backend.joined!;
+    await shared.backend.records.put('old', Uint8Array.of(1), 0n);
+    const { revision } = (await shared.backend.records.get('old'))!;
+    await shared.queue('held').add(1);
+    const claim = { claimId: 'c', limit: 1, ttlMs: 60_000, acceptsSuspect: true, isRepeat: false };
+    const [job] = (await shared.backend.queues!.exchange('held', [], claim)).jobs;
+    const calls: ((within: MysqlClient) => Promise<unknown>)[] = [
+      (within) => queue.add('newer', { dedupeKey: 'd', debounce: true, delayMs: 60_000, tx: within }),
+      (within) => stream.append([{ key: 'k', body: 1, id: 'e' }], { tx: within, expectedVersion: 0 }),
+      (within) => shared.once('k', () => 1, { tx: within }),
+      (within) => records(within).put('new', Uint8Array.of(1), 0n),
+      (within) => records(within).put('old', Uint8Array.of(2), revision),
+      (within) => records(within).put('old', undefined, revision),
+      (within) => logs(within).append('log', 0n, Uint8Array.of(1)),
+      (within) => shared.backend.queues!.completeWithin!(within, 'held', { id: job!.id, claimId: 'c' }, '1'),
+    ];
+    const tables = ['record', 'log', 'queue_job', 'queue_list', 'stream_event', 'stream_mark'];
+    const contents = () =>
+      Promise.all(tables.map(async (name) => (await pool.query(`select * from quorate_${name}`))[0]));
+    const before = await contents();
+    for (const call of calls)
+      for (let position = 0, isReached = true; isReached; position++) {
+        let [count, isGrouped] = [0, false];
+        const query = (...given: Parameters<typeof tx.query>) => {
+          // Nothing can come between statements that are queued in one step.
+          if (!isGrouped && count++ === position) void tx.query('rollback');
+          isGrouped = true;
+          return tx.query(...given).finally(() => (isGrouped = false));
+        };
+        await tx.beginTransaction();
+        const outcome = await call({ query } as MysqlClient).then(
+          () => 'done',
+          ({ code }) => code,
+        );
+        await tx.rollback();
+        isReached = count > position;
+        expect(outcome, `${call}`).toMatch(isReached ? /done|invalid-argument/ : 'done');
+        expect(await contents(), `${call}, statement ${position}`).toEqual(before);
+      }
+  });
+
+  test('a single connection refuses writes without tx while it is in a transaction, and serves reads', async () => {
+    const { tx } = await opened('single');
+    const queue = mysql(tx as MysqlClient).queue('q');
+    await tx.beginTransaction();
+    await expect(queue.add('inside')).rejects.toMatchObject({ code: 'refused', outcome: 'not-applied' });
+    await queue.add('joined', { tx });
+    expect(await queue.counts()).toMatchObject({ waiting: 1 });
+    await tx.rollback();
+    await queue.add('outside');
   });
 
   test('a message commits or rolls back like an insert, whatever a concurrent branch sends', async () => {

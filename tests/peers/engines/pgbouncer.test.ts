@@ -4,7 +4,6 @@ import { postgres } from '@quorate/engines/postgres';
 import { createNodeEnv } from '@quorate/env/node';
 import { Instant } from '@quorate/patterns/base';
 import pg from 'pg';
-import postgresJs3 from 'postgres-3';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PgBouncer, pgbouncerProgram } from './pgbouncer.fixture.ts';
 import { drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
@@ -152,22 +151,6 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
       now += 1500;
       expect([await discardsAfter(10), await discardsAfter(50), await discardsAfter(50)]).toEqual([0, 1, 1]);
     });
-  });
-
-  test('with postgres.js 3, results that once acknowledges are stored, and a pipeline that would lose writes is rejected', async () => {
-    const settings = { host: '127.0.0.1', port: pooler.port, user: 'postgres', database: 'postgres', onnotice() {} };
-    const sql = postgresJs3(settings);
-    const shared = postgres(sql, { schema: 'three' });
-    await shared.prepare();
-    const ask = async (caller: number): Promise<void> => {
-      for (let i = 0; i < 20; i++) await shared.once(`${caller} ${i}`, () => i);
-    };
-    await Promise.all([0, 1, 2, 3].map(ask));
-    expect(await sql.unsafe('select from three.quorate_record')).toHaveLength(80);
-    await sql.end();
-    await expect(
-      postgres(postgresJs3(Object.assign(settings, { max_pipeline: 1 }))).once('x', () => 1),
-    ).rejects.toThrow('postgres.js 4');
   });
 
   test('postgres.js gets all responses when pipelining is disabled', async () => {

@@ -2,7 +2,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type PostgresClient, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import postgresJs from 'postgres';
-import postgresJs3 from 'postgres-3';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { testRequestTransactions } from './idempotency-transaction.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
@@ -38,10 +37,10 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     };
   });
 
-  test.each(['pg', 3, 4])(
+  test.each(['pg', 'postgres.js'])(
     'is not reported as done when an unawaited query fails just before the commit: %s',
     async (client) => {
-      const sql = client === 'pg' ? undefined : client === 3 ? postgresJs3(settings()) : postgresJs(settings());
+      const sql = client === 'pg' ? undefined : postgresJs(settings());
       onTestFinished(() => sql?.end());
       const shared = postgres((sql ?? pool) as PostgresClient);
       for (const n of [1, 2, 3, 4]) {
@@ -266,32 +265,9 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await tx.query('commit');
     const outside = { query: tx.query.bind(tx) };
     await expect(shared.once('k', () => expect.unreachable(), { tx: outside })).rejects.toThrow(
-      'is not an open transaction',
+      'within a transaction',
     );
     expect(await shared.once('k', () => 'anew')).toBe('anew');
-  });
-
-  test('leaves no transaction open in a pool of postgres.js 3 whose pipelines are full', async () => {
-    const sql = postgresJs3({ ...settings(), max: 2, fetch_types: false, onnotice() {} });
-    const shared = postgres(sql);
-    await shared.prepare();
-    await Promise.all([1, 2].map(() => sql`select pg_sleep(0.3)`));
-    const reads = Promise.all(Array.from({ length: 200 }, () => sql`select 1`.execute()));
-    await expect(shared.once('pay', () => 'paid')).rejects.toMatchObject({ code: 'unavailable' });
-    await reads;
-    for (const n of [1, 2, 3, 4]) await sql`insert into t values (${n})`;
-    await sql.end();
-    expect(await kept()).toEqual([1, 2, 3, 4]);
-  });
-
-  test('is rejected on a reserved connection of postgres.js 3, even in a transaction', async () => {
-    const sql = postgresJs3(settings());
-    const tx = await sql.reserve();
-    await tx.unsafe('begin');
-    await expect(postgres(tx).once('pay', () => 'paid', { tx })).rejects.toThrow('postgres.js 3');
-    await tx.unsafe('rollback');
-    tx.release();
-    await sql.end();
   });
 
   test('is rejected on a reserved connection of postgres.js 4 until a transaction has begun', async () => {
@@ -366,13 +342,10 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await kept()).toEqual([2]);
   });
 
-  describe.each([
-    [3, postgresJs3 as unknown as typeof postgresJs],
-    [4, postgresJs],
-  ])('with postgres.js %i', (_, open) => {
+  describe('with postgres.js', () => {
     let sql: postgresJs.Sql;
     beforeEach(() => {
-      sql = open({ ...settings(), transform: { value: { from: (value: unknown) => value ?? undefined } } });
+      sql = postgresJs({ ...settings(), transform: { value: { from: (value: unknown) => value ?? undefined } } });
     });
     afterEach(() => sql.end({ timeout: 0 }));
 

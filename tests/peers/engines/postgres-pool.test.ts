@@ -1,7 +1,6 @@
 import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import postgresJs from 'postgres';
-import postgresJs3 from 'postgres-3';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type BusyPoolSubject, testBusyPool } from './busy-pool.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
@@ -55,22 +54,21 @@ describe.skipIf(programs === undefined)("the application's PostgreSQL pool", () 
     },
   });
 
-  for (const [name, connect] of Object.entries({ 'postgres.js 4': postgresJs, 'postgres.js 3': postgresJs3 }))
-    testBusyPool(name, {
-      ...onServer,
-      seesQueue: false,
-      open(max, onWarning) {
-        const sql = (connect as typeof postgresJs)({ ...settings(), max, onnotice() {}, backoff: () => 0.05 });
-        const shared = postgres(sql, { onWarning });
-        return {
-          shared: shared as never,
-          blocked: async () => sql.unsafe(BLOCKED),
-          query: async () => sql.unsafe('select 1'),
-          transaction: (work) => shared.transaction((tx) => work(tx as never)),
-          end: () => sql.end(),
-        };
-      },
-    });
+  testBusyPool('postgres.js', {
+    ...onServer,
+    seesQueue: false,
+    open(max, onWarning) {
+      const sql = postgresJs({ ...settings(), max, onnotice() {}, backoff: () => 0.05 });
+      const shared = postgres(sql, { onWarning });
+      return {
+        shared: shared as never,
+        blocked: async () => sql.unsafe(BLOCKED),
+        query: async () => sql.unsafe('select 1'),
+        transaction: (work) => shared.transaction((tx) => work(tx as never)),
+        end: () => sql.end(),
+      };
+    },
+  });
 
   describe('waiters on a pg.Pool without a subscriber', () => {
     function open(user = 'busy') {

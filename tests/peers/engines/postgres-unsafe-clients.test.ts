@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { postgres } from '@quorate/engines/postgres';
+import { type PostgresClient, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import type postgresJs from 'postgres';
 import postgresJs3 from 'postgres-3';
@@ -104,14 +104,16 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     },
   );
 
-  test("with postgres.js 3, only the application's own transaction is refused", async () => {
+  test('postgres.js 3 is refused as the client and as tx', async () => {
     const sql = (postgresJs3 as unknown as typeof postgresJs)({ ...settings(), onnotice() {} });
-    onTestFinished(() => sql.end());
-    const shared = postgres(sql);
-    await shared.prepare();
-    const [outbox, message] = [shared.outbox(), { key: 'k', body: 1 }];
-    await shared.once('order', (tx) => outbox.send(tx, message));
-    await shared.transaction((tx) => outbox.send(tx, message));
-    await expect(sql.begin((tx) => outbox.send(tx, message))).rejects.toThrow('postgres.js 3');
+    const pool = new pg.Pool(settings());
+    onTestFinished(() => Promise.all([sql.end(), pool.end()]).then(() => {}));
+    const refusal = 'version 4 or later of postgres.js';
+    expect(() => postgres(sql)).toThrow(refusal);
+    const outbox = postgres(pool as PostgresClient).outbox();
+    await expect(sql.begin((tx) => outbox.send(tx, { key: 'k', body: 1 }))).rejects.toThrow(refusal);
+    const reserved = await sql.reserve();
+    await expect(outbox.send(reserved, { key: 'k', body: 1 })).rejects.toThrow(refusal);
+    reserved.release();
   });
 });

@@ -1,5 +1,6 @@
 /** A `mysql2` pool from a URL. An application gets the driver's pool size, and a command a small pool. */
 import type { Socket } from 'node:net';
+import { lacksField } from '../backends/support/driver-versions.ts';
 import type { Access, Module } from './access.ts';
 import { uriForMysql2 } from './mysql-uri.ts';
 import type { QueryTimeout } from './query-timeout.ts';
@@ -19,6 +20,10 @@ export function withMysql2(library: Module, { url, timeoutMs, command }: Access,
     ...(command && { connectionLimit: 2 }),
   });
   pool.on('connection', (connection: Connection) => {
+    if (!('_command' in connection))
+      return void (connection as Connection).stream.destroy(
+        lacksField('mysql2', '_command', 'limit the wait for a response'),
+      );
     const addCommand = connection.addCommand.bind(connection);
     connection.addCommand = (next) => {
       if (connection.stream.timeout !== timeout.ms) connection.stream.setTimeout(timeout.ms);

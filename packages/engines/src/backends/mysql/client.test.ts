@@ -8,6 +8,11 @@ const UNCHECKED = { singleWriter: true };
 
 test.each([
   ['nothing', undefined, 'client must be a pool of mysql2'],
+  [
+    'a pool without its private fields',
+    { query() {}, getConnection() {}, config: { connectionLimit: 10 } },
+    'lacks _closed',
+  ],
   ['a client of PostgreSQL', { query: () => {}, totalCount: 0 }, 'pass it to postgres()'],
   ['a pool of mysql', { query: () => {}, _allConnections: [] }, 'use mysql2'],
   ['a cluster of pools with callbacks', { query: () => {}, _cluster: {} }, 'use the one from mysql2/promise'],

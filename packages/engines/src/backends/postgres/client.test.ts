@@ -6,6 +6,7 @@ test.each([
   ['an address', 'postgres://localhost', 'client must be a pg.Pool'],
   ['a class', class Pool {}, 'not the function Pool'],
   ['a client of MySQL', { query: () => {}, escapeId: () => {} }, 'pass it to mysql()'],
+  ['a pool without its private queue', { query() {}, totalCount: 0, options: { max: 10 } }, 'lacks _pendingQueue'],
   ['a pool of Slonik', { query() {}, oneFirst() {}, maybeOneFirst() {} }, 'comes from Slonik'],
   ['what neon() gives', Object.assign(() => {}, { query() {}, unsafe() {}, transaction() {} }), 'use the Pool'],
 ])('%s is rejected, and the error names a supported client', (_what, client, message) => {
@@ -155,14 +156,14 @@ test('a transactional write is not sent outside a transaction', async () => {
     asked.push(/[a-z]+/.exec(text)![0]);
     return { rows: [], rowCount: null };
   };
-  const tx = { query, getTransactionStatus: () => status } as PostgresClient;
+  const tx = { query, getTransactionStatus: () => status, readyForQuery: true } as PostgresClient;
   const outbox = postgres({ query, totalCount: 1 } as PostgresClient).outbox<number>('orders');
   const send = (): Promise<void> => outbox.send(tx, { key: 'ann', body: 1 });
   await expect(send()).rejects.toThrow('tx must be a client within a transaction');
-  expect(asked).toEqual(['select']);
+  expect(asked).toEqual([]);
   status = 'T';
   await send();
-  expect(asked).toEqual(['select', 'insert']);
+  expect(asked).toEqual(['insert']);
 });
 
 test.each([

@@ -5,10 +5,13 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { ORM_ADVICE, rejectingQueryFor } from '../sql/foreign-clients.ts';
 import { has } from '../sql/pool.ts';
 import type { Route } from '../sql/reserved-connection.ts';
+import { lacksField } from '../support/driver-versions.ts';
 import { watchCancels } from './driver/cancelled-waits.ts';
 import { OpenTransactions } from './driver/open-transactions.ts';
 import { isPglite, isPgliteDatabase, sendToPglite } from './driver/pglite.ts';
 import { rowsOfPgResult, withOriginalNames } from './driver/rows.ts';
+import { outsideTransaction } from './driver/single-connection.ts';
+import { refuseVersion3 } from './driver/unsafe-clients.ts';
 import { isRepeatable, stillConflicting, translatingErrors } from './errors.ts';
 
 /** A `pg.Pool`, a `pg.Client`, or a client from `pool.connect()`. */
@@ -70,10 +73,11 @@ export function queryOf(client: PostgresClient, what: string, options: QueryOpti
   const sendOn = isPostgresJs ? sendingWithPostgresJs(client, options) : sendingWithPg(client, options);
   const { route } = options;
   const openTransactions = OpenTransactions.of(client);
+  const isSingle = what === 'client' && has(client, 'getTransactionStatus');
   const sendVia: Send = (connection, text, params) =>
     connection === client && openTransactions !== undefined
       ? openTransactions.send((chosen) => sendOn(chosen as PostgresClient, text, params))
-      : sendOn(connection, text, params);
+      : sendOn(isSingle ? outsideTransaction(connection, text) : connection, text, params);
   const send: Query = (text, params) =>
     route?.((connection) => sendVia(connection, text, params)) ?? sendVia(client, text, params);
   return isPool(client)
@@ -94,7 +98,8 @@ function checkClient(client: PostgresClient, what: string): void {
     throw invalid(
       `${what} sends queries over HTTP, which cannot keep a transaction open: use the Pool of the same package`,
     );
-  if (hasQuery || typeof unsafe === 'function') return;
+  if (typeof unsafe === 'function') return refuseVersion3(client);
+  if (hasQuery) return;
   const wanted =
     what === 'tx'
       ? 'a pg client after begin, or the transaction from sql.begin() of postgres.js'
@@ -138,6 +143,8 @@ function sendingWithPg(client: PostgresClient, { prepares }: QueryOptions): Send
  */
 export function isUnconnected(client: object): boolean {
   const { _connecting, _connected } = client as { _connecting?: unknown; _connected?: unknown };
+  if (_connected === undefined && 'connectionParameters' in client && 'processID' in client)
+    throw lacksField('pg', '_connected', 'refuse a client that would never send its queries');
   return _connecting === false && _connected === false && !('release' in client);
 }
 

@@ -168,7 +168,7 @@ async function begin(query: Query): Promise<void> {
 
 async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<PostgresClient, T>): Promise<T> {
   const client = await translatingErrors(() => connectOutsideTransaction(pool));
-  const query = queryOf(client, 'client');
+  const query = queryOf(client, 'tx');
   const scope = new TransactionScope();
   // A query on a broken connection does not report the cause. Without a listener, the event would also end the process.
   let ending: unknown;

@@ -1,9 +1,11 @@
 /** Keeps a coordinator in the numbered database that its client had when the coordinator was created. */
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { lacksField } from '../support/driver-versions.ts';
 
 interface Client {
   /** Private in ioredis. It has the database of the last `SELECT`, from the first attempt to connect. */
   readonly condition?: { readonly select?: unknown } | null;
+  readonly status?: string;
   readonly options?: {
     readonly db?: unknown;
     readonly redisOptions?: { readonly db?: unknown };
@@ -56,7 +58,10 @@ export class Database {
 
   /** Throws if the application has selected another database on its ioredis client. */
   expectUnchanged(): void {
-    if (this.#client.condition) this.#expect(selectedBy(this.#client));
+    const client = this.#client;
+    if (client.condition?.select !== undefined) this.#expect(selectedBy(client));
+    else if (client.status === 'ready' && client.options?.db !== undefined)
+      throw lacksField('ioredis', 'condition.select', 'see which database it uses');
   }
 
   /** Asks the server where a client of `redis` is. A proxy, or a user that may not ask, leaves that open. */

@@ -20,7 +20,6 @@ interface MysqlPool {
 }
 
 interface PostgresJsPool {
-  /** Since version 4. */
   readonly stats?: { readonly connections: number; readonly opening: number; readonly idle: number };
 }
 

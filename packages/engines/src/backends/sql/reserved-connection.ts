@@ -66,7 +66,7 @@ const STALLED_MS = 400;
  * risk.
  */
 const STALLED_BEHIND_PIPELINES_MS = 1500;
-/** A reservation that is pending for this long is requested again. postgres.js 3 can lose one. */
+/** A reservation that is pending for this long is requested again. Its connection may never open. */
 const RESERVE_AGAIN_MS = 2000;
 /** With fewer connections, reserving one can deadlock a program that queries the pool from inside a transaction. */
 const SAFE_POOL_SIZE = 3;

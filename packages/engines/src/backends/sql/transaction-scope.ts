@@ -12,6 +12,11 @@ const CONTROLS =
 
 export const isControl = (text: unknown): boolean => typeof text === 'string' && CONTROLS.test(text);
 
+/** Marks a `tx` that refuses statements once its transaction has ended. It is registered, for copies of this package. */
+export const ENDS_WITH_TRANSACTION: unique symbol = Symbol.for('quorate.endsWithTransaction');
+
+export const endsWithTransaction = (tx: object): boolean => Reflect.get(tx, ENDS_WITH_TRANSACTION) === true;
+
 /**
  * One transaction's use of a pooled connection. The connection returns to the pool afterwards, so a query that was not
  * awaited would run in another caller's transaction. The scope therefore refuses late queries, and also statements that
@@ -107,6 +112,7 @@ export function scoped<C extends object>(
       };
     },
     get(target, property) {
+      if (property === ENDS_WITH_TRANSACTION) return true;
       scope.uses += 1;
       if (replaced.has(property)) return replaced.get(property);
       const own = Reflect.get(target, property, target);

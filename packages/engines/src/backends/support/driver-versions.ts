@@ -10,8 +10,6 @@ const OLDEST_VERSIONS = {
   ioredis: '5.2.5',
   'ioredis with enableAutoPipelining on a cluster': '6',
   redis: '5',
-  Fastify: '4',
-  undici: '7',
 } as const;
 
 export const tooOld = (library: keyof typeof OLDEST_VERSIONS): EngineError =>

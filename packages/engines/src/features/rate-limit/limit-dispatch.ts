@@ -1,3 +1,4 @@
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
 import { signalOf } from './limit-fetch.ts';
 import type { WaitOptions } from './options.ts';
@@ -8,7 +9,6 @@ const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { key: true, amount: true, p
 
 interface ErrorHandler {
   onResponseError?(controller: never, error: Error): unknown;
-  onError?(error: Error): unknown;
 }
 
 /** The signature of undici's `dispatch` function. */
@@ -31,6 +31,9 @@ export function limitDispatch(
   checkLimit(limit);
   checkKnown('limitDispatch', options, OPTIONS);
   return (dispatch) => (request, handler) => {
+    const listener = handler as ErrorHandler;
+    if (listener.onResponseError === undefined && 'onError' in listener)
+      throw new EngineError('unsupported', 'limitDispatch() needs version 7 or later of undici: upgrade it');
     const send = async (): Promise<void> => {
       const given = snapshotOf(request);
       const throwIfBodyFailed = watchBody(request);
@@ -38,12 +41,7 @@ export function limitDispatch(
       throwIfBodyFailed();
       dispatch(given, handler);
     };
-    send().catch((error: Error) => {
-      const listener = handler as ErrorHandler;
-      // undici before version 7 has only `onError`.
-      if (listener.onResponseError !== undefined) listener.onResponseError(undefined as never, error);
-      else listener.onError?.(error);
-    });
+    send().catch((error: Error) => listener.onResponseError?.(undefined as never, error));
     return true;
   };
 }

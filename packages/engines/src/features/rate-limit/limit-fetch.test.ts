@@ -43,7 +43,7 @@ test('limitDispatch fails a request whose body fails during the wait, and does n
     const limit = shared.limit('bank', { perSecond: 1 });
     await limit.acquire();
     const [body, failure, errors] = [new PassThrough(), new Error('no such file'), [] as unknown[]];
-    limitDispatch(limit)(() => errors.push('sent') > 0)({ body }, { onError: (error: Error) => errors.push(error) });
+    limitDispatch(limit)(() => errors.push('sent') > 0)({ body }, { onResponseError: (_: unknown, error: Error) => errors.push(error) });
     body.emit('error', failure);
     await sleep(env, 2000);
     expect(errors).toEqual([failure]);
@@ -75,14 +75,17 @@ test('limitFetch copies the headers of a Request, a Map and a list', () =>
     expect((await Promise.all(calls)).join()).toBe('ann,ann,ann,ben,ben,ben');
   }));
 
-test('limitFetch accepts the signal of the abort-controller package', () =>
+test('limitDispatch refuses a handler of undici 6', () =>
+  simulated(async (shared) => {
+    const dispatch = limitDispatch(shared.limit('bank', { perSecond: 1 }))(() => true);
+    expect(() => dispatch({}, { onError() {} })).toThrow('version 7 or later of undici');
+  }));
+
+test('limitFetch refuses the signal of the abort-controller package', () =>
   simulated(async (shared) => {
     const call = limitFetch(async () => 'sent', shared.limit('x', { max: 1, windowMs: 60_000 }));
     const signal = Object.assign(new EventTarget(), { aborted: false });
-    expect(await call('a', { signal })).toBe('sent');
-    const waiting = call('b', { signal });
-    signal.dispatchEvent(new Event('abort'));
-    await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });
+    await expect(call('a', { signal })).rejects.toThrow('the global AbortController');
   }));
 
 test('limitFetch does not count the empty data URL with which clients detect their fetch', () =>

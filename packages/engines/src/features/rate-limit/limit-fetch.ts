@@ -1,4 +1,4 @@
-import { stateOf } from '../../runtime/process/shared-state.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
 import { checkFunction, checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
 import type { WaitOptions } from './options.ts';
 import { checkLimit, type RateLimiter } from './rate-limiter.ts';
@@ -48,15 +48,6 @@ export function signalOf(value: unknown): AbortSignal | undefined {
   const { signal } = (value ?? {}) as { signal?: AbortSignal | null };
   // Check the shape: jsdom has its own class, and undici also accepts event emitters.
   if (typeof signal?.throwIfAborted === 'function') return signal;
-  return typeof signal?.addEventListener === 'function' ? modernSignalOf(signal) : undefined;
-}
-
-/** Wraps a signal of the `abort-controller` package, which has no `reason`. Each gets only one listener. */
-function modernSignalOf(legacy: AbortSignal): AbortSignal {
-  if (legacy.aborted) return AbortSignal.abort();
-  return stateOf(legacy, modernSignalOf, () => {
-    const controller = new AbortController();
-    legacy.addEventListener('abort', () => controller.abort());
-    return controller.signal;
-  });
+  if (typeof signal?.addEventListener !== 'function') return undefined;
+  throw invalid('signal must come from the global AbortController, not from the abort-controller package');
 }

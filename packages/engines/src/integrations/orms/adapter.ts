@@ -2,10 +2,30 @@
 import { type MysqlCallbackClient, type MysqlClient, promiseClientOf } from '../../backends/mysql/client.ts';
 import type { PgClient } from '../../backends/postgres/client.ts';
 import { IS_WITHIN } from '../../backends/postgres/driver/in-transaction.ts';
+import { ENDS_WITH_TRANSACTION } from '../../backends/sql/transaction-scope.ts';
+import { settle } from '../../runtime/async/settled.ts';
 import { EngineError, invalid, messageOf } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 
 export type Rows = readonly unknown[];
+
+/** postgres.js returns the rows themselves, and `pg` a result that contains them. */
+export const rowsOf = (result: unknown): Rows => (Array.isArray(result) ? result : (result as { rows: Rows }).rows);
+
+/** A quoted name or string, in which a dollar sign is text, or else a placeholder. */
+const PLACEHOLDER = /"[^"]*"|'[^']*'|\$(\d+)/g;
+
+/** Splits a statement into its text and, in place of each placeholder, the index of its value. */
+export function splitAtPlaceholders(text: string): (string | number)[] {
+  const parts: (string | number)[] = [];
+  let end = 0;
+  for (const { 0: match, 1: number, index } of text.matchAll(PLACEHOLDER)) {
+    if (number === undefined) continue;
+    parts.push(text.slice(end, index), Number(number) - 1);
+    end = index + match.length;
+  }
+  return [...parts, text.slice(end)];
+}
 
 /** An ORM's transaction, as the `tx` of a coordinator on PostgreSQL or MySQL. */
 export interface OrmTransaction extends PgClient, MysqlCallbackClient {}
@@ -18,8 +38,13 @@ export interface Library {
   mysqlConnection(): MysqlClient | PromiseLike<MysqlClient>;
   /** Must be true before the commit or rollback is sent. Omitted if the library refuses late statements itself. */
   hasEnded?(): boolean;
-  /** When to ask PostgreSQL too, because `hasEnded` can miss the end: before the first statement, or before each. */
-  readonly probes?: 'first' | 'each' | undefined;
+  /**
+   * When to ask the server, because the library can miss the end.
+   *
+   * - `first`: on PostgreSQL, before the first statement.
+   * - `each`, `mysql`: on PostgreSQL or MySQL, immediately and then before each statement.
+   */
+  readonly probes?: 'first' | 'each' | 'mysql';
 }
 
 /** How Kysely, Prisma, Sequelize and postgres.js refuse a statement after the end. They have not sent it. */
@@ -42,13 +67,25 @@ function driverErrorOf(error: unknown): unknown {
   return REFUSED_AS_ENDED.test(messageOf(inner)) ? endedError(error) : inner;
 }
 
+type MysqlResponse = [unknown, unknown];
+
 class Adapter implements OrmTransaction {
   readonly #library: Library;
-  #firstProbe: Promise<unknown> | undefined;
+  /** What told the transaction from others on its connection when it was first probed. */
+  #identity: Promise<unknown> | undefined;
   #mysqlClient: Promise<ReturnType<OrmTransaction['promise']>> | undefined;
+  /** The statements that wait for the probe in flight, on MySQL. */
+  #awaitingProbe: ((probe: PromiseSettledResult<unknown>) => void)[] | undefined;
 
   constructor(library: Library) {
     this.#library = library;
+    // A later probe could find the next transaction on the connection.
+    if (library.probes === 'each' || library.probes === 'mysql') this.#probe().catch(() => {});
+  }
+
+  /** On MySQL, a rollback can come between the probe and its statement, so the server must check writes too. */
+  get [ENDS_WITH_TRANSACTION](): boolean {
+    return this.#library.probes !== 'mysql';
   }
 
   async query(text: string, values: unknown[] = []): ReturnType<PgClient['query']> {
@@ -57,12 +94,32 @@ class Adapter implements OrmTransaction {
   }
 
   promise(): ReturnType<OrmTransaction['promise']> {
-    const query = async (sql: string, values?: unknown): Promise<[unknown, unknown]> => {
-      this.#mysqlClient ??= this.#whileOpen(async () => promiseClientOf(await this.#library.mysqlConnection(), 'tx'));
-      const client = await this.#mysqlClient;
-      return this.#whileOpen(() => client.query(sql, values));
+    const query = async (sql: string, values?: unknown): Promise<MysqlResponse> => {
+      const client = await this.#connectToMysql();
+      const send = (): Promise<MysqlResponse> => this.#whileOpen(() => client.query(sql, values));
+      return this.#library.probes === 'mysql' ? this.#afterSharedProbe(send) : send();
     };
     return { query };
+  }
+
+  #connectToMysql(): Promise<ReturnType<OrmTransaction['promise']>> {
+    this.#mysqlClient ??= this.#whileOpen(async () => promiseClientOf(await this.#library.mysqlConnection(), 'tx'));
+    return this.#mysqlClient;
+  }
+
+  /** Statements that arrive together are sent in one step, because `writeWithin` needs nothing to come between them. */
+  #afterSharedProbe<T>(send: () => Promise<T>): Promise<T> {
+    if (this.#awaitingProbe === undefined) {
+      this.#awaitingProbe = [];
+      void settle(this.#probe()).then((probe) => {
+        const waiting = this.#awaitingProbe!;
+        this.#awaitingProbe = undefined;
+        for (const resume of waiting) resume(probe);
+      });
+    }
+    return new Promise((resolve, reject) => {
+      this.#awaitingProbe!.push((probe) => (probe.status === 'fulfilled' ? resolve(send()) : reject(probe.reason)));
+    });
   }
 
   async #whileOpen<T>(send: () => PromiseLike<T>): Promise<T> {
@@ -74,20 +131,24 @@ class Adapter implements OrmTransaction {
     }
   }
 
-  /** Rejects unless the connection is in a transaction, and in the same one as at first. */
+  /** Rejects unless the connection is in the same transaction as at first. */
   async #probe(): Promise<void> {
-    const startOfTransaction = async (): Promise<unknown> => {
-      // A rollback that Drizzle has just been asked for reaches the driver a microtask later, and must come first.
-      await Promise.resolve();
-      const text = `${IS_WITHIN}, extract(epoch from now())::text as start`;
-      const [row] = await this.#whileOpen(() => this.#library.send(text, []));
-      if (Object(row).within === false) throw endedError();
-      return Object(row).start;
-    };
-    const isFirst = this.#firstProbe === undefined;
-    this.#firstProbe ??= startOfTransaction();
-    const start = await this.#firstProbe;
-    if (!isFirst && this.#library.probes === 'each' && (await startOfTransaction()) !== start) throw endedError();
+    const isFirst = this.#identity === undefined;
+    this.#identity ??= this.#identify();
+    const first = await this.#identity;
+    if (!isFirst && this.#library.probes !== 'first' && (await this.#identify()) !== first) throw endedError();
+  }
+
+  async #identify(): Promise<unknown> {
+    if (this.#library.probes === 'mysql') {
+      // The server has no id for a transaction, but counts how many the session has begun.
+      const [rows] = await (await this.#connectToMysql()).query("show session status like 'Com_begin'");
+      return JSON.stringify(rows);
+    }
+    const text = `${IS_WITHIN}, extract(epoch from now())::text as start`;
+    const [row] = await this.#whileOpen(() => this.#library.send(text, []));
+    if (Object(row).within === false) throw endedError();
+    return Object(row).start;
   }
 }
 
@@ -104,17 +165,4 @@ export function adapt(
 ): OrmTransaction {
   if (!isTransaction) throw invalid(expected);
   return stateOf(transaction, adapt, () => new Adapter(library()));
-}
-
-/** Calls `observe` with the first argument and the receiver of each call of a method. `target` may be a prototype. */
-export function observeCalls(
-  target: object,
-  method: string,
-  observe: (first: unknown, receiver: object) => void,
-): void {
-  const original = Reflect.get(target, method) as (...parameters: unknown[]) => unknown;
-  Reflect.set(target, method, function (this: object, ...parameters: unknown[]) {
-    observe(parameters[0], this);
-    return original.apply(this, parameters);
-  });
 }

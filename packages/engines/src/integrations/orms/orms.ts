@@ -3,102 +3,10 @@
  * that no ORM is imported.
  */
 import type { MysqlClient } from '../../backends/mysql/client.ts';
-import { isPglite } from '../../backends/postgres/driver/pglite.ts';
 import { isControl } from '../../backends/sql/transaction-scope.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
-import { adapt, type Library, type OrmTransaction, observeCalls, type Rows } from './adapter.ts';
-
-/** postgres.js returns the rows themselves, and `pg` a result that contains them. */
-const rowsOf = (result: unknown): Rows => (Array.isArray(result) ? result : (result as { rows: Rows }).rows);
-
-/**
- * Adapts the argument of Prisma's `$transaction()` callback, on PostgreSQL.
- *
- * @example
- * await prisma.$transaction((t) => emails.add(email, { tx: fromPrisma(t) }));
- */
-export function fromPrisma(transaction: {
-  $queryRawUnsafe(text: string, ...values: never[]): PromiseLike<unknown>;
-}): OrmTransaction {
-  const { $queryRawUnsafe, $disconnect } = Object(transaction);
-  return adapt(
-    transaction,
-    $queryRawUnsafe !== undefined && $disconnect === undefined,
-    'fromPrisma() needs the argument of the callback of $transaction()',
-    () => ({
-      send: (text, values) => transaction.$queryRawUnsafe(text, ...(values as never[])).then(rowsOf),
-      mysqlConnection() {
-        throw invalid('fromPrisma() works only on PostgreSQL: on MySQL, tx must be a connection of mysql2');
-      },
-    }),
-  );
-}
-
-/** The parts of Drizzle's `sql` that {@link fromDrizzle} uses. */
-interface DrizzleSql<Sql> {
-  raw(text: string): unknown;
-  param(value: never): unknown;
-  join(chunks: never[]): Sql;
-}
-
-/** A quoted name or string, in which a dollar sign is text, or else a placeholder. */
-const PLACEHOLDER = /"[^"]*"|'[^']*'|\$(\d+)/g;
-
-/**
- * Adapts the argument of Drizzle's `transaction()` callback. Pass `sql` from `drizzle-orm` too.
- *
- * @example
- * await db.transaction((t) => emails.add(email, { tx: fromDrizzle(t, sql) }));
- */
-export function fromDrizzle<Sql>(
-  transaction: { execute(query: NoInfer<Sql>): PromiseLike<unknown>; rollback(): unknown },
-  sql: DrizzleSql<Sql>,
-): OrmTransaction {
-  if (typeof sql?.raw !== 'function') throw invalid('fromDrizzle() needs sql from drizzle-orm as its second argument');
-  // Drizzle numbers the parameters itself.
-  const chunksOf = (text: string, values: unknown[]): unknown[] => {
-    const chunks: unknown[] = [];
-    let end = 0;
-    for (const { 0: match, 1: number, index } of text.matchAll(PLACEHOLDER)) {
-      if (number === undefined) continue;
-      chunks.push(sql.raw(text.slice(end, index)), sql.param(values[Number(number) - 1] as never));
-      end = index + match.length;
-    }
-    return [...chunks, sql.raw(text.slice(end))];
-  };
-  return adapt(
-    transaction,
-    typeof transaction?.rollback === 'function',
-    'fromDrizzle() needs the argument of the callback of transaction()',
-    () => ({
-      send: (text, values) => transaction.execute(sql.join(chunksOf(text, values) as never[])).then(rowsOf),
-      ...drizzleConnection(transaction),
-    }),
-  );
-}
-
-const endedInDrizzle = new WeakSet<object>();
-
-function recordDrizzleEnd(query: unknown, transaction: { readonly nestedIndex?: number }): void {
-  const { nestedIndex } = transaction;
-  const endings = nestedIndex
-    ? [`release savepoint sp${nestedIndex}`, `rollback to savepoint sp${nestedIndex}`]
-    : ['commit', 'rollback'];
-  if (endings.includes(Object(query).queryChunks?.[0]?.value?.[0])) endedInDrizzle.add(transaction);
-}
-
-/** Drizzle has no hook for the end of a transaction, and afterwards sends queries on the released connection. */
-function drizzleConnection(transaction: object): Omit<Library, 'send'> {
-  const client = Object(Object(transaction).session?.client);
-  // The class is observed, because a transaction may end before `fromDrizzle()` first sees it.
-  const observed = Object.hasOwn(transaction, 'execute') ? transaction : Object.getPrototypeOf(transaction);
-  stateOf(observed, recordDrizzleEnd, () => observeCalls(observed, 'execute', recordDrizzleEnd));
-  const hasEnded = (): boolean => endedInDrizzle.has(transaction);
-  // postgres.js ends its transactions itself. PGlite refuses late queries, and its clock is too coarse for the probe.
-  const probes = 'unsafe' in client ? 'each' : 'first';
-  return { hasEnded, probes: isPglite(client) ? undefined : probes, mysqlConnection: () => client };
-}
+import { adapt, type OrmTransaction, type Rows, rowsOf } from './adapter.ts';
 
 interface KyselyResult {
   readonly rows: Rows;
@@ -193,9 +101,11 @@ export function fromTypeOrm(manager: { readonly queryRunner?: TypeOrmRunner | un
 /** Tells a query runner's transactions apart. Its own flag stays set while the commit or rollback is in flight. */
 function transactionsOf(runner: TypeOrmRunner): { readonly current: object } {
   const transactions = { current: {} };
-  observeCalls(runner, 'query', (text) => {
-    if (isControl(text)) transactions.current = {};
-  });
+  const query = runner.query.bind(runner);
+  runner.query = (...parameters) => {
+    if (isControl(parameters[0])) transactions.current = {};
+    return query(...parameters);
+  };
   return transactions;
 }
 

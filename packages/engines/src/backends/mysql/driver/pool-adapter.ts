@@ -1,6 +1,7 @@
 /** Lets a `ReservedConnection` check connections out of a `mysql2` pool. */
-import { connectionsMax, spareConnections } from '../../sql/pool.ts';
+import { connectionsMax, has, spareConnections } from '../../sql/pool.ts';
 import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
+import { lacksField } from '../../support/driver-versions.ts';
 import { type MysqlClient, type MysqlPool, type MysqlPromiseClient, promiseClientOf } from '../client.ts';
 import { isReadOnly, isServerError } from '../errors.ts';
 
@@ -15,6 +16,9 @@ interface CorePool {
   };
 }
 
+/** Those of `CorePool`, and those from which `spareConnections` counts. */
+const PRIVATE_FIELDS = ['_closed', '_connectionQueue', '_allConnections', '_freeConnections'];
+
 interface Connection extends MysqlPromiseClient {
   readonly connection: Record<'on' | 'off', (event: 'error' | 'end', listener: () => void) => unknown>;
   release(): void;
@@ -25,7 +29,10 @@ interface Connection extends MysqlPromiseClient {
 export function adaptMysqlPool(client: MysqlClient): PoolAdapter<MysqlClient> | undefined {
   const core = ((client as { pool?: unknown }).pool ?? client) as CorePool;
   const [size, queue] = [connectionsMax(client), core._connectionQueue];
-  if (size === undefined || typeof queue?.peekFront !== 'function') return undefined;
+  if (size === undefined || !has(client, 'getConnection')) return undefined;
+  const missing = PRIVATE_FIELDS.find((field) => !has(core, field));
+  if (missing !== undefined || typeof queue?.peekFront !== 'function')
+    throw lacksField('mysql2', missing ?? '_connectionQueue.peekFront', 'renew leases ahead of a backlog');
   const pool = promiseClientOf(client, 'client') as MysqlPool<Connection>;
   const borrow = async (onUnusable: () => void): Promise<Checkout<MysqlClient>> =>
     new MysqlCheckout(await pool.getConnection(), onUnusable);
@@ -56,6 +63,10 @@ class MysqlCheckout implements Checkout<MysqlClient> {
   readonly #onBroken: () => void;
 
   constructor(connection: Connection, onUnusable: () => void) {
+    if (!('_paused' in connection.connection)) {
+      connection.release();
+      throw lacksField('mysql2', '_paused', 'close a connection whose stream was left unread');
+    }
     this.client = connection;
     this.#onBroken = () => {
       this.isReservable = false;

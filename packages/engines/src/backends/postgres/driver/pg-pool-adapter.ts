@@ -1,7 +1,8 @@
 /** Lets a `ReservedConnection` check connections out of a `pg.Pool`. */
 import { stateOf } from '../../../runtime/process/shared-state.ts';
-import { connectionsMax, spareConnections } from '../../sql/pool.ts';
+import { connectionsMax, has, spareConnections } from '../../sql/pool.ts';
 import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
+import { lacksField } from '../../support/driver-versions.ts';
 import type { PgClient, PostgresClient } from '../client.ts';
 import { connectOutsideTransaction } from './open-transactions.ts';
 
@@ -47,7 +48,8 @@ export async function leadsToServer(connection: PgClient & { readonly processID?
 export function adaptPgPool(client: PostgresClient): PoolAdapter<PostgresClient> | undefined {
   const pool = client as unknown as Pool;
   const [size, queue] = [connectionsMax(client), pool._pendingQueue];
-  if (size === undefined || !Array.isArray(queue)) return undefined;
+  if (size === undefined || !has(client, 'totalCount')) return undefined;
+  if (!Array.isArray(queue)) throw lacksField('pg', '_pendingQueue', 'renew leases ahead of a backlog');
   const borrow = async (onUnusable: () => void): Promise<Checkout<PostgresClient>> =>
     new PgCheckout(await connectOutsideTransaction(pool), onUnusable);
   return {

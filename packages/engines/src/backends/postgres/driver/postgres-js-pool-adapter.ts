@@ -12,26 +12,25 @@ import { isReadOnly, isServerError } from '../errors.ts';
 interface Options {
   readonly max?: number;
   readonly max_pipeline?: number;
-  readonly fetch_types?: boolean;
 }
 
 interface Pool extends PostgresJsClient {
   readonly options?: Options;
-  /** Since version 4. */
   readonly stats?: { readonly connections: number; readonly idle: number; readonly waiting: number };
   reserve?(): Promise<Reserved>;
 }
 
 interface Reserved {
-  unsafe(text: string, params?: unknown[], options?: object): PromiseLike<unknown> & { readonly connection?: Version4 };
+  unsafe(
+    text: string,
+    params?: unknown[],
+    options?: object,
+  ): PromiseLike<unknown> & { readonly connection?: Connection };
   release(): void;
 }
 
-// The private parts of a connection that report when it closes.
-interface Version3 {
-  onclose: (() => void) | null;
-}
-interface Version4 {
+/** The private part of a connection that reports when it closes. */
+interface Connection {
   readonly lease?: { readonly closed?: Promise<never> } | null;
 }
 
@@ -39,16 +38,12 @@ interface Version4 {
 const RESPONSIVE_MS = 20;
 const FAST_MS = 100;
 
-export const isVersion3 = ({ options }: { readonly options?: Options }): boolean =>
-  options?.max_pipeline !== undefined && !('scheduler' in options);
-
-/** Returns undefined for other clients, and where `reserve()` is missing or broken. */
+/** Returns undefined for other clients. */
 export function adaptPostgresJs(client: PostgresClient, env: EngineEnv): PoolAdapter<PostgresClient> | undefined {
   const sql = client as Pool;
-  const { max, max_pipeline, fetch_types } = sql.options ?? {};
+  const { max, max_pipeline } = sql.options ?? {};
   if (typeof sql.reserve !== 'function' || max === undefined || !max_pipeline) return undefined;
-  // In version 3 without `fetch_types`, a reservation that opens a connection never completes.
-  return isVersion3(sql) && fetch_types === false ? undefined : new PostgresJsAdapter(sql, env, Number(max));
+  return new PostgresJsAdapter(sql, env, Number(max));
 }
 
 class PostgresJsAdapter implements PoolAdapter<PostgresClient> {
@@ -74,12 +69,8 @@ class PostgresJsAdapter implements PoolAdapter<PostgresClient> {
 
   async reserve(onUnusable: () => void): Promise<Checkout<PostgresClient>> {
     this.#watchEnd();
-    const needsCare = isVersion3(this.#sql);
-    // Version 3 leaks a connection for each reservation that fails to connect, so a query tests the server first.
-    if (needsCare) await this.#sql.unsafe('select 1');
-    const checkout = new PostgresJsCheckout(await this.#sql.reserve!(), needsCare, onUnusable, this.#checkouts);
+    const checkout = new PostgresJsCheckout(await this.#sql.reserve!(), onUnusable, this.#checkouts);
     if (this.isEnding) checkout.abandon();
-    else if (needsCare) await checkout.watchVersion3();
     return checkout;
   }
 
@@ -122,22 +113,18 @@ class PostgresJsAdapter implements PoolAdapter<PostgresClient> {
 
 class PostgresJsCheckout implements Checkout<PostgresClient> {
   readonly client: PostgresJsClient;
-  /** In version 3, a reservation costs two extra round trips. */
-  readonly lingers: boolean;
   isReservable = true;
   readonly #reserved: Reserved;
   readonly #onUnusable: () => void;
   /** The checkouts that still have to be released. */
   readonly #open: Set<PostgresJsCheckout>;
 
-  constructor(reserved: Reserved, isVersion3: boolean, onUnusable: () => void, open: Set<PostgresJsCheckout>) {
-    this.lingers = isVersion3;
+  constructor(reserved: Reserved, onUnusable: () => void, open: Set<PostgresJsCheckout>) {
     this.#reserved = reserved;
     this.#onUnusable = onUnusable;
     this.#open = open.add(this);
-    let isWatched = isVersion3;
+    let isWatched = false;
     const unsafe = async (...args: Parameters<Reserved['unsafe']>): Promise<unknown> => {
-      // Version 3 would write to a closed socket, or to a connection that now has another user.
       if (!open.has(this)) throw new Error('the reserved connection was closed');
       const query = reserved.unsafe(...args);
       const rows = await query;
@@ -146,24 +133,6 @@ class PostgresJsCheckout implements Checkout<PostgresClient> {
       return rows;
     };
     this.client = { unsafe } as PostgresJsClient;
-  }
-
-  /**
-   * Version 3 corrupts its pool if a closed connection is released. Only `onexecute` gives access to the connection.
-   */
-  async watchVersion3(): Promise<void> {
-    const onexecute = (connection: Version3): boolean => {
-      connection.onclose = () => {
-        if (this.#open.delete(this)) this.abandon();
-      };
-      return true;
-    };
-    try {
-      await this.#reserved.unsafe('select 1', [], { onexecute });
-    } catch (error) {
-      this.release();
-      throw error;
-    }
   }
 
   /** Releasing a read-only connection lets `max_lifetime` replace it. */

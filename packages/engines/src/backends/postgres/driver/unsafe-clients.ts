@@ -1,5 +1,6 @@
 /** Refuses clients that would run statements in the wrong transaction or garble results. */
-import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
+import { invalid } from '../../../runtime/errors/engine-error.ts';
+import { tooOld } from '../../support/driver-versions.ts';
 
 /** `pg` decodes binary results as UTF-8, which garbles numbers. */
 export function refuseBinary(client: object): void {
@@ -8,14 +9,13 @@ export function refuseBinary(client: object): void {
     throw invalid('the binary option of pg corrupts timestamps and values: pass postgres() a client without it');
 }
 
-/** Marks a postgres.js transaction that Quorate has begun and wrapped, so that it sends nothing after its end. */
-export const IS_SCOPED: unique symbol = Symbol('scoped transaction');
-
-export function refuseVersion3(tx: object): void {
-  const isVersion3 = 'unsafe' in tx && ('prepare' in tx || 'release' in tx) && !('batch' in tx || 'begin' in tx);
-  if (!isVersion3 || Reflect.get(tx, IS_SCOPED) === true) return;
-  throw new EngineError(
-    'unsupported',
-    'after a lost connection, postgres.js 3 runs the queries of sql.begin() and sql.reserve() outside their transaction: begin it with shared.transaction(), or use postgres.js 4 or pg',
-  );
+/**
+ * Throws for a client, transaction or reserved connection of postgres.js 3. After a lost connection, that version runs
+ * the statements of a transaction outside it.
+ */
+export function refuseVersion3(client: object): void {
+  const { options } = client as { readonly options?: object };
+  const isOldPool = options !== undefined && 'max_pipeline' in options && !('scheduler' in options);
+  const isOldTransaction = ('prepare' in client || 'release' in client) && !('batch' in client || 'begin' in client);
+  if ('unsafe' in client && (isOldPool || isOldTransaction)) throw tooOld('postgres.js');
 }

@@ -15,7 +15,7 @@ import { describeExhaustion, has, saturatingRequests } from '../../sql/pool.ts';
 import { SCAN_NAMES, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
 import type { PostgresClient, Query, Row } from '../client.ts';
 import { preparedQuery } from '../driver/automatic-prepares.ts';
-import { isInTransaction, queryWithin } from '../driver/in-transaction.ts';
+import { queryWithin } from '../driver/in-transaction.ts';
 import { isConcurrentUpdate } from '../errors.ts';
 import { prefixCondition } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
@@ -141,13 +141,6 @@ export class PostgresLeases implements LeaseStore {
     if (isNew === true) this.#unused.added(name);
     // The name is copied, because a slice of a large string would keep that whole string in memory.
     if (this.#known.get(name) === undefined) this.#known.set(Buffer.from(name).toString(), true);
-    // This is only a warning, because test suites commonly run inside a transaction that they roll back.
-    if (isInTransaction(this.#client))
-      this.#warnings.once(
-        'QUORATE_POOL',
-        `${name} was acquired inside an application transaction, on the only connection of postgres(): a rollback releases it without notifying the holder. Pass a pool or a dedicated connection to postgres()`,
-        { key: 'acquired in a transaction' },
-      );
     return { kind: 'taken', token: BigInt(token) };
   }
 

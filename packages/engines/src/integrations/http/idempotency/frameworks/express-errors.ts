@@ -6,6 +6,7 @@
  * and observes only the requests that have a listener.
  */
 import type { IncomingMessage } from 'node:http';
+import { lacksField } from '../../../../backends/support/driver-versions.ts';
 
 /** Registered symbols, so that several copies of this package share one wrapper. */
 const LISTENERS: unique symbol = Symbol.for('quorate.express.errorListeners');
@@ -27,7 +28,8 @@ export function onExpressError(request: Request, listener: Listener): void {
 
 function wrap(prototype: Record<PropertyKey, unknown>): void {
   const name = ['handleRequest', 'handle_request'].find((each) => typeof prototype[each] === 'function');
-  if (name === undefined || prototype[IS_WRAPPED] === true) return;
+  if (name === undefined) throw lacksField('Express', 'Layer.handleRequest', 'see the errors of handlers');
+  if (prototype[IS_WRAPPED] === true) return;
   const original = prototype[name] as HandleRequest;
   const wrapper: HandleRequest = function (request, response, next) {
     const listeners = request[LISTENERS];

@@ -167,7 +167,7 @@ export function addFastifyHooks<Tx>(shared: Coordinator<Tx>, options: Idempotenc
 function preHandlersOf(request: Request): unknown[] {
   const route = routeOf(request);
   if (Array.isArray(route?.preHandler)) return route.preHandler;
-  throw invalid('idempotency(shared) does not support this version of Fastify: use version 3, 4 or 5');
+  throw invalid('idempotency(shared) does not support this version of Fastify: use version 4 or 5');
 }
 
 interface Route {
@@ -177,7 +177,7 @@ interface Route {
 
 function routeOf(request: Request): Route | undefined {
   const symbol = Object.getOwnPropertySymbols(request).find(({ description }) => description === 'fastify.context');
-  return Reflect.get(request, symbol ?? 'context');
+  return symbol && Reflect.get(request, symbol);
 }
 
 /** A parser may pass the body on as a stream, or leave it entirely to the handler. */
