@@ -29,6 +29,15 @@ describe.skipIf(path === undefined)('Consul', () => {
     open: (port, prefix, env) => ({ shared: consul({ endpoints: endpoints(port), prefix, ttlMinMs: 1000, env }) }),
   });
 
+  test('endpoints of two clusters are refused, and several of one are accepted', async () => {
+    const other = await ConsulServer.start(path!);
+    onTestFinished(() => other.stop());
+    const shared = consul({ endpoints: [...endpoints(), ...endpoints(other.port)] });
+    await expect(shared.prepare()).rejects.toThrow('different clusters');
+    await expect(shared.lock('x').tryAcquire()).rejects.toMatchObject({ code: 'refused' });
+    await consul({ endpoints: [...endpoints(), ...endpoints()] }).prepare();
+  });
+
   test('a lease cannot change its TTL, and the TTL must be one that the server allows', async () => {
     const { leases } = consul({ endpoints: endpoints() }).backend;
     const request = { name: 'longer', attempt: '0'.repeat(24), ttlMs: 3000, waits: false };

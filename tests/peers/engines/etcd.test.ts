@@ -54,6 +54,21 @@ describe.skipIf(path === undefined)('etcd', () => {
     await link.close();
   });
 
+  test('endpoints of two clusters are refused, also if the second responds only later', async () => {
+    const other = await EtcdProcess.start(path!);
+    const [first, second] = [await TcpLink.open(server), await TcpLink.open(other)];
+    onTestFinished(() => Promise.all([other.stop(), first.close(), second.close()]).then(() => {}));
+    const endpoints = [first, second].map(({ port }) => `127.0.0.1:${port}`);
+    const refusal = { code: 'refused', outcome: 'not-applied', message: expect.stringContaining('different clusters') };
+    await expect(etcd({ endpoints }).prepare()).rejects.toMatchObject(refusal);
+    second.set('cut');
+    const { records } = etcd({ endpoints }).backend;
+    expect(await records.get('k')).toBeUndefined();
+    first.set('cut');
+    second.set('pass');
+    await expect(records.get('k')).rejects.toMatchObject(refusal);
+  });
+
   test('a holder is notified when the server has lost its data, even if the next holder has the same token', async () => {
     const own = await EtcdProcess.start(path!);
     onTestFinished(() => own.stop());

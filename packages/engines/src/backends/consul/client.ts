@@ -78,6 +78,15 @@ export class ConsulClient {
   constructor({ endpoints, token, tls }: ConsulAccess) {
     this.#endpoints = new Endpoints('Consul', endpoints, 'http://127.0.0.1:8500', tls, SOCKETS_MAX);
     this.#headers = token === undefined ? {} : { 'x-consul-token': headerOf(token) };
+    this.#endpoints.expectOneCluster({
+      request: { method: 'GET', path: '/v1/status/peers', headers: this.#headers },
+      // The response is a list of the servers' addresses.
+      identityIn: ({ status, text }) => (status === 200 && text.startsWith('[') ? (text.match(/"[^"]+"/g) ?? []) : []),
+    });
+  }
+
+  checkOneCluster(): Promise<void> {
+    return this.#endpoints.checkOneCluster();
   }
 
   disconnect(): void {

@@ -62,6 +62,11 @@ export class ConsulBackend implements Backend {
     this.logs = new ConsulLogs(parts);
   }
 
+  /** Rejects if the endpoints belong to different clusters. */
+  prepare(): Promise<void> {
+    return this.#client.checkOneCluster();
+  }
+
   disconnect(): void {
     this.#records.stopSweep();
     this.#client.disconnect();

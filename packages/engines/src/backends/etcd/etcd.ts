@@ -50,6 +50,11 @@ export class EtcdBackend extends KeyspaceEngine {
     this.#keyspace = json;
   }
 
+  /** Rejects if the endpoints belong to different clusters. */
+  prepare(): Promise<void> {
+    return this.#keyspace.checkOneCluster();
+  }
+
   disconnect(): void {
     this.#keyspace.disconnect();
   }

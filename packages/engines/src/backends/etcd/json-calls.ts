@@ -84,6 +84,20 @@ export class JsonCalls {
   constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
     this.#endpoints = new Endpoints('etcd', endpoints, 'http://127.0.0.1:2379', tls);
     this.#credentials = credentials;
+    // Only successful responses name their cluster, and a token is valid in only one.
+    const login = credentials && JSON.stringify({ name: credentials.username, password: credentials.password });
+    this.#endpoints.expectOneCluster({
+      request: {
+        method: 'POST',
+        path: login ? '/v3/auth/authenticate' : '/v3/maintenance/status',
+        body: login ?? '{}',
+      },
+      identityIn: ({ text }) => [Object(Object(objectIn(text)).header).cluster_id ?? []].flat().map(String),
+    });
+  }
+
+  checkOneCluster(): Promise<void> {
+    return this.#endpoints.checkOneCluster();
   }
 
   disconnect(): void {

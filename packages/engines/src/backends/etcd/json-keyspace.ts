@@ -46,6 +46,10 @@ export class JsonKeyspace implements Keyspace {
     this.#calls = new JsonCalls(endpoints, credentials, tls);
   }
 
+  checkOneCluster(): Promise<void> {
+    return this.#calls.checkOneCluster();
+  }
+
   disconnect(): void {
     this.#calls.disconnect();
   }

@@ -17,6 +17,7 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { AddressBook } from './address-book.ts';
 import { certificateFault, parsedOnce } from './certificates.ts';
 import { ConnectionQueue } from './connection-queue.ts';
+import { OneCluster } from './one-cluster.ts';
 
 export interface HttpRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
@@ -38,6 +39,12 @@ export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
+}
+
+/** How to ask one address which cluster it belongs to. See `Identify`. */
+export interface ClusterProbe {
+  readonly request: HttpRequest;
+  identityIn(response: HttpResponse): readonly string[];
 }
 
 type Timed = HttpResponse & { readonly tookMs: number; readonly peer: string | undefined };
@@ -71,6 +78,8 @@ export class Endpoints {
   /** For each address: until when it is not tried as a faster alternative, because it has failed. */
   readonly #shunnedUntil: number[] = [];
 
+  #oneCluster: OneCluster | undefined;
+
   /**
    * @param service The service's name, for messages.
    * @param example A typical address, for messages.
@@ -103,6 +112,25 @@ export class Endpoints {
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }
 
+  /** Makes `ask` use an address only after it has been compared with the others. */
+  expectOneCluster({ request, identityIn }: ClusterProbe): void {
+    this.#oneCluster = new OneCluster(this.#service, this.#urls, async (url) => {
+      const isSlow = performance.now() < this.#slowUntil;
+      const response = await this.#send(
+        url,
+        { ...request, isRepeatable: true },
+        isSlow ? TIMEOUT_MS : FAILOVER_TIMEOUT_MS,
+      );
+      if (response.status < 500) return identityIn(response);
+      throw this.#failure(url, new Error(`HTTP status ${response.status}`), 'not-applied');
+    });
+  }
+
+  /** Rejects if the addresses that respond belong to different clusters. */
+  async checkOneCluster(): Promise<void> {
+    if (this.#urls.length > 1) await this.#oneCluster?.failureOf(this.#urls[0]!, true);
+  }
+
   /**
    * Sends a request. `isOwn` says whether a response comes from the service. If it comes from a proxy instead, the next
    * address is tried.
@@ -111,8 +139,18 @@ export class Endpoints {
     const first = this.#at;
     let reply: HttpResponse | undefined;
     const failures: unknown[] = [];
+    let hasChecked = false;
     for (let i = 0; i < this.#urls.length; i++) {
       const at = (first + i) % this.#urls.length;
+      if (this.#oneCluster?.admits(this.#urls[at]!) === false) {
+        const failure = await this.#oneCluster.failureOf(this.#urls[at]!, !hasChecked);
+        hasChecked = true;
+        if (failure !== undefined) {
+          failures.push(failure);
+          this.#shunnedUntil[at] = performance.now() + SLOW_FOR_MS;
+          continue;
+        }
+      }
       const hasOthers = i < this.#urls.length - 1 && performance.now() >= this.#slowUntil;
       const usual = call.isRepeatable === true && hasOthers ? FAILOVER_TIMEOUT_MS : TIMEOUT_MS;
       try {
@@ -140,6 +178,8 @@ export class Endpoints {
     // Start with another address next time.
     if (this.#at === first) this.#at = (first + 1) % this.#urls.length;
     if (reply !== undefined) return reply;
+    // No address has identified itself in time, so the next attempt waits longer.
+    if (hasChecked) this.#slowUntil = performance.now() + SLOW_FOR_MS;
     throw this.#ofAll(failures);
   }
 
