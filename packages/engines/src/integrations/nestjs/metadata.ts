@@ -2,6 +2,7 @@
 import type { QueueWorkOptions, StreamConsumeOptions, WorkflowWorkOptions } from '../../index.ts';
 import { invalid } from '../../internal.ts';
 import type { CronSchedule } from './options.ts';
+import { requireRootModule } from './root-check.ts';
 
 export type HandlerMetadata =
   | { readonly kind: 'queue'; readonly name: string; readonly options: QueueWorkOptions }
@@ -18,7 +19,8 @@ export type DecoratedMethod = HandlerMetadata & { readonly method: string | symb
 
 const KEY = 'quorate:handlers';
 
-export function markClass(type: object, method: string, metadata: HandlerMetadata): void {
+export function markClass(type: { readonly prototype: object }, method: string, metadata: HandlerMetadata): void {
+  requireRootModule(type.prototype);
   const earlier: DecoratedMethod[] = Reflect.getOwnMetadata(KEY, type) ?? [];
   Reflect.defineMetadata(KEY, [...earlier, { ...metadata, method }], type);
 }
@@ -29,6 +31,8 @@ export const markMethod =
   (prototype, method) => {
     if (typeof prototype === 'function')
       throw invalid(`${prototype.name}.${String(method)}() is static, so it cannot be a handler: remove static`);
+    const isDisabled = metadata.kind === 'cron' && Object(metadata.schedule).disabled === true;
+    if (!isDisabled) requireRootModule(prototype);
     const earlier: DecoratedMethod[] = Reflect.getOwnMetadata(KEY, prototype, method) ?? [];
     Reflect.defineMetadata(KEY, [...earlier, { ...metadata, method }], prototype, method);
   };

@@ -15,8 +15,8 @@ import type {
   RegisterStreamOptions,
   RegisterWorkflowOptions,
 } from './options.ts';
+import { OPTIONS_TOKEN } from './root-check.ts';
 
-const OPTIONS_TOKEN = 'QuorateModuleOptions';
 const OPTIONS: Names<QuorateModuleOptions> = {
   coordinator: true,
   prepare: true,
