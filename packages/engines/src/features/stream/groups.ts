@@ -32,9 +32,12 @@ export interface StreamSeekResult {
   readonly lag: number;
 }
 
-/** Creates the group unless it exists, and returns it. */
-export function join<Tx>(log: Log<Tx>, name: string, from: StreamStart): Promise<Group> {
-  return create(log, name, async (snapshot) => (await placed(log, snapshot, name, from)).group);
+/** Creates the group unless it exists, and returns it. Without `from`, it starts at the first event that is left. */
+export function join<Tx>(log: Log<Tx>, name: string, from: StreamStart | undefined): Promise<Group> {
+  return create(log, name, async (snapshot) => {
+    if (from !== undefined) checkNotTrimmed(log.name, snapshot.header.value, from);
+    return (await placed(log, snapshot, name, from ?? 'earliest')).group;
+  });
 }
 
 /**
@@ -71,7 +74,7 @@ export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Pro
   let result!: StreamSeekResult;
   await log.changeHeader(async (snapshot) => {
     const former = snapshot.group(name);
-    if (former !== undefined) checkNotTrimmed(log.name, snapshot.header.value, to);
+    checkNotTrimmed(log.name, snapshot.header.value, to);
     const { group, position } = await placed(log, snapshot, name, to);
     result = { position, lag: snapshot.state.head - position };
     return withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused: former?.isPaused });
@@ -88,7 +91,7 @@ export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Pro
 function checkNotTrimmed(stream: string, { trimmed, trimmedMs = -Infinity }: Header, to: StreamStart): void {
   const missesEvents = to === 'earliest' ? trimmed > 0 : typeof to === 'object' && to.getTime() <= trimmedMs;
   if (!missesEvents) return;
-  const message = `retention has deleted the events of stream ${stream} up to position ${trimmed}: to replay only those that are left, seek to position ${trimmed + 1}`;
+  const message = `retention has deleted the events of stream ${stream} up to position ${trimmed}: to replay only those that are left, start at position ${trimmed + 1}`;
   throw new EngineError('refused', message, { reason: 'trimmed' });
 }
 

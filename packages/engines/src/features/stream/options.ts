@@ -88,7 +88,10 @@ export type StreamStart = 'earliest' | 'latest' | number | Date;
 
 /** Options of {@link Stream.consume} and {@link Stream.consumeBatches}. */
 export interface StreamConsumeOptions extends StopOptions {
-  /** Where the group starts if it does not exist yet. Default `earliest`. */
+  /**
+   * Where the group starts if it does not exist yet. It is refused like that of `seek()` if retention has deleted events
+   * from there on. Default: the first event that is left.
+   */
   readonly from?: StreamStart | undefined;
   /** How many partitions this consumer handles at once. Default 10, or 1 for `consumeBatches()`. */
   readonly concurrentMax?: number | undefined;
@@ -194,7 +197,7 @@ export function checkBlockOptions(call: 'redrive' | 'skip', options: StreamBlock
 export interface ConsumeSettings {
   /** Whether the handler gets several events at once. */
   readonly isBatched: boolean;
-  readonly from: StreamStart;
+  readonly from: StreamStart | undefined;
   readonly concurrentMax: number;
   readonly sizeMax: number;
   readonly attemptsMax: number;
@@ -222,7 +225,7 @@ export function consumeSettings(
   checkFunction('retryDelayMs', retryDelayMs);
   return {
     isBatched: call === 'consumeBatches',
-    from: checkStart('from', options.from ?? 'earliest'),
+    from: options.from == null ? undefined : checkStart('from', options.from),
     concurrentMax: checkInteger('concurrentMax', concurrentMax, 1),
     sizeMax: checkInteger('sizeMax', options.sizeMax ?? 100, 1, STREAM_PAGE_MAX),
     attemptsMax: checkInteger('attemptsMax', options.attemptsMax ?? 20, 1),

@@ -384,6 +384,22 @@ describe('retention', () => {
     expect(await bodiesOf(open().stream.read())).toEqual(['a2']);
   });
 
+  scenario('a new group cannot ask for events that retention has deleted', async ({ open, wait }) => {
+    const [{ stream, warnings }, seen] = [open({ keepMs: MINUTE }), [] as string[]];
+    await stream.append(entries('a1'));
+    await wait(2 * MINUTE);
+    await stream.append(entries('a2'));
+    await wait(1000);
+    for (const from of ['earliest', new Date(0)] as const) {
+      await expect(stream.seek('sought', from)).rejects.toMatchObject({ reason: 'trimmed' });
+      stream.consume(`rebuilt-${typeof from}`, ({ body }) => seen.push(`rebuilt ${body}`), { from });
+      await wait(1000);
+    }
+    stream.consume('default', ({ body }) => seen.push(body));
+    await wait(1000);
+    expect([seen, warnings[0]]).toEqual([['a2'], expect.stringContaining('start at position 2')]);
+  });
+
   scenario('a group or a reader behind the hard limit gets an error, never a gap', async ({ open, wait }) => {
     const [{ stream, warnings }, seen] = [open({ keepMaxMs: MINUTE }), [] as string[]];
     await stream.seek('g', 'earliest');
