@@ -176,8 +176,12 @@ describe('SQLite transactions', () => {
   test('a callback that is asynchronous, or ends its transaction, is refused', async () => {
     const { shared, order, orders } = await openShop();
     await expect(shared.transaction(async () => order('async'))).rejects.toEqual(invalid);
-    await expect(shared.transaction(() => Promise.resolve(order('promise')))).rejects.toEqual(invalid);
+    const unknown = { code: 'invalid-argument', outcome: 'unknown' };
+    await expect(shared.transaction(() => Promise.resolve(order('promise')))).rejects.toMatchObject(unknown);
     expect(orders()).toEqual([]);
+    // What the callback does after its first await is not part of the transaction.
+    await expect(shared.transaction(() => Promise.resolve('late').then(order))).rejects.toMatchObject(unknown);
+    expect(orders()).toHaveLength(1);
     await expect(shared.transaction((tx) => tx.exec('commit'))).rejects.toMatchObject({ outcome: 'unknown' });
   });
 

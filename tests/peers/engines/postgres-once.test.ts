@@ -264,9 +264,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     await expect(shared.once('k', work, { tx })).rejects.toThrow('ended its transaction');
     await tx.query('commit');
     const outside = { query: tx.query.bind(tx) };
-    await expect(shared.once('k', () => expect.unreachable(), { tx: outside })).rejects.toThrow(
-      'within a transaction',
-    );
+    await expect(shared.once('k', () => expect.unreachable(), { tx: outside })).rejects.toThrow('within a transaction');
     expect(await shared.once('k', () => 'anew')).toBe('anew');
   });
 

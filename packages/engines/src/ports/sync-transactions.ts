@@ -4,7 +4,7 @@
  */
 
 import { fieldOf } from '@quorate/patterns/base';
-import { type EngineError, invalid } from '../runtime/errors/engine-error.ts';
+import { asUnknown, type EngineError, invalid } from '../runtime/errors/engine-error.ts';
 import type { JournalWrite } from './journal-store.ts';
 import type { OutboxMessage } from './outbox-store.ts';
 import type { AddedIds, NewQueueJob, QueueClaim } from './queue-store.ts';
@@ -61,7 +61,7 @@ export interface SyncTransactions<Tx> {
   /**
    * Waits for the write lock without blocking the event loop, calls `work` once in a new transaction, and commits. If
    * `work` throws, rolls back and rejects with the same error. If it returns a promise, rolls back and rejects with
-   * `invalid-argument`.
+   * `invalid-argument` and the outcome `unknown`.
    *
    * @param signal Ends the wait for the lock.
    */
@@ -70,12 +70,17 @@ export interface SyncTransactions<Tx> {
   within(tx: Tx): SyncStores;
 }
 
-/** Returns the result of an application's callback, and throws `invalid-argument` if it is a promise. */
-export function expectSynchronous<T>(what: string, result: T): T {
+/**
+ * Returns the result of an application's callback, and throws `invalid-argument` if it is a promise.
+ *
+ * @param mayWrite Whether the callback has the connection. The rest of its work then runs after the rollback, and commits
+ * by itself, so the outcome is unknown.
+ */
+export function expectSynchronous<T>(what: string, result: T, mayWrite: boolean = true): T {
   if (typeof fieldOf(result, 'then') !== 'function') return result;
   // The caller gets the error below. The callback's own failure is usually a consequence, and would end the process.
   Promise.resolve(result).catch(() => {});
-  throw notSynchronous(what);
+  throw mayWrite ? asUnknown(notSynchronous(what)) : notSynchronous(what);
 }
 
 export const notSynchronous = (what: string): EngineError =>

@@ -68,7 +68,7 @@ export function validateSynchronously(
   } catch (cause) {
     throw schemaFailure(what, owner, cause);
   }
-  outputOf(expectSynchronous(`the ${owner}'s schema`, result) as QueueSchemaResult<unknown>, what, owner);
+  outputOf(expectSynchronous(`the ${owner}'s schema`, result, false) as QueueSchemaResult<unknown>, what, owner);
 }
 
 /** A schema rejects a value by returning issues. An exception may come from a service that it has asked. */

@@ -43,7 +43,10 @@ test('limitDispatch fails a request whose body fails during the wait, and does n
     const limit = shared.limit('bank', { perSecond: 1 });
     await limit.acquire();
     const [body, failure, errors] = [new PassThrough(), new Error('no such file'), [] as unknown[]];
-    limitDispatch(limit)(() => errors.push('sent') > 0)({ body }, { onResponseError: (_: unknown, error: Error) => errors.push(error) });
+    limitDispatch(limit)(() => errors.push('sent') > 0)(
+      { body },
+      { onResponseError: (_: unknown, error: Error) => errors.push(error) },
+    );
     body.emit('error', failure);
     await sleep(env, 2000);
     expect(errors).toEqual([failure]);

@@ -8,7 +8,8 @@ const WRITE =
   /^(?:\/\*.*?\*\/ )?\s*(?:insert|update|delete|call|(?:select|with)\b.*\b(?:insert into|update|delete from|quorate_(?!queue_batched_jobs)\w+\())/s;
 
 /** `prepare()` may run in the transaction of a migration tool. */
-const isWrite = (text: string): boolean => WRITE.test(text.replaceAll(/'[^']*'/g, '')) && !text.includes('quorate_migration');
+const isWrite = (text: string): boolean =>
+  WRITE.test(text.replaceAll(/'[^']*'/g, '')) && !text.includes('quorate_migration');
 
 /** Returns the client for a statement that must be sent immediately. It refuses a write inside a transaction. */
 export function outsideTransaction(client: PostgresClient, text: string): PostgresClient {
