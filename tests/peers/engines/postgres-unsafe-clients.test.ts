@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { openBackend } from '@quorate/engines';
 import { type PostgresClient, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import type postgresJs from 'postgres';
@@ -67,7 +68,38 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
       });
     await expect(sendWith('tenant, public')).rejects.toThrow('set the schema option');
     await sendWith('public, tenant');
+    // A process that never prepares is checked too.
+    const unprepared = postgres(pool);
+    const addWith = (path: string) =>
+      unprepared.transaction(async (tx) => {
+        await tx.query(`set local search_path = ${path}`);
+        await unprepared.queue('tenants').add(1, { tx });
+      });
+    await expect(addWith('tenant')).rejects.toThrow('set the schema option');
+    await addWith('public');
     await pool.query('drop schema tenant cascade');
+  });
+
+  test('the schema in a URL separates applications, and is refused if it would hide existing tables', async () => {
+    const admin = new pg.Pool(settings());
+    onTestFinished(() => admin.end());
+    await admin.query('create database urls');
+    const url = `postgres://postgres@${server.host}:${server.port}/urls`;
+    const waitingAfterAdd = async (query: string, options = {}): Promise<number> => {
+      await using shared = await openBackend(url + query, options);
+      await shared.queue('q').add(1);
+      return (await shared.queue('q').counts()).waiting;
+    };
+    const counts = [];
+    for (const query of ['?schema=staging', '?currentSchema=staging', '?search_path=staging', '', '?schema=public'])
+      counts.push(await waitingAfterAdd(query));
+    expect(counts).toEqual([1, 2, 3, 1, 2]);
+    await expect(waitingAfterAdd('?schema=shop')).rejects.toThrow('already exist in public');
+    await expect(waitingAfterAdd('?search_path=shop,public')).rejects.toThrow('choose one');
+    expect(await waitingAfterAdd('?schema=shop', { prefix: 'public' })).toBe(3);
+    const pool = new pg.Pool({ connectionString: `${url}?schema=staging` });
+    onTestFinished(() => pool.end());
+    expect(await postgres(pool).queue('q').counts()).toMatchObject({ waiting: 3 });
   });
 
   test('a pool whose connections are all in a transaction is refused', async () => {

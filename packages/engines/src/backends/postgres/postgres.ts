@@ -60,13 +60,14 @@ import { tablesIn } from './schema.ts';
 import { SearchPathCheck } from './search-path.ts';
 import { PostgresStreams } from './streams/streams.ts';
 import { PostgresTransactions } from './transactions.ts';
+import { refuseTablesElsewhere, urlSchemaOf } from './url-schema.ts';
 import { Wakeups } from './wakeups.ts';
 
 const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, ...BACKEND_OPTIONS };
 
 /** Options of {@link postgres}. */
 export interface PostgresOptions extends BackendOptions {
-  /** The schema that holds Quorate's tables. By default, the connection's `search_path` decides. */
+  /** The schema that holds Quorate's tables. Default: the `?schema=` of the pool's URL, or else the `search_path`. */
   readonly schema?: string;
   /**
    * Whether to use prepared statements, which saves planning time. A pooler in transaction mode must support them, as
@@ -115,11 +116,13 @@ export class PostgresBackend implements Backend<PostgresClient> {
 
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
-    const { schema, prepares, subscriber, env = processEnv() } = options;
+    const { prepares, subscriber, env = processEnv() } = options;
     const warnings = new Warnings(options);
     refuseMisread('prepares', prepares, Boolean(prepares));
     const poolQuery = queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares) });
     refuseBinary(client);
+    const urlSchema = options.schema === undefined ? urlSchemaOf(client) : undefined;
+    const schema = options.schema ?? urlSchema;
     const connection = new LeaseConnection(
       env,
       client,
@@ -138,11 +141,12 @@ export class PostgresBackend implements Backend<PostgresClient> {
       new PostgresRecords(within(tx), tablesWithin, hasExpiryTable, isPool(client) ? records : undefined);
     this.#query = query;
     this.#connection = connection;
-    const searchPath = new SearchPathCheck(env, within);
+    const searchPath = new SearchPathCheck(env, within, poolQuery);
     this.#prepare = async () => {
+      if (urlSchema !== undefined) await refuseTablesElsewhere(poolQuery, urlSchema);
       await prepareSchema(poolQuery, { env, warnings, client, schema });
       isKnown.isMet = true;
-      if (schema === undefined && isPool(client)) await searchPath.learn(poolQuery);
+      if (schema === undefined) await searchPath.learn();
     };
     this.migration = migrationScript(schema);
     this.leases = new PostgresLeases({ env, warnings, client, connection, tables, prepares, subscriber });

@@ -3,7 +3,7 @@
  * No worker reads that copy, so work that is written there is refused.
  */
 import type { Backend } from '../../ports/backend.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
+import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { PostgresClient, Query } from './client.ts';
 import type { QueryWithin } from './driver/in-transaction.ts';
@@ -14,21 +14,25 @@ from pg_class where relname = 'quorate_outbox' and relkind in ('r', 'p')`;
 
 /** While the database has only one copy of the tables, transactions are checked this rarely. */
 const ONE_COPY_MS = 10_000;
+/** How long a transaction waits for another connection. Transactions may be holding all of them. */
+const LEARN_MAX_MS = 2000;
 
 export class SearchPathCheck {
   readonly #env: EngineEnv;
   readonly #within: QueryWithin;
-  /** The schema that the pool's connections use. Nothing is checked until it is known. */
+  readonly #poolQuery: Query;
+  /** The schema that the pool's connections use. Without `prepare()`, it is learned when a second copy is seen. */
   #schema: unknown;
   #uncheckedUntil = Number.NEGATIVE_INFINITY;
 
-  constructor(env: EngineEnv, within: QueryWithin) {
+  constructor(env: EngineEnv, within: QueryWithin, poolQuery: Query) {
+    this.#poolQuery = poolQuery;
     this.#env = env;
     this.#within = within;
   }
 
-  async learn(poolQuery: Query): Promise<void> {
-    this.#schema = (await poolQuery(SCHEMAS))[0]?.['schema'];
+  async learn(): Promise<void> {
+    this.#schema = (await this.#poolQuery(SCHEMAS))[0]?.['schema'];
   }
 
   /** Adds the check to the methods that store work in a transaction. */
@@ -47,18 +51,24 @@ export class SearchPathCheck {
 
   /** The check follows the write, which therefore keeps its place among the application's statements. */
   #around<T>(tx: PostgresClient | undefined, write: () => Promise<T>): Promise<T> {
-    if (tx === undefined || this.#schema == null || this.#env.clock.monotonic() < this.#uncheckedUntil) return write();
+    if (tx === undefined || this.#env.clock.monotonic() < this.#uncheckedUntil) return write();
     return write().then(async (result) => {
-      const schema = await this.#schemaOf(tx).catch(() => undefined);
-      if (schema == null || schema === this.#schema) return result;
-      const message = `the search_path of this transaction leads to Quorate's tables in ${schema}, but this coordinator reads those in ${this.#schema}: roll back, and set the schema option of postgres()`;
+      const [row] = await this.#within(tx)(SCHEMAS).catch(() => []);
+      const { copies, schema } = row ?? {};
+      if (Number(copies) === 1) this.#uncheckedUntil = this.#env.clock.monotonic() + ONE_COPY_MS;
+      if (schema == null || Number(copies) === 1 || schema === (await this.#expectedSchema())) return result;
+      const message = `the search_path of this transaction leads to Quorate's tables in ${schema}, but this coordinator reads those in ${this.#schema ?? 'no schema'}: roll back, and set the schema option of postgres(), or the prefix of a backend URL`;
       throw new EngineError('invalid-argument', message, { outcome: 'unknown' });
     });
   }
 
-  async #schemaOf(tx: PostgresClient): Promise<unknown> {
-    const [row] = await this.#within(tx)(SCHEMAS);
-    if (Number(row?.['copies']) === 1) this.#uncheckedUntil = this.#env.clock.monotonic() + ONE_COPY_MS;
-    return row?.['schema'];
+  async #expectedSchema(): Promise<unknown> {
+    if (this.#schema != null) return this.#schema;
+    await withTimeout(this.#env, LEARN_MAX_MS, 'reading the schema', () => this.learn()).catch((cause: unknown) => {
+      const message =
+        "several schemas have Quorate's tables, and no other connection could tell which is this coordinator's: roll back, and call prepare() at startup";
+      throw new EngineError('unavailable', message, { cause });
+    });
+    return this.#schema;
   }
 }
