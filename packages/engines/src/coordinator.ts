@@ -125,7 +125,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   lock(name: string, options?: LockOptions): Lock<Tx> {
     checkOptions('lock', options);
-    return new Lock(this.#context, checkName(name), options, { reportsLoss: true });
+    return Lock.open(this.#context, checkName(name), options);
   }
 
   /**

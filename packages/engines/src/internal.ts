@@ -10,6 +10,7 @@ export {
   type ProcessTask,
 } from './features/inspection/process-directory.ts';
 export { listSagaIds, readSagas } from './features/inspection/sagas.ts';
+export { Lock } from './features/lock/lock.ts';
 export { type Check, Inspection, type Symptom } from './features/problems/check.ts';
 export { checksFor } from './features/problems/problems.ts';
 export { wouldExposeInput } from './features/queue/exposed-input.ts';

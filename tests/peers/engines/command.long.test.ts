@@ -91,7 +91,8 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
   test('list and clear the key of an interrupted request', async () => {
     const shared = postgres(pool, { schema: 'requests' });
     await shared.prepare();
-    await shared.once('request [7,"5f0c"]', () => 'interrupted');
+    await shared.once('sample', () => 'interrupted');
+    await pool.query(`update requests.quorate_record set key = 'once/request [7,"5f0c"]' where key = 'once/sample'`);
     const run = (...args: string[]): Promise<Ended> => ask('idempotency', ...args, '--prefix', 'requests');
     expect((await run('5f0c')).out).toMatch(/5f0c +7/);
     expect(await run('clear', '5f0c')).toMatchObject({ status: 1, err: expect.stringContaining('--sender') });

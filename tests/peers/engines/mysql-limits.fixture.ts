@@ -57,7 +57,12 @@ export function testLimitRows(settings: () => PoolOptions): void {
       mysql(client, { database: 'resets' }).limit(name, { max: 2, windowMs: HOUR_MS });
     for (const name of ['ann', 'bob']) await quota(name).acquire();
     const slow = await pool.getConnection();
-    const resetting = quota('ann', slow);
+    // The open transaction stands for a slow commit, so its flags are hidden.
+    const query = async (sql: string) => {
+      const [result, fields] = await slow.query(sql);
+      return [Object.assign(result, { serverStatus: 0 }), fields];
+    };
+    const resetting = quota('ann', { query } as MysqlClient);
     await resetting.remaining();
     await slow.beginTransaction();
     await resetting.reset();

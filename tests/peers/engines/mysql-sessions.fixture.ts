@@ -209,7 +209,7 @@ export function testSessions(port: () => number): void {
 
   test('no write is committed if a rollback is queued just ahead of it', async () => {
     const { pool, tx, shared } = await opened('ahead');
-    const [queue, stream] = [shared.queue('q'), shared.stream('s')];
+    const [queue, stream] = [shared.queue('q'), shared.stream('s', { versioned: true })];
     await queue.add('twin', { dedupeKey: 'd', debounce: true, delayMs: 60_000 });
     const { records, logs } = shared.backend.joined!;
     await shared.backend.records.put('old', Uint8Array.of(1), 0n);

@@ -102,8 +102,8 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
       await postgres(pool)
         .cache('ever', () => ++loads, { freshMs: ever, staleIfErrorMs: ever })
         .get('a');
-    await using _held = await postgres(pool).lock('cache/rebuild').acquire();
-    expect([loads, await postgres(pool).locks('cache/')]).toMatchObject([1, [{ name: 'cache/rebuild' }]]);
+    await using _held = await postgres(pool).lock('caches').acquire();
+    expect([loads, await postgres(pool).locks('cache')]).toMatchObject([1, [{ name: 'caches' }]]);
   });
 
   test('the server time is exact even when floats are rounded', async () => {

@@ -109,6 +109,7 @@ describe.skipIf(program === undefined)('where a Redis client is, and what its se
     await newCache().invalidate('EUR');
     expect([await newCache().get('EUR'), await newCache().get('EUR')]).toEqual([2, 2]);
     await expect(shared.lock('x').tryAcquire()).rejects.toMatchObject(REFUSED);
+    await expect(shared.prepare()).rejects.toMatchObject(REFUSED);
   });
 
   test.each(['values', 'revisions'])('a record is missing, and can be created, if its %s are evicted', async (hash) => {
@@ -117,6 +118,24 @@ describe.skipIf(program === undefined)('where a Redis client is, and what its se
     await ioredis().del(`{${hash}}:${hash}`);
     expect(await records.get('cache/rates/EUR')).toBeUndefined();
     expect(await records.put('cache/rates/EUR', Uint8Array.of(2), 0n)).toMatchObject({ stored: true });
+  });
+
+  test('a refusal comes from prepare() if the feature was declared, and otherwise from its worker', async () => {
+    const port = await serverWith('--appendonly', 'no');
+    const [early, late] = [open(ioredis({ port })), open(ioredis({ port }))];
+    early.queue('q');
+    await expect(early.prepare()).rejects.toThrow('set appendonly to yes');
+    late.lock('x');
+    await late.prepare();
+    expect(() => late.queue('q').work(() => {})).toThrow('set appendonly to yes');
+    expect(() => late.workflow('w', async () => {}).work()).toThrow('set appendonly to yes');
+    expect(() => late.stream('s').consume('g', () => {})).toThrow('set appendonly to yes');
+    await ioredis({ port }).config('SET', 'appendonly', 'yes');
+    await early.prepare();
+    await early
+      .queue('q')
+      .work(() => {})
+      .stopWhenEmpty();
   });
 
   test('the advice to accept a server works as an option of openBackend(), and in its URL', async () => {

@@ -61,14 +61,24 @@ function queryTimeoutOf({ command, timeoutMs }: Access, given: string | undefine
 async function openPostgres(access: Access): Promise<Opened> {
   const { prefix, command, options } = access;
   refuseTls(access, 'sslmode=verify-full&sslrootcert=FILE');
-  const [{ postgres }, { SCHEMA_PARAMETERS, schemaIn, setUrlSchema }] = await Promise.all([import('../backends/postgres/index.ts'), import('../backends/postgres/url-schema.ts')]);
+  const [{ postgres }, { SCHEMA_PARAMETERS, schemaIn, setUrlSchema }] = await Promise.all([
+    import('../backends/postgres/index.ts'),
+    import('../backends/postgres/url-schema.ts'),
+  ]);
   const [name, library] = installed(['pg', 'postgres']);
   if (name === 'pg') expectOneHost(access.url, 'with the pg package');
   // postgres.js reads the parameter itself, in seconds.
-  const { url, own } = splitParameters(access.url, [...SCHEMA_PARAMETERS, ...(name === 'pg' ? ['query_timeout', 'search_path'] : [])]);
+  const { url, own } = splitParameters(access.url, [
+    ...SCHEMA_PARAMETERS,
+    ...(name === 'pg' ? ['query_timeout', 'search_path'] : []),
+  ]);
   const urlSchema = prefix === undefined ? schemaIn(Object.entries(own)) : undefined;
   const timeout = queryTimeoutOf(access, own['query_timeout']);
-  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, { ...access, url, prefix: prefix ?? urlSchema }, timeout);
+  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(
+    library,
+    { ...access, url, prefix: prefix ?? urlSchema },
+    timeout,
+  );
   setUrlSchema(client, urlSchema);
   // Prepared statements bypass `pool.query()`, where a command limits how long the server waits for a table lock.
   const prepares = command && { prepares: false };

@@ -10,3 +10,9 @@ export function checkDurable(
   const checking = backend.checkDurable?.();
   return checking && withTimeout(env, timeoutMs, 'checking the server', () => checking);
 }
+
+/** Throws if `prepare()` has found that the server cannot hold work, so that a worker does not start in vain. */
+export function expectUsable({ backend }: Context<unknown>): void {
+  const refusal = backend.declareUse?.('work');
+  if (refusal !== undefined) throw refusal;
+}

@@ -9,7 +9,9 @@ export const SCHEMA_PARAMETERS: readonly string[] = ['schema', 'currentSchema'];
 
 /** Returns the schema in the parameters of a URL, if there is one. */
 export function schemaIn(parameters: Iterable<readonly [string, string]>): string | undefined {
-  const named = [...parameters].filter(([name, value]) => [...SCHEMA_PARAMETERS, 'search_path'].includes(name) && value);
+  const named = [...parameters].filter(
+    ([name, value]) => [...SCHEMA_PARAMETERS, 'search_path'].includes(name) && value,
+  );
   const [schema, other] = new Set(named.flatMap(([, value]) => value.split(',')));
   if (other === undefined) return schema;
   throw invalid(

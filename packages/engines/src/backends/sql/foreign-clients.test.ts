@@ -25,5 +25,5 @@ test('a transaction that returns only rows, like that of pg-promise, can send me
   };
   await using shared = postgres(tx as never);
   await shared.outbox('orders').send(tx as never, { key: 'a', body: 1 });
-  expect(asked).toEqual([expect.stringContaining('as within'), expect.stringContaining('insert into')]);
+  expect(asked).toContainEqual(expect.stringContaining('insert into'));
 });

@@ -44,8 +44,7 @@ describe('ids', () => {
       const shared = new Coordinator(engine, env);
       void (await shared.ids('orders', { processesMax: 1 })).close();
       await shared.close();
-      await using next = await new Coordinator(engine, env).lock('ids/orders/0').tryAcquire();
-      expect(next).toBeDefined();
+      expect(await new Coordinator(engine, env).locks('ids/')).toEqual([]);
     }));
 
   test('increase within a process, and contain its worker id', () =>

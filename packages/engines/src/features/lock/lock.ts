@@ -2,6 +2,7 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { acquireLock } from './acquisition.ts';
 import { criticalSection } from './critical-section.ts';
 import type { LeaseRequest } from './lease-driver.ts';
@@ -69,8 +70,14 @@ export class Lock<Tx = never> {
   readonly #timeoutMs: number;
   readonly #use: LockUse;
 
+  /** A lock under a name that the application has chosen. @internal */
+  static open<Tx>(context: Context<Tx>, name: string, options?: LockOptions): Lock<Tx> {
+    return new Lock(context, refuseReserved('lock', name), options, { reportsLoss: true });
+  }
+
   /** @internal */
   constructor(context: Context<Tx>, name: string, options: LockOptions = {}, use: LockUse = {}) {
+    context.backend.declareUse?.('state');
     this.#context = context;
     this.name = name;
     this.#ttlMs = ttlOn(context.backend, options.ttlMs);

@@ -4,6 +4,7 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { awaitUnderLock } from '../../runtime/handlers/outcome.ts';
 import { checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { bindMethods } from './bind-methods.ts';
 import { criticalSection } from './critical-section.ts';
 import { Lock, type LockOptions, refuseDeadlock } from './lock.ts';
@@ -80,7 +81,7 @@ export class MultiLock<Tx = never> {
   constructor(context: Context<Tx>, names: readonly string[], options?: LockOptions) {
     if (!Array.isArray(names) || names.length === 0)
       throw invalid(`names must be a non-empty array, not ${Array.isArray(names) ? 'an empty one' : shown(names)}`);
-    this.names = [...new Set(Array.from(names, (name) => checkName(name)))].sort();
+    this.names = [...new Set(Array.from(names, (name) => refuseReserved('lock', checkName(name))))].sort();
     this.#context = context;
     this.#locks = this.names.map((name) => new Lock(context, name, options));
   }

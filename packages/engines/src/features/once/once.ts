@@ -1,6 +1,7 @@
 /**
  * `shared.once()`: runs a callback once per key, in a transaction if the backend has them and otherwise under a lease.
  */
+
 import { fieldOf, isBytes } from '@quorate/patterns/base';
 import type { Transactions } from '../../ports/transactions.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -9,6 +10,7 @@ import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { criticalSection } from '../lock/critical-section.ts';
 import { Callback, notStored } from './callback.ts';
 import { claimKey, type KeyRequest } from './claims.ts';
@@ -53,7 +55,7 @@ export async function once<Tx, T>(
   fn: (tx: Tx) => T | Promise<T>,
   options: OnceOptions<Tx>,
 ): Promise<T> {
-  checkName(key, 'key');
+  refuseReserved('key', checkName(key, 'key'));
   checkFunction('fn', fn);
   const callback = new Callback(context, key, fn);
   if (!ONCE.isObserved) return dispatch(context, key, callback, options);

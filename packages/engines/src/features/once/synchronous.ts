@@ -1,8 +1,10 @@
 /** `once()` inside a synchronous transaction. That transaction has the only write lock, so it needs no claim. */
+
 import type { Context } from '../../runtime/context.ts';
 import { inProgress, invalid } from '../../runtime/errors/engine-error.ts';
 import { checkOutcome } from '../../runtime/handlers/outcome.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { Callback } from './callback.ts';
 import { keyRequestOf, type OnceOptions } from './once.ts';
@@ -15,7 +17,7 @@ export function onceSynchronously<Tx, T>(
   fn: (tx: Tx) => T,
   options: Pick<OnceOptions, 'body' | 'keepMs'>,
 ): T {
-  const name = recordName(checkName(key, 'key'));
+  const name = recordName(refuseReserved('key', checkName(key, 'key')));
   checkFunction('fn', fn);
   const { fingerprint, retention } = keyRequestOf(context, key, options);
   const { records, isHeld, savepoint } = syncStoresOf(context, tx);

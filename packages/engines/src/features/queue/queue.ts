@@ -9,10 +9,12 @@ import type {
 } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { expectUsable } from '../../runtime/durability.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { Schedules } from '../schedule/schedules.ts';
@@ -80,14 +82,18 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly #timeoutMs: number;
   readonly #hasShards: boolean;
   readonly #producer: Producer<Tx>;
+  /** Whether a feature adds the jobs. The application may only inspect and manage such a queue. */
+  readonly #isInternal: boolean;
   #schedules: Schedules<In, Tx> | undefined;
 
   /** @internal */
-  constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}) {
+  constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}, isInternal: boolean = false) {
+    this.#isInternal = isInternal;
     checkKnown('queue', options, { schema: true, shards: true, timeoutMs: true });
     this.name = checkName(name);
     this.#context = context;
     this.#store = queueStoreOf(context);
+    context.backend.declareUse?.('work');
     this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
     const request = <T>(send: () => Promise<T>, timeoutMs: number): Promise<T> => this.#request(send, timeoutMs);
@@ -168,6 +174,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   #newJob(what: string, data: unknown, options: QueueJobOptions): NewQueueJob {
+    if (!this.#isInternal) refuseReserved('queue', this.name);
     const { env, values } = this.#context;
     const job = newJob(env, values.encode(what, data, VALUE_MAX_BYTES), options, this.name);
     return withContent(values, job, data, options);
@@ -243,6 +250,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     if (settings.queueConcurrentMax !== undefined && this.#hasShards)
       throw invalid(`queue ${this.name} has shards, so it cannot enforce queueConcurrentMax`);
     context.shutdown.closing.throwIfAborted();
+    expectUsable(context);
     const config = {
       context,
       name: this.name,

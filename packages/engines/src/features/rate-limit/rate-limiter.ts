@@ -6,6 +6,7 @@ import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.t
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { Counter } from './counter.ts';
 import type {
   ConsumeOptions,
@@ -53,7 +54,8 @@ export class RateLimiter {
     if (onFailure !== 'reject' && onFailure !== 'allow')
       throw invalid(`onFailure must be 'reject' or 'allow', not ${shown(onFailure)}`);
     this.#failsOpen = onFailure === 'allow';
-    this.name = name;
+    this.name = refuseReserved('limit', name);
+    context.backend.declareUse?.('state');
     this.#context = context;
     this.#policy = new Policy(context.backend, options);
     const advice = 'both would use one counter, so use one name for each set of numbers';

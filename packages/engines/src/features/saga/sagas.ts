@@ -85,6 +85,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     this.#definition = new SagaDefinition(context, name, steps, options);
     this.name = name;
     this.#context = context;
+    context.backend.declareUse?.('work');
     this.#slots = new SagaSlots(this.#definition);
     this.#declared = context.declarations.define(
       {

@@ -3,6 +3,7 @@ import type { Definition } from '../../runtime/declarations.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { criticalSection } from '../lock/critical-section.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -62,7 +63,7 @@ export class Semaphore<Tx = never> {
   }
 
   /** Refuses another size under this name. @internal */
-  declare(subject: string = `semaphore ${this.name}`): this {
+  declare(subject: string = `semaphore ${refuseReserved('semaphore', this.name)}`): this {
     const advice = 'the smaller bound would not hold, so use one name for each size';
     this.definition = this.#context.declarations.define({ subject, identity: [this.size], advice }, undefined);
     return this;

@@ -1,11 +1,13 @@
 import { OwnContext } from '@quorate/patterns/base';
 import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
 import type { Context } from '../../runtime/context.ts';
+import { expectUsable } from '../../runtime/durability.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFunction, checkKnown } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { checkInteger } from '../queue/options.ts';
@@ -77,6 +79,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     options: StreamOptions<In, E> = {},
   ): Stream<E, Tx, Tx, In> {
     const settings = streamSettings(options);
+    context.backend.declareUse?.('work');
     // The stream of a group's dead letters has two names in its own.
     for (const part of typeof name === 'string' ? name.split(/\/dead\/(.+)/s, 2) : [name]) checkShortName(part, 'name');
     return new Stream(context.state(Handles<Tx>).of(name, settings), settings.schema);
@@ -103,6 +106,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   #callOf(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx>): Call {
+    refuseReserved('stream', this.name);
     const events = newEvents(this.#context, this.name, entries, options);
     const { expectedVersion } = options;
     if (expectedVersion === undefined) return { events };
@@ -214,6 +218,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const context = this.#context;
     const settings = consumeSettings(context.env, call, options);
     context.shutdown.closing.throwIfAborted();
+    expectUsable(context);
     const { log, upkeep, appender } = this.#handle;
     const config = { log, upkeep, group, schema: this.#schema, handler, settings } as ConsumerConfig<Tx>;
     const consumer = context.declarations.start(

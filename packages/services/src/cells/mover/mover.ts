@@ -3,7 +3,14 @@
  * runs its plan. If it loses the control plane, it starts over, because giving up could leave a tenant paused.
  */
 import { EngineError, type LockHandle } from '@quorate/engines';
-import { checkFunction, guardedListener, messageOf, randomId, sleepUnlessAborted } from '@quorate/engines/internal';
+import {
+  checkFunction,
+  guardedListener,
+  Lock,
+  messageOf,
+  randomId,
+  sleepUnlessAborted,
+} from '@quorate/engines/internal';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { CellTable, keyOf, type MigrationSnapshot } from '@quorate/patterns/cells';
 import { cellNamed, type Layout } from '../control/layout.ts';
@@ -86,7 +93,7 @@ export class Mover {
   /** Returns undefined if the call is cancelled before it has changed anything. */
   async #acquire(): Promise<LockHandle<unknown> | undefined> {
     const ttlMs = this.#settings.ttlMs ?? Math.max(TTL_MS, this.#shared.guarantees.ttlMinMs);
-    const lock = this.#shared.lock(this.#store.key, { ttlMs });
+    const lock = new Lock(this.#shared.context, this.#store.key, { ttlMs }, { reportsLoss: true });
     // A mover that has started needs the lock even when it is cancelled, to roll back.
     if (this.#contact !== undefined) return lock.acquire();
     const { signal } = this.#cancel;

@@ -122,7 +122,7 @@ export class RunStore {
     this.port = portOf(context);
     this.queue = queueOf(workflow);
     this.jobQueue = new Queue(context, this.queue, { timeoutMs });
-    this.signalQueue = new Queue(context, signalQueueOf(workflow), { timeoutMs });
+    this.signalQueue = new Queue(context, signalQueueOf(workflow), { timeoutMs }, true);
     this.timers = new DeadlineTimers(this);
     this.replyHints = new Announcements(context, {
       open: (signal) => this.port.announceReply && this.port.outputs?.(this.queue, signal),
