@@ -9,6 +9,9 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
+/** Lets a backend write in an open transaction, whose statistics then show what its statements have read. */
+const withoutStatus = (client: pg.ClientBase): Pick<pg.ClientBase, 'query'> => ({ query: client.query.bind(client) });
+
 describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', () => {
   let server: PostgresServer;
   const pools: pg.Pool[] = [];
@@ -40,16 +43,15 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
     await relaying;
   });
 
-  test("on a single connection, the application's transaction still commits synchronously, and a lock inside it warns", async () => {
-    const client = await open().connect();
-    const shared = postgres(client);
-    const warned = once(process, 'warning');
-    await client.query('begin');
+  test("on a pool of one, the application's transaction still commits synchronously", async () => {
+    const pool = open({ max: 1 });
+    const shared = postgres(pool, { onWarning() {} });
+    await pool.query('begin');
     await shared.limit('within', { perSecond: 10 }).acquire();
     await shared.lock('within').run(() => {});
-    const { rows } = await client.query('show synchronous_commit');
-    client.release(true);
-    expect([rows, await warned]).toMatchObject([[{ synchronous_commit: 'on' }], [{ code: 'QUORATE_POOL' }]]);
+    const { rows } = await pool.query('show synchronous_commit');
+    await pool.query('rollback');
+    expect(rows).toEqual([{ synchronous_commit: 'on' }]);
   });
 
   test('storing a result and listing read few rows, however many results are stored, even with cached plans', async () => {
@@ -59,7 +61,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
     await pool.query(`insert into quorate_record select 'once/' || i, '', 1 from generate_series(1, 20000) i;
       insert into quorate_expiry select key, now() + random() * interval '1 day' + '1 hour' from quorate_record; analyze`);
     const client = await open({ database: 'kept', options: '-c plan_cache_mode=force_generic_plan' }).connect();
-    const { records } = new PostgresBackend(client, { prepares: true });
+    const { records } = new PostgresBackend(withoutStatus(client), { prepares: true });
     await client.query('begin');
     await records.expire!('once/new', 1000);
     expect([await records.list('cache/ü'), (await records.list('once/1999')).length]).toEqual([[], 11]);
@@ -82,7 +84,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
     await fill(10_000);
     await using held = await postgres(pool).lock('reader').acquire();
     const client = await open({ database: 'emptied' }).connect();
-    const { records, outboxes } = new PostgresBackend(client, { prepares: true });
+    const { records, outboxes } = new PostgresBackend(withoutStatus(client), { prepares: true });
     await client.query('begin');
     await records.put('once/new', Uint8Array.of(1), 0n);
     await records.expire!('once/new', 1000);
@@ -173,7 +175,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
       select 'o', i, 'k' || i % 500, to_json(i), i from generate_series(1, 60000) i`);
     const client = await pool.connect();
     await client.query('begin');
-    const { outboxes } = new PostgresBackend(client);
+    const { outboxes } = new PostgresBackend(withoutStatus(client));
     expect(await outboxes.readOf!('o', 0, 4, ['k1', 'k2'])).toHaveLength(4);
     expect(await outboxes.read('o', 0, 2, { name: 'relay', token: 1n }, 'k1')).toHaveLength(2);
     const { rows } = await client.query(

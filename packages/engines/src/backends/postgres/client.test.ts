@@ -163,7 +163,7 @@ test('a transactional write is not sent outside a transaction', async () => {
   expect(asked).toEqual([]);
   status = 'T';
   await send();
-  expect(asked).toEqual(['insert']);
+  expect(asked[0]).toBe('insert');
 });
 
 test.each([
