@@ -241,7 +241,7 @@ export function testSessions(port: () => number): void {
           return tx.query(...given).finally(() => (isGrouped = false));
         };
         await tx.beginTransaction();
-        const outcome = await call({ query } as MysqlClient).then(
+        const outcome = await call({ query } as unknown as MysqlClient).then(
           () => 'done',
           ({ code }) => code,
         );
