@@ -4,6 +4,7 @@
  */
 
 import { kafkaHash } from '@quorate/patterns/partitioning';
+import { lacksField } from '../../backends/support/driver-versions.ts';
 import { type Deliver, outgoingIdOf } from '../../features/outbox/delivery.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
@@ -103,10 +104,12 @@ export function kafkaTarget<M = unknown>(
 
 /** Without a serializer, `@platformatic/kafka` writes other bytes in place of a string, and reports success. */
 function lacksSerializers(producer: object): boolean {
-  const key = Object.getOwnPropertySymbols(producer).find(
-    ({ description }) => description === 'plt.kafka.base.options',
+  const symbols = Object.getOwnPropertySymbols(producer).filter(({ description }) =>
+    description?.startsWith('plt.kafka.'),
   );
-  if (key === undefined) return false;
+  if (symbols.length === 0) return false;
+  const key = symbols.find(({ description }) => description === 'plt.kafka.base.options');
+  if (key === undefined) throw lacksField('@platformatic/kafka', 'the symbol of its options', 'check the serializers');
   const { serializers, registry } = Reflect.get(producer, key);
   return registry === undefined && ['key', 'value', 'headerKey', 'headerValue'].some((part) => !serializers?.[part]);
 }

@@ -24,9 +24,9 @@ export function guardedWrite(sql: string, values: readonly unknown[]): Statement
   return [`${sql.slice(0, end)} where ${CONDITION} ${sql.slice(end)}`, values];
 }
 
-/** An insert of values has no condition, so its first value becomes one. That is a name, as bytes, or a number. */
+/** An insert of values has no condition, so its first value becomes one. That is a name or a number. */
 function withGuardedFirst([first, ...others]: readonly unknown[]): unknown[] {
   if (Array.isArray(first)) return [withGuardedFirst(first), ...others];
-  const literal = Buffer.isBuffer(first) ? `x'${first.toString('hex')}'` : BigInt(first as number);
+  const literal = typeof first === 'number' ? first : `x'${Buffer.from(first as Uint8Array).toString('hex')}'`;
   return [{ toSqlString: () => `if(${CONDITION}, ${literal}, null)` }, ...others];
 }

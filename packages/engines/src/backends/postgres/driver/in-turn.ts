@@ -2,7 +2,11 @@
  * Checks the transaction status of a `pg` connection at the moment when a statement is sent. Until then, a `begin` or
  * `rollback` of the application may be queued ahead of it.
  */
-import type { PgClient } from '../client.ts';
+
+/** The part of a client that sends one statement. */
+export interface Sender {
+  query(text: string, values?: unknown[]): Promise<never>;
+}
 
 /** The interface of `pg` for custom queries. If `submit` returns an error, nothing has been sent. */
 interface Submittable {
@@ -28,12 +32,12 @@ export const statusOf = (client: object): unknown => (client as Connection).getT
  *
  * Returns undefined if that moment cannot be observed: with `pg.native`, in a busy pipeline, and with other drivers.
  */
-export function checkedInTurn(client: object, refusal: (status: unknown) => Error | undefined): PgClient | undefined {
+export function checkedInTurn(client: object, refusal: (status: unknown) => Error | undefined): Sender | undefined {
   const connection = client as Connection;
   if (connection.getTransactionStatus === undefined) return undefined;
   if (connection.readyForQuery === true) {
     const error = refusal(statusOf(client));
-    return error === undefined ? (client as PgClient) : { query: () => Promise.reject(error) };
+    return error === undefined ? (client as Sender) : { query: () => Promise.reject(error) };
   }
   const { Query } = connection.constructor;
   if (connection.readyForQuery !== false || connection.pipeline === true || Query === undefined) return undefined;

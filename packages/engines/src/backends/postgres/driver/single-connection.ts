@@ -1,7 +1,6 @@
 /** Keeps writes without `tx` out of the application's transaction, if the coordinator has only that connection. */
 import { insideTransaction } from '../../sql/single-connection.ts';
-import type { PostgresClient } from '../client.ts';
-import { checkedInTurn, statusOf } from './in-turn.ts';
+import { checkedInTurn, type Sender, statusOf } from './in-turn.ts';
 
 /** Matches Quorate's statements that change rows, directly or through a function. */
 const WRITE =
@@ -12,7 +11,7 @@ const isWrite = (text: string): boolean =>
   WRITE.test(text.replaceAll(/'[^']*'/g, '')) && !text.includes('quorate_migration');
 
 /** Returns the client for a statement that must be sent immediately. It refuses a write inside a transaction. */
-export function outsideTransaction(client: PostgresClient, text: string): PostgresClient {
+export function outsideTransaction<Client extends object>(client: Client, text: string): Client | Sender {
   const refusal = (status: unknown): Error | undefined =>
     (status === 'T' || status === 'E') && isWrite(text) ? insideTransaction('PostgreSQL') : undefined;
   const checked = checkedInTurn(client, refusal);
