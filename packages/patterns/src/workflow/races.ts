@@ -4,22 +4,25 @@
  *
  * 1. Of the receives with one name, the inbox gives the signal to that of the latest turn.
  * 2. A sleep that is the only call in a combinator is a deadline for async functions. If the function goes on when it
- *    ends, the receives that have begun since its turn may have lost. They take no signal while the function waits for
- *    later calls. If the run would then rest with such a signal, it is stuck instead.
+ *    ends, the calls that have begun since its turn may have lost, and so may those that follow from them. Such a
+ *    receive takes no signal while the function waits for other, later calls. If the run would then rest with that
+ *    signal, it is stuck instead.
  */
 import { type Call, isAwaited, takesSignal } from './call.ts';
 import type { Calls } from './calls.ts';
 import { describeWorkflowCall } from './journal.ts';
 
 export const describeLoser = <E>({ id }: Call<E>): string =>
-  `${describeWorkflowCall(id)} would take a signal, but may belong to an async function that has lost a race against a sleep: use wf.race(), which cancels its losers`;
+  `${describeWorkflowCall(id)} would take a signal, but may belong to an async function that has lost a race against a sleep: use wf.race(), which cancels its losers, and redrive the run. If the loser has made calls since it lost, pass the first call of the race as fromStep`;
 
 export class UnseenRaces<E> {
   readonly #calls: Calls<E>;
-  /** The receives that may have lost, each with the number of calls that had been made by then. */
-  readonly #losers = new Map<Call<E>, number>();
-  /** The deadline whose end the function is reacting to. */
-  #passed: { readonly turn: number; readonly count: number } | undefined;
+  /** The calls that may have lost, each with the number of calls that had been made by then. */
+  readonly #lostAt = new WeakMap<Call<E>, number>();
+  /** The receives among them. */
+  readonly #losers = new Set<Call<E>>();
+  /** The call whose outcome the function is reacting to, and the number of calls before that. */
+  #cause: { readonly call: Call<E>; readonly count: number } | undefined;
 
   constructor(calls: Calls<E>) {
     this.#calls = calls;
@@ -27,12 +30,22 @@ export class UnseenRaces<E> {
 
   /** The receives that are paused, because they may have lost. */
   get paused(): Call<E>[] {
-    return [...this.#losers.keys()].filter(({ isPaused, cancellation }) => isPaused && cancellation === undefined);
+    return [...this.#losers].filter(({ isPaused, cancellation }) => isPaused && cancellation === undefined);
   }
 
-  /** Call this when the function gets the result of a call. */
-  delivered({ isDeadline, turn }: Call<E>): void {
-    if (isDeadline) this.#passed = { turn, count: this.#calls.count };
+  /** Call this when the function gets the outcome of a call. */
+  delivered(call: Call<E>): void {
+    this.#cause = { call, count: this.#calls.count };
+  }
+
+  /** Call this for each new call. */
+  made(call: Call<E>): void {
+    if (this.#cause === undefined) return;
+    const { call: cause, count } = this.#cause;
+    if (!cause.isDeadline) this.#mark(call, this.#lostAt.get(cause));
+    else if (call.sequence === count)
+      for (const other of this.#calls.open.values())
+        if (other !== call && !other.hasLost && other.turn >= cause.turn) this.#mark(other, count);
   }
 
   /** The function has returned without these calls although it had used them, so they have lost some race. */
@@ -43,18 +56,13 @@ export class UnseenRaces<E> {
 
   /** Call this after each turn. */
   review(): void {
-    const { open, count } = this.#calls;
-    const passed = this.#passed;
-    this.#passed = undefined;
-    if (passed !== undefined && count > passed.count)
-      for (const call of open.values())
-        if (takesSignal(call.id) && !call.hasLost && call.turn >= passed.turn && call.sequence < passed.count)
-          this.#losers.set(call, passed.count);
+    this.#cause = undefined;
     if (this.#losers.size === 0) return;
-    const awaited = [...open.values()].filter((call) => !call.hasLost && call.cancellation === undefined);
-    const latest = awaited.at(-1)?.sequence ?? -1;
+    const awaited = [...this.#calls.open.values()].filter((call) => !call.hasLost && call.cancellation === undefined);
+    const latest = awaited.findLast((call) => !this.#lostAt.has(call))?.sequence ?? -1;
     const latestDeadline = awaited.findLast(({ isDeadline }) => isDeadline)?.sequence ?? -1;
-    for (const [call, since] of this.#losers) {
+    for (const call of this.#losers) {
+      const since = this.#lostAt.get(call)!;
       if (call.phase === 'over') this.#losers.delete(call);
       // A new deadline means that its function may be in a race again.
       else if (call.isPaused !== (latest >= since && latestDeadline < since)) {
@@ -70,5 +78,11 @@ export class UnseenRaces<E> {
       .values()
       .filter((call) => takesSignal(id) && takesSignal(call.id) && call.id.name === id.name && call.sequence < sequence)
       .find((call) => isAwaited(call) && call.cancellation === undefined && !this.#losers.has(call));
+  }
+
+  #mark(call: Call<E>, lostAt: number | undefined): void {
+    if (lostAt === undefined) return;
+    this.#lostAt.set(call, lostAt);
+    if (takesSignal(call.id)) this.#losers.add(call);
   }
 }

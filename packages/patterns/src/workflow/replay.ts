@@ -203,7 +203,7 @@ export class WorkflowReplay<E = unknown> {
     const isOver = this.#end !== undefined || (this.#cancelled !== undefined && !isFirstFormat);
     if (isCleanup !== true && (isOver || isCancelled === true))
       this.#rejections.add({ kind: 'reject', call: id, error: this.#cancelled?.error });
-    else this.#calls.add(id, call);
+    else this.#races.made(this.#calls.add(id, call));
     return id;
   }
 

@@ -84,7 +84,10 @@ test.each<[string, Lose]>([
   }),
 );
 
-test('a run is stuck before an async function that has lost against a sleep takes a signal', () =>
+test.each([
+  ['already waits', paid, {}],
+  ['waits later', paidLater, { fromStep: 'ask' }],
+])('a run is stuck before the loser against a sleep takes a signal, if it %s', (_, member, options) =>
   simulated(async ({ shared, pass }) => {
     const define = (lose: Lose) =>
       shared.workflow('orders', async (wf) => {
@@ -92,7 +95,7 @@ test('a run is stuck before an async function that has lost against a sleep take
         await wf.sleep('between', 10_000);
         return payment(wf);
       });
-    const orders = define((wf) => Promise.race([paid(wf), wait(wf).then(() => 'late')]));
+    const orders = define((wf) => Promise.race([member(wf), wait(wf).then(() => 'late')]));
     const worker = orders.work();
     await orders.start('1');
     await pass(5000);
@@ -100,8 +103,22 @@ test('a run is stuck before an async function that has lost against a sleep take
     await expect(orders.result('1')).rejects.toThrow(/is stuck: receive "payment" .* use wf.race\(\)/);
     expect((await orders.get('1'))?.signals).toMatchObject([{ value: 'paid' }]);
     await worker.stop();
-    define((wf) => wf.race([paid, wait(wf)])).work();
-    await orders.redrive('1');
+    define((wf) => wf.race([member, wait(wf)])).work();
+    await orders.redrive('1', options);
+    expect(await orders.result('1')).toBe('paid');
+  }),
+);
+
+test('a receive that an async function makes after it has lost against a sleep does not count as the latest', () =>
+  simulated(async ({ shared, pass }) => {
+    const orders = shared.workflow('orders', async (wf) => {
+      await Promise.race([paidLater(wf), wait(wf)]);
+      return await payment(wf);
+    });
+    orders.work();
+    await orders.start('1');
+    await pass(5000);
+    await orders.signal('1', 'payment', 'paid');
     expect(await orders.result('1')).toBe('paid');
   }));
 

@@ -28,7 +28,7 @@ export interface ModelCall {
   readonly calledAt: Span;
   /** The number of events that the function had seen by then. */
   readonly turn: number;
-  /** It was open when async functions lost against a sleep, so a signal may be kept from it. */
+  /** It, or a call that led to it, was open when async functions lost against a sleep. So a signal may be kept from it. */
   mayHaveLost?: boolean;
   /** It was made by a part of the function that had been cancelled, so it must do nothing. */
   readonly isRejected: boolean;

@@ -56,6 +56,8 @@ export class ModelRun implements Runtime, Situation {
   readonly #root = new Part(undefined, true);
   readonly #ids = new CallIds();
   #turn = 0;
+  /** The call whose outcome has begun this turn. */
+  #cause: ModelCall | undefined;
 
   constructor(run: ObservedRun, surroundings: Surroundings) {
     this.run = run;
@@ -93,13 +95,14 @@ export class ModelRun implements Runtime, Situation {
     this.trace(`calls ${id}`);
     const isRejected = !node.cleanup && part.isWithinCancelled;
     const call: ModelCall = { id, node, part, continuation, calledAt: this.now, turn: this.#turn, isRejected };
+    if (this.#cause?.mayHaveLost) call.mayHaveLost = true;
     this.calls.push(call);
     this.pending.push(call);
   }
 
   deadlinePassed(sleep: Part): void {
     const { turn } = this.calls.find(({ part }) => part === sleep)!;
-    for (const call of this.pending) if (call.node.kind === 'receive' && call.turn >= turn) call.mayHaveLost = true;
+    for (const call of this.pending) if (call.turn >= turn) call.mayHaveLost = true;
   }
 
   trace(text: string): void {
@@ -177,6 +180,7 @@ export class ModelRun implements Runtime, Situation {
       call.endTurn = this.#turn;
       call.isKept = isKept;
       this.#surroundings.checkCall(call);
+      this.#cause = call;
       call.continuation(outcome);
     };
     return { fromMs, untilMs, isOptional, happen };
