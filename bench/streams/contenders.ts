@@ -137,7 +137,7 @@ export const quorate: Contender = {
           ? inTransaction(pool, (tx) => stream.append([{ key, body }], { tx }))
           : stream.append([{ key, body }]),
       async fill(from, to) {
-        await pool.query(`select quorate_stream_append('orders', ids, null, keys, hashes, '', bodies, null, ${PARTITIONS}) from (
+        await pool.query(`select quorate_stream_insert('orders', ids, null, keys, hashes, '', bodies, null, ${PARTITIONS}) from (
           select string_agg(lpad(to_hex(n), 24, '0'), ' ' order by n) as ids, array_agg('k' || n % 1024 order by n)::text as keys,
             array_agg(n % 1024 order by n)::text as hashes, string_agg(${BODY}, chr(1) order by n) as bodies
           from ${series(from, to)} group by n / 1000 order by n / 1000) pages`);

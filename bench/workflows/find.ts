@@ -19,8 +19,8 @@ export const FILL = `with model as (
   select job.*, left(record, 16) as prefix from quorate_queue_job job join quorate_queue_list using (id)
   where data ->> 'id' = 'model' and list = 'term' limit 1
 ), copies as (
-  insert into quorate_queue_job (id, queue, state, due_at, priority, key, key_limit, size, data, result, version, named, terms)
-  select left(md5(n::text), 24), queue, state, due_at, priority, 'k' || n % 1000, key_limit, size,
+  insert into quorate_queue_job (id, queue, state, due_at, priority, key, key_slots, size, data, result, version, named, terms)
+  select left(md5(n::text), 24), queue, state, due_at, priority, 'k' || n % 1000, key_slots, size,
     replace(data::text, '"model"', '"run-' || n || '"')::json, result, version, named,
     'all id:run-' || n || ' tag:t' || n % 1000 || ' key:k' || n % 1000
   from model, generate_series($1::int, $2::int - 1) n order by 1

@@ -64,7 +64,9 @@ describe('the index of the keys of a stream', () => {
     const stream = shared.stream<string>('orders');
     const indexed = () => column(db, "select json_extract(tail, '$.indexed') from quorate_stream")[0];
     await stream.append(entries(5000));
-    db.exec("drop table quorate_stream_key; update quorate_stream set tail = json_remove(tail, '$.indexed')");
+    db.exec(
+      "drop table quorate_stream_key; update quorate_stream set tail = json_remove(substr(tail, 3), '$.indexed')",
+    );
     await shared.prepare();
     expect(indexed()).toBe(5000);
     await expectKeyAt(stream, [1, 1001, 2001, 3001, 4001]);
@@ -101,7 +103,7 @@ test('the migration to version 2 indexes the delayed jobs of unordered keys', as
   const options = { key: 'é/k', keyConcurrentMax: 2, delayMs: 3_600_000 };
   await (await openApplication(path)).shared.queue('mail').add('later', options);
   const db = connect(path);
-  db.exec('update quorate_job set turn = null; update quorate_migration set version = 1');
+  db.exec('update quorate_job set turn = null, record = substr(record, 3); update quorate_migration set version = 1');
   db.close();
   expect(await (await openApplication(path)).shared.queue('mail').cancelAll({ key: options.key })).toBe(1);
 });

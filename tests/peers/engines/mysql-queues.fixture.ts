@@ -52,7 +52,7 @@ export function testQueues(port: () => number): void {
 
     test('a sample of stored jobs runs in order', async () => {
       await pool.query(`insert into queues.quorate_queue_job
-        (id, queue, stage, place, due_at, priority, job_key, key_limit, turn, hint, replaces, attempt, added_at, size, data) values
+        (id, queue, stage, place, due_at, priority, job_key, key_slots, turn, hint, replaces, attempt, added_at, size, data) values
         ('126bdca8ab74e5eeac96cbcc', 'sample', 'blocked', 0, 1577836800000000, 0, 'k', 1, 1, 1577836800000000, 0, 0, 1577836800000000, 1, '1'),
         ('c85d8bcd9eece242ee133d39', 'sample', 'blocked', 0, 1577836800000000, 0, 'k', 1, 1, null, 0, 0, 1577836800000000, 1, '2'),
         ('0521e9b259827e1cadee6c38', 'sample', 'delayed', 0, 32472144000000000, 0, null, 1, null, null, 0, 0, 1577836800000000, 1, '3')`);

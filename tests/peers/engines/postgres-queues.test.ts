@@ -197,7 +197,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
 
   test('a sample of stored jobs runs in order', async () => {
     await pool.query(`
-      insert into quorate_queue_job (id, queue, state, due_at, priority, key, key_limit, size, data, options) values
+      insert into quorate_queue_job (id, queue, state, due_at, priority, key, key_slots, size, data, options) values
         ('126bdca8ab74e5eeac96cbcc', 'sample', 'waiting-key', '2020-01-01 00:00Z', 0, 'k', 1, 1, '1', null),
         ('c85d8bcd9eece242ee133d39', 'sample', 'waiting-key', '2020-01-01 00:00Z', 0, 'k', 1, 1, '2', '{"attemptsMax":3}'),
         ('0521e9b259827e1cadee6c38', 'sample', 'waiting-time', '2999-01-01 00:00Z', 0, null, 1, 1, '3', null);
@@ -302,7 +302,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
   test('transactional handlers leave a connection for the renewal of their claims', async () => {
     const queue = open('crowded', connect({ max: 3 }));
     const ids = await queue.addMany(Array(4).fill({ data: 1 }));
-    const renewed = "select from quorate_queue_job where queue = 'crowded' and due_at > started_at + interval '4 s'";
+    const renewed = "select from quorate_queue_job where queue = 'crowded' and due_at > last_start + interval '4 s'";
     const allRenewed = expect.poll(async () => (await pool.query(renewed)).rowCount, WAIT).toBe(4);
     const proceed = Promise.resolve(allRenewed).then(() => {});
     queue.work(({ transaction }) => transaction(() => proceed), { ttlMs: 3000 });

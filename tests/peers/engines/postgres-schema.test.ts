@@ -136,7 +136,7 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
       const shared = postgres(owner, { schema: 'New home' });
       onTestFinished(() => shared.close());
       await shared.prepare();
-      const written = `select xmin::text from pg_proc where oid = to_regproc('"New home".quorate_stream_append')`;
+      const written = `select xmin::text from pg_proc where oid = to_regproc('"New home".quorate_stream_insert')`;
       return { shared, written: (await owner.query(written)).rows };
     };
     const { shared, written } = await prepare();
@@ -204,8 +204,8 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
   });
 
   test.each([
-    ['function quorate_stream_append', 'drop function quorate_stream_append'],
-    ['function quorate_stream_load', `create function quorate_stream_load() returns int language sql as 'select 1'`],
+    ['function quorate_stream_insert', 'drop function quorate_stream_insert'],
+    ['function quorate_stream_state', `create function quorate_stream_state() returns int language sql as 'select 1'`],
     ['function quorate_add_job', `update pg_proc set prosrc = 'begin end' where oid = 'quorate_add_job'::regproc`],
     ['trigger quorate_queue_delete_lists', 'alter table quorate_queue_job disable trigger user'],
     ['index quorate_expiry_until', 'drop index quorate_expiry_until'],

@@ -205,7 +205,7 @@ export function testQueues(connect: () => Promise<Client>): void {
       expect(await claimNumbers(shared, 'changed', 10)).toEqual([0, 1, 2]);
       await using client = await connect();
       const stored = await client.get(`queues/queue/1/changed/job/${ids[1]}`);
-      expect(JSON.parse(toText(stored!.value))).toMatchObject({ stage: 'running', inbox: 1 });
+      expect(JSON.parse(toText(stored!.value).replace(/^v3/, ''))).toMatchObject({ stage: 'running', inbox: 1 });
     });
 
     test('a settlement respects what another process has done to the job since the claim', async () => {

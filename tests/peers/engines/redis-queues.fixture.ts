@@ -83,8 +83,8 @@ export function testQueueStorage(program: string): void {
     await client.zadd(key('delayed'), 32_472_144_000_000, `000000000003${c}`);
     expect((await (await open()).backend.queues!.listKey!('sample', 'k', 10)).ids).toEqual([a, b]);
     await expectSampleRuns(open);
-    expect(await client.hget(key('meta'), 'format')).toBe('2');
-    await client.hset(key('meta'), { format: 3 });
+    expect(await client.hget(key('meta'), 'format')).toBe('3');
+    await client.hset(key('meta'), { format: 4 });
     await expect((await open()).queue('sample').add(4)).rejects.toThrow('written by a newer release');
   });
 

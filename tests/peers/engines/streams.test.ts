@@ -227,6 +227,10 @@ describe.skipIf(redisProgram === undefined)('streams on Redis', () => {
     }
     await using shared = redis(client);
     await expectSample(shared.stream('sample'));
+    const offsets = await client.hget(key('tail'), 'offsets');
+    await client.hset(key('tail'), 'offsets', 'v4[4]');
+    await expect(shared.stream('sample').append([{ key: 'ann', body: 5 }])).rejects.toThrow('newer release');
+    await client.hset(key('tail'), 'offsets', offsets!);
     await client.hset(key('records'), '0 header', '9 {"format":3}');
     await expect(shared.stream('sample').status()).rejects.toMatchObject({ code: 'unsupported' });
   });

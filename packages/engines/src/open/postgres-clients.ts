@@ -20,7 +20,7 @@ const NOT_FOUND = ['42P01', '3F000'];
 /** Matches the tables and functions that the listing commands read. */
 const LISTED =
   /\bquorate_(?:lease|record|log|outbox|queue(?:_job|_batch|_list)?|stream(?:_[a-z]+)?|actor(?:_shard)?)\b/g;
-const STREAM_FUNCTION = /^quorate_stream_(?:append|unnumbered|number|load|swap|exchange|read)$/;
+const STREAM_FUNCTION = /^quorate_stream_(?:insert|unnumbered|sequence|state|write|advance|read)$/;
 const STREAM_TABLES = ['', '_event', '_record', '_pending', '_place', '_version'].map((end) => `quorate_stream${end}`);
 
 /** Returns the tables that a statement reads, directly or through a function. */

@@ -11,7 +11,7 @@ import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engin
 import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
 import { draining } from './draining.ts';
-import { checkFormats } from './formats.ts';
+import { checkFormats, formatRecorded } from './formats.ts';
 import { QuorateQueues } from './queues/queues.ts';
 import { QuorateStreams } from './streams/streams.ts';
 
@@ -48,8 +48,10 @@ export class QuorateBackend extends KeyspaceEngine {
     // Only new jobs and events stop at the quota.
     const producer = new QuorateQueues(env, client, prefix, backlogMax);
     const appender = new QuorateStreams(env, client, prefix);
-    this.queues.add = producer.add.bind(producer);
-    this.streams.append = appender.append.bind(appender);
+    const queueFormat = formatRecorded(draining(client), prefix, 'queue');
+    this.queues.add = queueFormat.before(producer.add.bind(producer));
+    this.queues.exchange = queueFormat.before(this.queues.exchange.bind(this.queues));
+    this.streams.append = formatRecorded(draining(client), prefix, 'stream').before(appender.append.bind(appender));
     checkBeforeFirstUse(this, () => checkFormats(client, prefix));
     this.#client = client;
     this.#prefix = prefix;

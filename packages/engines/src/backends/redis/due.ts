@@ -60,7 +60,7 @@ end
 function probe.stream(keys, input)
   local head, offsets = unpack(redis.call('hmget', keys[1], 'head', 'offsets'))
   local versions = 0
-  for slot = 0, offsets and #cjson.decode(offsets) - 1 or -1 do
+  for slot = 0, offsets and #cjson.decode(string.match(offsets, '%[.*')) - 1 or -1 do
     versions = versions + tonumber(string.match(redis.call('hget', keys[5], slot .. ' ' .. input.set) or '0', '^%d+'))
   end
   if (tonumber(head) or 0) ~= input.head or versions ~= input.versions then dueIn(0) end

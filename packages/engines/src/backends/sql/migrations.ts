@@ -23,7 +23,8 @@ export interface MigrationStep {
 
 /**
  * One version of the schema. To change the schema, append a migration to the backend's list, and never edit one that
- * has been released. An index or a constraint that a later migration replaces is removed from the earlier one, though.
+ * has been released. An index or a constraint that a later migration replaces is removed from the earlier one, though,
+ * and a column that a guard renames has its new name there.
  */
 export interface Migration {
   /** The position in the list, counting from 1. */
@@ -33,8 +34,24 @@ export interface Migration {
    * back. Otherwise this becomes the oldest version that may write.
    */
   readonly isAdditive?: boolean;
+  /**
+   * Makes the server reject the writes of older processes that are still running, by renaming a column that each such
+   * statement names. This costs the statements of the current release nothing. A release that is not additive needs one
+   * guard. Guards run before all steps, so the steps of every version use the current names.
+   */
+  readonly guard?: readonly MigrationStep[];
   readonly steps: readonly MigrationStep[];
 }
+
+export interface VersionedStep extends MigrationStep {
+  readonly version: number;
+}
+
+/** All steps in the order in which they run. */
+export const stepsOf = (migrations: readonly Migration[]): VersionedStep[] =>
+  (['guard', 'steps'] as const).flatMap((part) =>
+    migrations.flatMap((migration) => migration[part]?.map((step) => ({ ...step, version: migration.version })) ?? []),
+  );
 
 /** What a database records about its schema. */
 export interface StoredSchema {
@@ -108,7 +125,7 @@ export const missingColumn = (serverMessage: string, cause: unknown): EngineErro
   new EngineError('not-prepared', `${serverMessage}: ${UPGRADE_ADVICE}`, { cause, reason: 'schema-outdated' });
 
 export const UPGRADE_ADVICE =
-  'this feature needs a newer schema: call prepare() as the owner of the tables, or have the owner run the SQL in shared.migration';
+  'the schema does not match this release: unless a later release has migrated it, call prepare() as the owner of the tables, or have the owner run the SQL in shared.migration';
 
 const NAMED_MAX = 12;
 

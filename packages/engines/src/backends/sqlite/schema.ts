@@ -121,7 +121,7 @@ const RECORD_VERSION = [
 
 /** Version 1 did not index the delayed jobs of unordered keys. The fields are those of `queues/job-record.ts`. */
 const INDEX_IDLE_JOBS = `update quorate_job set turn = 'idle/' || lower(hex(json_extract(record, '$[15]'))) || '/' || json_extract(record, '$[1]')
-  where turn is null and stage glob 'delayed/*' and json_extract(record, '$[15]') is not null`;
+  where turn is null and stage glob 'delayed/*' and case when json_valid(record) then json_extract(record, '$[15]') end is not null`;
 
 /** Lets the streams of an earlier release expire even if nobody uses them. */
 const REMIND_OF_STREAMS =
@@ -131,7 +131,7 @@ const REMIND_OF_STREAMS =
 const INDEX_STREAM_KEYS = [
   'insert or ignore into quorate_stream_key select stream, key, position from quorate_stream_event order by 1, 2, 3',
   `update quorate_stream set tail = json_set(tail, '$.indexed',
-  (select coalesce(max(position), 0) from quorate_stream_key where stream = name))`,
+  (select coalesce(max(position), 0) from quorate_stream_key where stream = name)) where json_valid(tail)`,
 ];
 
 const STEPS = creatingSteps([VERSIONS, ...MIGRATIONS]);

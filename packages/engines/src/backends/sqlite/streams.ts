@@ -1,4 +1,5 @@
 /** Event streams in SQLite. There is one writer at a time, so `append` numbers the events itself. */
+
 import {
   STREAM_HEADER,
   STREAM_PAGE_MAX,
@@ -15,6 +16,7 @@ import {
   type StreamStore,
   type StreamWrite,
 } from '../../ports/stream-store.ts';
+import { parseTagged, taggedJson } from '../support/format-tag.ts';
 import { admit, emptyTail, fitting, numbered, type Tail } from '../support/stream-log.ts';
 import type { Database } from './access/database.ts';
 import type { Sql, SqliteDatabase } from './driver/connection.ts';
@@ -38,11 +40,11 @@ interface StoredTail extends Tail {
 
 function tailOf(sql: Sql, stream: string): StoredTail | undefined {
   const row = sql.get<{ tail: string }>('select tail from quorate_stream where name = ?', stream);
-  return row && JSON.parse(row.tail);
+  return row && parseTagged(row.tail);
 }
 
 const putTail = (sql: Sql, stream: string, tail: StoredTail): unknown =>
-  sql.run('insert or replace into quorate_stream (name, tail) values (?, ?)', stream, JSON.stringify(tail));
+  sql.run('insert or replace into quorate_stream (name, tail) values (?, ?)', stream, taggedJson(tail));
 
 const recordVersion = (sql: Sql, stream: string, set: string, slot: number): number =>
   sql.get<{ version: number }>(`select version from quorate_stream_record where ${RECORD_KEY}`, stream, set, slot)

@@ -14,47 +14,49 @@ const table = (name: string, columns: string): MigrationStep => ({
   keyColumn: firstColumn(columns),
 });
 
-/**
- * MySQL has no `if not exists` for indexes and columns. So the step reads the catalog.
- *
- * @param found A view of `information_schema`, and a condition that finds the result of `sql` in it.
- */
-function unlessDefined(
-  name: string,
-  sql: string,
-  onTable: string,
-  found: { view: string; where: string },
-): MigrationStep {
+/** A condition that finds something of a table in a view of `information_schema`. */
+function isDefined(onTable: string, view: string, where: string): string {
   const database = onTable.slice(0, -unqualified(onTable).length - 1);
   const schema = database === '' ? 'database()' : quoteLiteral(database.slice(1, -1).replaceAll('``', '`'));
-  const exists = `exists (select 1 from information_schema.${found.view}
-  where table_schema = ${schema} and table_name = '${unqualified(onTable)}' and ${found.where})`;
+  return `exists (select 1 from information_schema.${view}
+  where table_schema = ${schema} and table_name = '${unqualified(onTable)}' and ${where})`;
+}
+
+/** MySQL has no `if not exists` for indexes and columns, so the step reads the catalog. */
+function unless(isDone: string, name: string, sql: string): MigrationStep {
   const script = [
-    `set @quorate_step = if(${exists}, 'do 0', ${quoteLiteral(withoutTimeout(sql))})`,
+    `set @quorate_step = if(${isDone}, 'do 0', ${quoteLiteral(withoutTimeout(sql))})`,
     'prepare quorate_step from @quorate_step',
     'execute quorate_step',
     'deallocate prepare quorate_step',
   ];
-  return { name: `${name} of ${unqualified(onTable)}`, sql, script, isDone: exists };
+  return { name, sql, script, isDone };
 }
 
 const index = (onTable: string, name: string, columns: string): MigrationStep =>
-  unlessDefined(`index ${name}`, `create index ${name} on ${onTable} (${columns})`, onTable, {
-    view: 'statistics',
-    where: `index_name = '${name}'`,
-  });
+  unless(
+    isDefined(onTable, 'statistics', `index_name = '${name}'`),
+    `index ${name} of ${unqualified(onTable)}`,
+    `create index ${name} on ${onTable} (${columns})`,
+  );
 
 /** One atomic statement that adds the column `first`, and makes further changes. */
 const alteration = (onTable: string, first: string, others: readonly string[]): MigrationStep =>
-  unlessDefined(
-    `column ${firstColumn(first)}`,
+  unless(
+    isDefined(onTable, 'columns', `column_name = '${firstColumn(first)}'`),
+    `column ${firstColumn(first)} of ${unqualified(onTable)}`,
     `alter table ${onTable} ${[`add ${first}`, ...others].join(',\n  ')}`,
-    onTable,
-    {
-      view: 'columns',
-      where: `column_name = '${firstColumn(first)}'`,
-    },
   );
+
+/** One atomic statement that gives the columns that are the keys of `names` their new names. */
+function renaming(onTable: string, names: Readonly<Record<string, string>>): MigrationStep {
+  const renames = Object.entries(names).map(([former, renamed]) => `rename column ${former} to ${renamed}`);
+  return unless(
+    `not ${isDefined(onTable, 'columns', `column_name = '${Object.keys(names)[0]}'`)}`,
+    `guard of ${unqualified(onTable)} against earlier releases`,
+    `alter table ${onTable} ${renames.join(', ')}`,
+  );
+}
 
 /** Whether a backslash escapes depends on `sql_mode`, so text that has one is written in hexadecimal. */
 const quoteLiteral = (text: string): string =>
@@ -124,10 +126,10 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
         tables.queueJob,
         `seq bigint primary key auto_increment, id varbinary(24) not null, queue varbinary(600) not null,
         stage varbinary(9) not null, place smallint not null, due_at bigint not null, priority smallint not null,
-        job_key varbinary(600), key_limit smallint not null, turn tinyint, hint bigint,
+        job_key varbinary(600), key_slots smallint not null, turn tinyint, hint bigint,
         dedupe_key varbinary(600), dedupe_open tinyint, replaces tinyint not null, duplicates bigint not null default 0,
-        attempt int not null, crashes int not null default 0, claim_id varbinary(24), settled_by varbinary(24),
-        cancelling tinyint not null default 0, added_at bigint not null, started_at bigint,
+        attempt int not null, crashes int not null default 0, last_claim varbinary(24), settled_by varbinary(24),
+        cancelling tinyint not null default 0, added_at bigint not null, last_start bigint,
         size int not null, data longblob not null, options longblob, progress longblob, result longblob, error longblob,
         unique index by_id (id), unique index by_dedupe (dedupe_key, queue, dedupe_open),
         index by_stage (queue, stage, place, due_at), index by_key (queue, job_key, turn), index by_hint (queue, hint)`,
@@ -164,7 +166,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
         'add signal_count int not null default 0',
         'add signal_bytes bigint not null default 0',
         'add dropped_count int not null default 0',
-        'add dropped_bytes bigint not null default 0',
+        'add dropped_size bigint not null default 0',
         'add terms blob',
         'add phase varbinary(10)',
         'add index by_phase (phase, queue, added_at)',
@@ -186,6 +188,15 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       },
     ],
   },
-  { version: 10, steps: [alteration(tables.migration, 'oldest_writer int', [])] },
+  {
+    version: 10,
+    guard: [
+      renaming(tables.queueJob, { key_limit: 'key_slots', claim_id: 'last_claim', started_at: 'last_start' }),
+      renaming(tables.queueJob, { dropped_bytes: 'dropped_size' }),
+      renaming(tables.streamEvent, { append_id: 'append_key' }),
+      renaming(tables.stream, { offsets: 'part_ends' }),
+    ],
+    steps: [alteration(tables.migration, 'oldest_writer int', [])],
+  },
   { version: 11, steps: [tables.queueJob, tables.streamMark].map((name) => alteration(name, 'fingerprint blob', [])) },
 ];

@@ -3,7 +3,7 @@ import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { MigrationProgress } from '../../sql/migration-progress.ts';
-import { admittedSchema, incompleteSchema, type MigrationStep, unqualified } from '../../sql/migrations.ts';
+import { admittedSchema, incompleteSchema, type MigrationStep, stepsOf, unqualified } from '../../sql/migrations.ts';
 import type { Query } from '../client.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
 import { isConflict, isDuplicateKey, isLocked } from '../errors.ts';
@@ -29,7 +29,7 @@ export async function prepareSchema(query: Query, options: PrepareOptions): Prom
   const migrations = migrationsFor(tables);
   const existing = await existingTables(query, database, migrations);
   const version = existing.has(unqualified(tables.migration)) ? await checkedVersion(query, tables) : 0;
-  const steps = migrations.flatMap(({ version, steps }) => steps.map((step) => ({ ...step, version })));
+  const steps = stepsOf(migrations);
   const conditions = steps.map(
     (step) => step.isDone ?? `${step.creates === undefined ? step.version <= version : existing.has(step.creates)}`,
   );

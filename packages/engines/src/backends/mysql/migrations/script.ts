@@ -1,5 +1,5 @@
 /** Turns the migrations into the SQL of `shared.migration`. */
-import { versionRows } from '../../sql/migrations.ts';
+import { stepsOf, versionRows } from '../../sql/migrations.ts';
 import { NUMBERS, withoutTimeout } from '../expressions.ts';
 import { CLAIMS, quoteIdentifier, type Tables, tablesIn } from '../schema.ts';
 import { migrationsFor } from './list.ts';
@@ -18,7 +18,7 @@ export function migrationScript(database: string | undefined): string {
   const tables = tablesIn(database);
   const statements = [
     ...(database === undefined ? [] : [createDatabase(database)]),
-    ...migrationsFor(tables).flatMap(({ steps }) => steps.flatMap(({ sql, script }) => script ?? withoutTimeout(sql))),
+    ...stepsOf(migrationsFor(tables)).flatMap(({ sql, script }) => script ?? withoutTimeout(sql)),
     recordVersions(tables),
     // `insert ignore` locks the rows that exist, which `once()` would mistake for keys in progress.
     `select count(*) into @quorate_claims from ${tables.claim}`,

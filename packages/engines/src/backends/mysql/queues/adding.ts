@@ -10,7 +10,7 @@ import { bytesIn, inStatements } from '../statement-size.ts';
 import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
 import { dueAfter, hintAt, IN_LINE, scheduled } from './transitions.ts';
 
-const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
+const COLUMNS = `id, queue, priority, job_key, key_slots, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
 fingerprint, terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
 
 /**

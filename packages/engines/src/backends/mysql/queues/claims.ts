@@ -21,7 +21,7 @@ import { dropRecords, follows } from './journals.ts';
 import { CLAIMED, claimedOf } from './reading.ts';
 import { claimed, IS_QUEUED, renewed, reported, restarted, SETTLED } from './transitions.ts';
 
-const FENCED = `stage = 'running' and claim_id = claim`;
+const FENCED = `stage = 'running' and last_claim = claim`;
 const CLAIM_COLUMNS = ['claim', 'new_progress', 'new_options'];
 const SETTLEMENT_COLUMNS = [
   ...CLAIM_COLUMNS,
@@ -156,7 +156,7 @@ export async function extend(table: JobTable, claims: readonly QueueClaim[], ttl
 /** Renews and returns the jobs that a claim already holds. */
 export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<ClaimedQueueJob[]> {
   const { rows } = await table.query(
-    `select ${CLAIMED} from ${table.inStage('running')} and claim_id = ? order by priority desc, seq ${ALL}`,
+    `select ${CLAIMED} from ${table.inStage('running')} and last_claim = ? order by priority desc, seq ${ALL}`,
     [table.queue, bytes(claimId)],
   );
   const jobs = rows.map(claimedOf);
@@ -179,7 +179,7 @@ export async function claimNext(table: JobTable, claim?: QueueClaimRequest): Pro
     const change = [
       { given, where, skipsLocked: true, limit },
       claimed(microseconds(claim.ttlMs)),
-      { claim_id: claim.claimId },
+      { last_claim: claim.claimId },
     ] as const;
     const count = await (epoch === undefined ? table.update(...change) : table.updateInEpoch(epoch, ...change));
     if (count === 0) continue;
@@ -187,7 +187,7 @@ export async function claimNext(table: JobTable, claim?: QueueClaimRequest): Pro
       table,
       `seq, ${CLAIMED}`,
       given,
-      `stage = 'running' and claim_id = ?`,
+      `stage = 'running' and last_claim = ?`,
       [bytes(claim.claimId)],
       count,
     );

@@ -23,7 +23,7 @@ import { HAS_SLOT, IN_LINE, POSTED, reopened } from './transitions.ts';
 
 const HAS_STOPPED = `stage in ('completed', 'cancelled', 'dead')`;
 
-const HELD = `stage = 'running' and claim_id = claim and not cancelling`;
+const HELD = `stage = 'running' and last_claim = claim and not cancelling`;
 const ACCEPTS = `(is_late or (stage not in ('completed', 'cancelled') and not (inbox_closed and has_signals)))`;
 
 type List = JournalRead['list'];
@@ -172,7 +172,7 @@ export async function post(table: JobTable, writes: readonly InboxWrite[]): Prom
       stage: String(row['stage']) as JobStage,
       isClosed: Number(row['is_closed']) === 1,
       signals: Number(row['signals']) - Number(row['dropped_count']),
-      signalBytes: Number(row['size']) - Number(row['dropped_bytes']),
+      signalBytes: Number(row['size']) - Number(row['dropped_size']),
     };
     const result = inboxResultOf(state, write);
     results.set(write.id, result);
@@ -196,7 +196,7 @@ async function readInboxes(table: JobTable, writes: readonly InboxWrite[]): Prom
     `(select ${total} from ${table.tables.queueList} ${BY_KEY} where job = id and list = 'inbox' and position >= inbox)`;
   const end = inboxEnd(table);
   const sql = `${SELECT_BY_KEYS} id, stage, inbox_closed + 0 as is_closed, ${end} as free,
-signal_count + ${end} - inbox as signals, dropped_count, dropped_bytes,
+signal_count + ${end} - inbox as signals, dropped_count, dropped_size,
 signal_bytes + if(${end} > inbox, ${pending('sum(length(record))')}, 0) as size from ${table.joined(given)} ${ALL}`;
   return new Map((await table.query(sql, table.parameters(given))).rows.map((row) => [String(row['id']), row]));
 }

@@ -141,7 +141,7 @@ async function nextInLines(table: JobTable, keys: readonly string[]): Promise<Ma
     [queue, keys.map(bytes)],
   );
   const used = new Map(slots.rows.map((row) => [String(row['job_key']), Number(row['used'])]));
-  const free = (row: Row): number => Number(row['key_limit']) - (used.get(String(row['job_key'])) ?? 0);
+  const free = (row: Row): number => Number(row['key_slots']) - (used.get(String(row['job_key'])) ?? 0);
   const first = async (
     counts: readonly (readonly [string, number])[],
     index: string,
@@ -150,7 +150,7 @@ async function nextInLines(table: JobTable, keys: readonly string[]): Promise<Ma
     if (counts.length === 0) return [];
     const parts = counts.map(
       ([, count]) =>
-        `(select seq, job_key, key_limit, priority from ${ofKeys(index)} and turn = ${IN_LINE} order by ${order} limit ${count})`,
+        `(select seq, job_key, key_slots, priority from ${ofKeys(index)} and turn = ${IN_LINE} order by ${order} limit ${count})`,
     );
     const values = counts.flatMap(([key]) => [queue, bytes(key)]);
     return (await query(`select * from (${parts.join(' union all ')}) found order by ${order} ${ALL}`, values)).rows;
@@ -162,7 +162,7 @@ async function nextInLines(table: JobTable, keys: readonly string[]): Promise<Ma
       'seq',
     )
   ).filter((head) => free(head) > 0);
-  const isOrdered = (head: Row): boolean => Number(head['key_limit']) === 1;
+  const isOrdered = (head: Row): boolean => Number(head['key_slots']) === 1;
   const wide = heads.filter((head) => !isOrdered(head)).map((head) => [String(head['job_key']), free(head)] as const);
   const byPriority = await first(wide, 'by_line', 'priority desc, seq');
   const lines = new Map<string, number[]>();

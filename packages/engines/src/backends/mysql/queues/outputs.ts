@@ -4,7 +4,7 @@ import { ALL, bytes, INSERT, microseconds, NOW, SELECT_BY_KEYS } from '../expres
 import type { Given, JobTable } from './job-table.ts';
 import { claimsOf, dropRecords, endOf, inParts, isLarge } from './journals.ts';
 
-const HELD = `stage = 'running' and claim_id = claim`;
+const HELD = `stage = 'running' and last_claim = claim`;
 
 interface Held {
   /** The position of the next record. */

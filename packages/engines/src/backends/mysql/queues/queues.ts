@@ -58,7 +58,7 @@ export interface MysqlQueueOptions extends ProducerOptions {
   queryIn(lane: Lane): Query;
 }
 
-const IS_UNCLAIMED = `${IS_QUEUED} and started_at is null`;
+const IS_UNCLAIMED = `${IS_QUEUED} and last_start is null`;
 
 export class MysqlQueues implements QueueStore<MysqlClient> {
   readonly limitsRunning: boolean = true;

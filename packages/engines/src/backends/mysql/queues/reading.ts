@@ -27,7 +27,7 @@ const stored = (
   isAbridged: string,
 ): string => `id, options, job_key, attempt, crashes, stage, turn, priority, progress, error,
 if(${isAbridged}, 'null', data) as data, if(${isAbridged}, null, result) as result, ${isAbridged} as is_abridged,
-due_at <= ${NOW} as is_due, added_at div 1000 as added_ms, started_at div 1000 as started_ms, due_at div 1000 as due_ms,
+due_at <= ${NOW} as is_due, added_at div 1000 as added_ms, last_start div 1000 as started_ms, due_at div 1000 as due_ms,
 terms, phase, if(terms is null, null, ${INDEX_POSITION}) as index_position`;
 
 const lengthOf = (column: string): string => `ifnull(length(${column}), 0)`;

@@ -9,7 +9,7 @@
  * - `turn` says whether the job is in the line of its key, or has one of its slots.
  * - `hint` is set if the slots of the job's key must be reassigned. Such a row is not deleted.
  * - `phase` is the `JobPhase` of a job that has `terms`, and null for all others.
- * - `signal_count` and `signal_bytes` only grow. Restarts have dropped `dropped_count` and `dropped_bytes` of them.
+ * - `signal_count` and `signal_bytes` only grow. Restarts have dropped `dropped_count` and `dropped_size` of them.
  * - `dedupe_open` is 1 until the job starts, and then null, which takes it out of the unique index.
  */
 import type { JobRestart } from '../../../ports/journal-store.ts';
@@ -52,7 +52,7 @@ export function scheduled(
     place: `if(${isDelayed} or ${needsSlot}, 0, ${version} * ${VERSION_STEP} - if(${isSuspect}, 0, ${priority}))`,
     hint: `if(${needsSlot}, ${NEW_HINT}, hint)`,
     due_at: dueAt,
-    turn: `case when job_key is null then null when ${hasSlot} then ${HAS_SLOT} when key_limit = 1 or not ${isDelayed} then ${IN_LINE} end`,
+    turn: `case when job_key is null then null when ${hasSlot} then ${HAS_SLOT} when key_slots = 1 or not ${isDelayed} then ${IN_LINE} end`,
   };
 }
 
@@ -90,11 +90,11 @@ export const SETTLED: Assignments = {
     finished(
       `case when kind = 'complete' then 'completed' when cancelling or kind = 'abandon' then 'cancelled' else 'dead' end`,
       `case when kind = 'complete' then 'completed' when kind = 'abandon' then ending when cancelling then 'terminated' else 'dead' end`,
-      choose(`kind = 'fail' and keeps_slot and key_limit = 1 and not cancelling`, {}, SLOT_FREED),
+      choose(`kind = 'fail' and keeps_slot and key_slots = 1 and not cancelling`, {}, SLOT_FREED),
     ),
     scheduled(
       `if(kind = 'release' and (delay = 0 or ${HAS_UNSEEN}), added_at, ${NOW} + delay)`,
-      `(keeps_slot or key_limit = 1 or ${HAS_UNSEEN})`,
+      `(keeps_slot or key_slots = 1 or ${HAS_UNSEEN})`,
       'crashes',
       'priority',
       SETTLED_VERSION,
@@ -111,24 +111,24 @@ export const restarted = ({ data, signals }: JobRestart): Assignments => ({
   size: `${Buffer.byteLength(data)}`,
   inbox_closed: '0',
   dropped_count: `least(signal_count, dropped_count + ${signals.count})`,
-  dropped_bytes: `least(signal_bytes, dropped_bytes + ${signals.sizeBytes})`,
+  dropped_size: `least(signal_bytes, dropped_size + ${signals.sizeBytes})`,
 });
 
 export const renewed = (ttlUs: number): Assignments => ({ due_at: `${NOW} + ${ttlUs}` });
 
-/** The caller adds `claim_id`. */
+/** The caller adds `last_claim`. */
 export const claimed = (ttlUs: number): Assignments => ({
   stage: `'running'`,
   place: '0',
   due_at: `${NOW} + ${ttlUs}`,
-  started_at: NOW,
+  last_start: NOW,
   attempt: 'attempt + 1',
   dedupe_open: 'null',
 });
 
 /** Reads the new length of the inbox, and whether the message is urgent, from the table `given`. */
 export const POSTED: Assignments = {
-  ...choose(`stage = 'delayed' and (is_urgent or started_at is not null)`, scheduled(NOW), {}),
+  ...choose(`stage = 'delayed' and (is_urgent or last_start is not null)`, scheduled(NOW), {}),
   inbox: 'greatest(inbox, new_length)',
 };
 
@@ -150,7 +150,7 @@ export const dueAfter = (time: string, { delayMs, runAtMs = 0 }: Pick<NewQueueJo
 export function updated({ priority, due }: QueueJobChange): Assignments {
   const wanted = due && dueAfter(NOW, due);
   const dueAt = wanted === undefined ? 'due_at' : `if(${wanted} > ${NOW}, ${wanted}, least(due_at, ${NOW}))`;
-  const keepsSlot = wanted === undefined ? 'true' : `(key_limit = 1 or ${wanted} <= ${NOW})`;
+  const keepsSlot = wanted === undefined ? 'true' : `(key_slots = 1 or ${wanted} <= ${NOW})`;
   const rank = priority === undefined ? 'priority' : `(${priority})`;
   return { ...scheduled(dueAt, `(turn <=> ${HAS_SLOT} and ${keepsSlot})`, 'crashes', rank), priority: rank };
 }

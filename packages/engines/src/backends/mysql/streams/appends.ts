@@ -105,7 +105,7 @@ export class MysqlAppends {
     if (statements.length === 1) return void (await this.#query(...statements[0]!));
     const refusal = await this.#transactions.run(write);
     // A repetition finds the version that its first copy has left.
-    const stored = `select 1 from ${this.#tables.streamEvent} where append_id = ? limit 1`;
+    const stored = `select 1 from ${this.#tables.streamEvent} where append_key = ? limit 1`;
     return refusal && (await this.#query(stored, [bytes(append.id)])).count === 0 ? refusal : undefined;
   }
 
@@ -182,7 +182,7 @@ export class MysqlAppends {
     admission: Admission,
     [guard, ...guardValues]: Guard = ['0'],
   ): [string, unknown[]][] {
-    const columns = 'stream, append_id, id, is_unique, event_key, hash, version, partitions, headers, body, time_ms';
+    const columns = 'stream, append_key, id, is_unique, event_key, hash, version, partitions, headers, body, time_ms';
     const sizeOf = ({ id, key, headers, body }: NewStreamEvent): number =>
       ROW_BYTES + bytesIn([stream, id, key, headers, body]);
     const name = bytes(stream);

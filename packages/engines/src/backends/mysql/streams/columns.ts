@@ -3,11 +3,11 @@
  * unique event, with version 1 and its fingerprint. An event's `partitions` creates its stream if that is missing.
  */
 export const STREAM_COLUMNS = {
-  stream: 'name varbinary(600) primary key, last bigint not null, last_ms bigint not null, offsets blob not null',
+  stream: 'name varbinary(600) primary key, last bigint not null, last_ms bigint not null, part_ends blob not null',
   streamEvent: `seq bigint primary key auto_increment, stream varbinary(600) not null, pos bigint, part smallint, part_pos bigint,
-    time_ms bigint not null, hash int not null, append_id varbinary(24), id varbinary(24) not null,
+    time_ms bigint not null, hash int not null, append_key varbinary(24), id varbinary(24) not null,
     event_key varbinary(600) not null, headers mediumblob not null, body longblob not null,
-    index by_pos (stream, pos), index by_part (stream, part, part_pos), unique index by_append (append_id)`,
+    index by_pos (stream, pos), index by_part (stream, part, part_pos), unique index by_append (append_key)`,
   streamRecord: `stream varbinary(600), name varbinary(600), slot int, version bigint not null, value mediumblob not null,
     primary key (stream, name, slot)`,
   streamMark: `stream varbinary(600), kind varbinary(3), name varbinary(600), version bigint not null,

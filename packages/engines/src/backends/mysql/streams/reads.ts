@@ -32,7 +32,7 @@ export function selectState(
     slots === undefined ? [bytes(set)] : [bytes(set), [-1, ...slots]],
   );
   const known = [0, ...selections.flatMap((selection) => selection.known ?? [])];
-  const sql = `${at} as call_at, null as name, ifnull(last, 0) as slot, ${NOW_MS} as version, offsets as value, ${isVersionedSql(tables)} as versioned,
+  const sql = `${at} as call_at, null as name, ifnull(last, 0) as slot, ${NOW_MS} as version, part_ends as value, ${isVersionedSql(tables)} as versioned,
   (select 1 from ${tables.streamEvent} force index (by_pos) where stream = ? and pos is null limit 1) as fresh
 from (select 1) one left join ${tables.stream} n on n.name = ?
 union all select ${at}, name, slot, version, if(version in (?), '', value), null, null from ${tables.streamRecord} ${BY_KEY}

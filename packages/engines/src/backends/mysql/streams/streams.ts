@@ -62,7 +62,7 @@ export class MysqlStreams implements StreamStore<MysqlClient> {
 
   async create(stream: string, partitions: number): Promise<void> {
     const offsets = bytes(JSON.stringify(emptyTail(partitions).offsets));
-    const sql = `${INSERT} ignore into ${this.#tables.stream} (name, last, last_ms, offsets) values (?, 0, 0, ?)`;
+    const sql = `${INSERT} ignore into ${this.#tables.stream} (name, last, last_ms, part_ends) values (?, 0, 0, ?)`;
     await this.#query(sql, [bytes(stream), offsets]);
   }
 
@@ -78,7 +78,7 @@ export class MysqlStreams implements StreamStore<MysqlClient> {
     const { stream: counters, streamEvent } = this.#tables;
     const name = bytes(stream);
     // One statement, so that the counter and the events come from the same snapshot.
-    const fresh = `${SELECT_BY_KEYS} * from (select 0 as seq, last as hash, last_ms as time_ms, 0 as partitions, offsets from ${counters} where name = ?
+    const fresh = `${SELECT_BY_KEYS} * from (select 0 as seq, last as hash, last_ms as time_ms, 0 as partitions, part_ends as offsets from ${counters} where name = ?
 union all (select seq, hash, time_ms, partitions, null from ${streamEvent} force index (by_pos) where stream = ? and pos is null order by seq limit ${STREAM_PAGE_MAX})
 ) found order by seq ${ALL}`;
     const [counter, ...rows] = (await this.#query(fresh, [name, name])).rows;
@@ -101,7 +101,7 @@ union all (select seq, hash, time_ms, partitions, null from ${streamEvent} force
       rows: places.map((place, at) => [events[at]!.seq, place.position, place.partition, place.offset, place.timeMs]),
     };
     const sql = `update ${underCounter(counters, `${tableOf(given)} straight_join ${streamEvent} ${BY_KEY} on seq = wanted`)}
-set pos = new_pos, part = new_part, part_pos = new_offset, time_ms = new_ms, n.last = ?, n.last_ms = ?, n.offsets = ?`;
+set pos = new_pos, part = new_part, part_pos = new_offset, time_ms = new_ms, n.last = ?, n.last_ms = ?, n.part_ends = ?`;
     const values = [
       name,
       seen.head,

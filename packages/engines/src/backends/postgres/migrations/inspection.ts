@@ -1,6 +1,12 @@
 /** Compares the catalog with what the migrations provide. Its cost does not depend on the stored data. */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { admittedSchema, creatingSteps, type MigrationStep } from '../../sql/migrations.ts';
+import {
+  admittedSchema,
+  creatingSteps,
+  type MigrationStep,
+  stepsOf,
+  type VersionedStep,
+} from '../../sql/migrations.ts';
 import type { Query } from '../client.ts';
 import { KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
@@ -8,17 +14,13 @@ import type { FunctionStep } from './functions.ts';
 import { migrationsFor, routinesFor } from './list.ts';
 import { WEB_ROLES } from './web-roles.ts';
 
-export interface PendingStep extends MigrationStep {
-  readonly version: number;
-}
-
 export interface SchemaState {
   /** The schema that has the tables. Undefined if there are none. */
   readonly home: string | undefined;
   /** Whether a later release has migrated the schema. This one must then leave it alone. */
   readonly isNewer: boolean;
   /** The steps of migrations that are needed, in their order. */
-  readonly pending: readonly PendingStep[];
+  readonly pending: readonly VersionedStep[];
   /** The names of everything that a migration would provide. */
   readonly missing: readonly string[];
   /** The privileges that this role lacks. */
@@ -62,7 +64,7 @@ export async function inspect(query: Query, schema: string | undefined): Promise
   // Without its primary key, the lease table would let two processes hold one lock.
   if (typeof keyless === 'string')
     throw new EngineError('not-prepared', `PostgreSQL: no primary key on ${keyless}, ${KEYS_ADVICE}`);
-  const steps = migrations.flatMap(({ version, steps }) => steps.map((step) => ({ ...step, version })));
+  const steps = stepsOf(migrations);
   const routines: readonly (MigrationStep & Partial<FunctionStep>)[] = routinesFor(tables);
   const lists = [
     steps.map((step) => step.isDone ?? `${step.version <= version}`),

@@ -12,6 +12,7 @@ import { streamFunctions } from '../streams/functions.ts';
 import { sqlAppendFunction } from '../streams/sql-append.ts';
 import { streamPlaceSchema, streamSchema } from '../streams/tables.ts';
 import { deletionTriggers } from './functions.ts';
+import { guardOfVersion11 } from './guard.ts';
 import { columns, index, sequence, table } from './steps.ts';
 
 export const migrationTable = (tables: Tables): MigrationStep =>
@@ -114,7 +115,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 8, steps: [queueListTable(tables)] },
   { version: 9, steps: streamSchema(tables) },
   { version: 10, steps: [...queueVersionSchema(tables), ...batchSchema(tables), ...streamPlaceSchema(tables)] },
-  { version: 11, steps: [columns(tables.migration, ['oldest_writer int'])] },
+  { version: 11, guard: [guardOfVersion11(tables)], steps: [columns(tables.migration, ['oldest_writer int'])] },
   { version: 12, steps: [tables.queueJob, tables.streamId].map((name) => columns(name, ['fingerprint text'])) },
 ];
 

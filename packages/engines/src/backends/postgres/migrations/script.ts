@@ -1,6 +1,6 @@
 /** Turns the migrations into the SQL of `shared.migration`. */
 
-import { creatingSteps, type Migration, type MigrationStep, versionRows } from '../../sql/migrations.ts';
+import { creatingSteps, stepsOf, type VersionedStep, versionRows } from '../../sql/migrations.ts';
 import { quoteIdentifier, quoteLiteral, type Tables, tablesIn } from '../schema.ts';
 import { migrationsFor, migrationTable, routinesFor } from './list.ts';
 import { advanceSequences } from './sequences.ts';
@@ -19,16 +19,16 @@ export const QUIETLY = 'set local client_min_messages = warning;';
 /** Returns one statement that brings any earlier schema, or none, up to date. It is atomic and can be rerun. */
 export function migrationScript(schema: string | undefined, settings: readonly string[] = []): string {
   const tables = tablesIn(schema);
-  const stepsOf = ({ version, steps }: Migration): string[] => [
-    `-- Version ${version}`,
-    // Every block begins by creating this table.
-    ...steps.filter(({ creates }) => creates !== 'quorate_migration').map((step) => statementOf(tables, version, step)),
-  ];
-  return migrationBlock(schema, settings, [...migrationsFor(tables).flatMap(stepsOf), ...lastStatements(schema)]);
+  // Every block begins by creating this table.
+  const steps = stepsOf(migrationsFor(tables)).filter(({ creates }) => creates !== 'quorate_migration');
+  return migrationBlock(schema, settings, [
+    ...steps.map((step) => statementOf(tables, step)),
+    ...lastStatements(schema),
+  ]);
 }
 
 /** A step without a condition of its own is needed until its version is recorded. */
-export const statementOf = ({ migration }: Tables, version: number, { sql, isDone }: MigrationStep): string =>
+export const statementOf = ({ migration }: Tables, { sql, isDone, version }: VersionedStep): string =>
   isDone === undefined
     ? `if not exists (select from ${migration} where version = ${version}) then\n  ${sql}\n  end if;`
     : sql;

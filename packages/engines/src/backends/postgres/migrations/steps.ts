@@ -13,7 +13,7 @@ const unless = (name: string, isDone: string, sql: string): MigrationStep => ({
 });
 
 /** Runs each statement that the query `statements` returns. The step is done if there are none. */
-const forEach = (name: string, statements: string): MigrationStep => ({
+export const forEach = (name: string, statements: string): MigrationStep => ({
   name,
   isDone: `not exists (${statements})`,
   sql: `for command in ${statements}\n  loop execute command; end loop;`,

@@ -2,11 +2,13 @@
  * Upgrades existing tables one step at a time. Each step is a transaction, so it holds only its own locks, and the next
  * `prepare()` continues after an interruption. The version is recorded last.
  */
+
 import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 import type { MigrationProgress } from '../../sql/migration-progress.ts';
+import type { VersionedStep } from '../../sql/migrations.ts';
 import { faultOf, isLockTimeout } from '../errors.ts';
 import { qualify, quoteLiteral, tablesIn } from '../schema.ts';
-import { inspect, type PendingStep } from './inspection.ts';
+import { inspect } from './inspection.ts';
 import { lastStatements, MIGRATION_LOCK, migrationBlock, QUIETLY, statementOf } from './script.ts';
 import type { MigrationSession } from './session.ts';
 import { oidOf } from './steps.ts';
@@ -61,13 +63,13 @@ export class Upgrade {
   }
 
   /** Returns false if another process has the lock. */
-  async #apply(pending: readonly PendingStep[]): Promise<boolean> {
+  async #apply(pending: readonly VersionedStep[]): Promise<boolean> {
     const count = pending.length + 1;
     for (const [index, step] of pending.entries()) {
       this.#progress.step(index, count, step.name);
       if (await this.#needsConcurrentBuild(step)) {
         if (!(await this.#buildConcurrently(step))) return false;
-      } else await this.#transact([statementOf(tablesIn(this.#schema), step.version, step)]);
+      } else await this.#transact([statementOf(tablesIn(this.#schema), step)]);
     }
     this.#progress.step(pending.length, count, 'functions, triggers and sequences');
     await this.#transact(lastStatements(this.#schema));
@@ -93,14 +95,14 @@ set local statement_timeout = 0; set local lock_timeout = ${this.#lockWaitMs}; $
   }
 
   /** Behind a pooler, neither the lock nor the lifted timeouts would cover the build. */
-  async #needsConcurrentBuild({ concurrent }: PendingStep): Promise<boolean> {
+  async #needsConcurrentBuild({ concurrent }: VersionedStep): Promise<boolean> {
     if (concurrent === undefined || !this.#session.isDirect) return false;
     const sql = `select pg_relation_size(${oidOf(concurrent.table)}) >= ${CONCURRENT_MIN_BYTES} as large`;
     return (await this.#session.query(sql))[0]?.['large'] === true;
   }
 
   /** The lock belongs to the session, so it lasts for as long as the server builds, even if this process has ended. */
-  async #buildConcurrently({ concurrent, creates, isDone }: PendingStep): Promise<boolean> {
+  async #buildConcurrently({ concurrent, creates, isDone }: VersionedStep): Promise<boolean> {
     const { query } = this.#session;
     const timeouts = await query(TIMEOUTS);
     const setTimeouts = (value?: string): string =>

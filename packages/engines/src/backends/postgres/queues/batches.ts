@@ -17,7 +17,7 @@ export const BATCH_MIN = 32;
 const BATCHED_FACTOR_MAX = 8;
 
 /** Holds for a job that is in a batch, or may join one. */
-export const IS_PLAIN = `(claim_id is null and state = 'waiting' and key is null and dedupe_key is null and not named)`;
+export const IS_PLAIN = `(last_claim is null and state = 'waiting' and key is null and dedupe_key is null and not named)`;
 
 /** A request that was repeated may have made two batches under one claim. */
 const BATCH_KEY = 'claim || extract(epoch from claimed_at)';
@@ -119,15 +119,18 @@ const IS_GIVEN = 'queue = $1 and strpos($2::text, claim) > 0';
 
 /** Finds the jobs that are running under the given claims, in their own rows or in a batch. */
 export const heldJobs = ({ queueBatch }: Tables, { json, claimOf }: GivenClaims = CLAIM_OBJECTS): string =>
-  `id = any (array(select jsonb_object_keys(${json}))) and ${IN_QUEUE} and (state = 'running' and claim_id = ${claimOf('id')}
+  `id = any (array(select jsonb_object_keys(${json}))) and ${IN_QUEUE} and (state = 'running' and last_claim = ${claimOf('id')}
     or ${IS_PLAIN} and (id, ${claimOf('id')}) in (select unnest(jobs), claim from ${queueBatch} where ${IS_GIVEN}))`;
 
 /** The attempts of a running job, including the current one. */
-export const ATTEMPT = 'attempt + (claim_id is null)::int';
+export const ATTEMPT = 'attempt + (last_claim is null)::int';
 
 /** Assignments that write `claim` to the row of a job that is running under it. The statement also sets `ATTEMPT`. */
-export const claimWritten = ({ queueBatch }: Tables, claim: string): string => `claim_id = coalesce(claim_id, ${claim}),
-  started_at = coalesce(started_at, ((select jsonb_object_agg(claim, claimed_at) from ${queueBatch} where queue = $1) ->> ${claim})::timestamptz)`;
+export const claimWritten = (
+  { queueBatch }: Tables,
+  claim: string,
+): string => `last_claim = coalesce(last_claim, ${claim}),
+  last_start = coalesce(last_start, ((select jsonb_object_agg(claim, claimed_at) from ${queueBatch} where queue = $1) ->> ${claim})::timestamptz)`;
 
 /** Assignments for a running job that goes on running. */
 export const keptRunning = (tables: Tables, claim: string = CLAIM_OBJECTS.claimOf('id')): string =>
@@ -169,7 +172,7 @@ export function batchExpiry(tables: Tables, recovery: string): string {
   select id from ${queueJob} where ${idIn('held')} and ${IS_PLAIN} for update skip locked
 ), recovered as (
   update ${queueJob} set ${recovery}, attempt = ${ATTEMPT},
-    claim_id = ${ofBatch(tables, 'claim')}, started_at = ${ofBatch(tables, 'claimed_at')}::timestamptz
+    last_claim = ${ofBatch(tables, 'claim')}, last_start = ${ofBatch(tables, 'claimed_at')}::timestamptz
   where ${idIn('unlocked')} returning id
 ) delete from ${queueBatch} where ctid = any (array(select tid from expired))
   and not jobs && array(table held except table recovered)`;

@@ -20,7 +20,7 @@ const JOB_BYTES = 32;
 const IS_LARGE = 'size > 2048';
 
 /** The columns of a claimed job that the expressions below need. */
-export const CLAIMED = 'id, attempt, claim_id, crashes, key, options, size, data';
+export const CLAIMED = 'id, attempt, last_claim, crashes, key, options, size, data';
 
 const fields = (data: string): string =>
   `concat_ws('${SEPARATOR}', id, ${ATTEMPT}, crashes, coalesce(to_json(key)::text, ''), coalesce(options::text, ''), ${data})`;

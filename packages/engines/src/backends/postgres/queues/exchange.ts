@@ -219,7 +219,7 @@ export class ExchangeStatements {
     const completed = `state = 'completed', due_at = ${NOW}, attempt = ${ATTEMPT}, ${claimWritten(this.#tables, CLAIM_IDS.claimOf('id'))}`;
     return `${PARSING}, settled as (
   ${settling === 'deletions' ? `delete from ${job}` : `update ${job} set ${completed}`} where ${heldJobs(this.#tables, CLAIM_IDS)}
-  returning id, key, key_limit, 'completed'::text collate "C" as state, due_at, false as keeps_slot, priority
+  returning id, key, key_slots, 'completed'::text collate "C" as state, due_at, false as keeps_slot, priority
 )`;
   }
 
@@ -243,12 +243,12 @@ export class ExchangeStatements {
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
       ${ATTEMPT} - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
       coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options),
-      coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_limit = 1, given.ending
+      coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_slots = 1, given.ending
     from jsonb_to_record(${PARSED} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, keeps boolean, version bigint,
         result text, error text, progress text, options text, ending text),
       lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
-        when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
+        when (kind = 'retry' or (yields and delay > 0)) and job.key_slots > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
   where ${heldJobs(this.#tables, MIXED_CLAIMS)} ${condition} ${CHANGED}
 )`;
   }
@@ -261,11 +261,11 @@ export class ExchangeStatements {
     const job = this.#tables.queueJob;
     const ofKey = `${job} where key = freed.key and ${IN_QUEUE}`;
     return `heirs as materialized (
-  select heir.* from (select key from settled where key is not null and key_limit = 1 and state < 'running' and not keeps_slot) freed,
-    lateral (select ctid as tid, key_limit from ${ofKey} and state = 'waiting-key' order by ${TURN}, seq limit 1) head,
+  select heir.* from (select key from settled where key is not null and key_slots = 1 and state < 'running' and not keeps_slot) freed,
+    lateral (select ctid as tid, key_slots from ${ofKey} and state = 'waiting-key' order by ${TURN}, seq limit 1) head,
     lateral (select ${candidate('-priority', NOW)}, key, due_at <= ${NOW} and crashes < ${SUSPECT_CRASHES} and version in (${versions}) as is_ready
       from ${job}
-      where ctid = head.tid and head.key_limit = 1 and (select count(*) from ${ofKey} and ${USES_SLOT}) = 1 for update skip locked) heir
+      where ctid = head.tid and head.key_slots = 1 and (select count(*) from ${ofKey} and ${USES_SLOT}) = 1 for update skip locked) heir
 )`;
   }
 
@@ -326,7 +326,7 @@ export class ExchangeStatements {
   ) sized where n <= ${wanted('$5')} and (n = 1 or total <= ${CLAIM_MAX_BYTES})
     and not (is_plain and id in (${newlyBatched(this.#tables, 'ordinary')}))
 ), ${mayBatch ? `${this.#batch()},` : ''} claimed as (
-  update ${job} set state = 'running', claim_id = $3, due_at = (select ${after('$4')}), started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
+  update ${job} set state = 'running', last_claim = $3, due_at = (select ${after('$4')}), last_start = ${NOW}, attempt = attempt + 1, dedupe_key = null
   where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning inbox, ${CLAIMED}
 )`;
   }
@@ -351,9 +351,9 @@ export class ExchangeStatements {
     const { queueJob: job, queueBatch } = this.#tables;
     return `with claimed as (
   update ${job} set due_at = ${after('$3')}, ${keptRunning(this.#tables, '$2::text')} where id = any (array(
-    select id from ${job} where ${inState('running')} and claim_id = $2
+    select id from ${job} where ${inState('running')} and last_claim = $2
     union all select unnest(jobs) from ${queueBatch} where queue = $1 and claim = $2
-  )) and ${IN_QUEUE} and (state = 'running' and claim_id = $2 or ${IS_PLAIN}) returning id, priority, seq
+  )) and ${IN_QUEUE} and (state = 'running' and last_claim = $2 or ${IS_PLAIN}) returning id, priority, seq
 ) select string_agg(id, '${SEPARATOR}' order by priority desc, seq) as ids from claimed`;
   }
 }

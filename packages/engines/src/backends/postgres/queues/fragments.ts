@@ -21,8 +21,8 @@ export const IDS: string = `id = any (array(select json_array_elements_text($2::
 export const GIVEN = '(select $2::text::jsonb)';
 /** Finds the jobs whose own rows have the given claims. `heldJobs` also finds those in batches. */
 export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
-  and state = 'running' and claim_id = ${GIVEN} -> id ->> 'claimId'`;
-export const CHANGED = 'returning id, key, key_limit, state, due_at, keeps_slot, priority';
+  and state = 'running' and last_claim = ${GIVEN} -> id ->> 'claimId'`;
+export const CHANGED = 'returning id, key, key_slots, state, due_at, keeps_slot, priority';
 
 export const since = (floorMs: number | undefined): string =>
   floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;

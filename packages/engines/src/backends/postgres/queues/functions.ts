@@ -27,7 +27,7 @@ const RUN_VALUE_MAX_BYTES = 2 ** 19;
 const VARIABLES = `job_id text := ${RANDOM_ID}; intake text; line text; message json;`;
 
 /** Adds `message` to the queue `intake`, with the ordered key `line` unless that is null. */
-const ENQUEUE = `insert into ${ROUTINE_TABLES.queueJob} (id, queue, state, due_at, priority, key, key_limit, size, data)
+const ENQUEUE = `insert into ${ROUTINE_TABLES.queueJob} (id, queue, state, due_at, priority, key, key_slots, size, data)
 values (job_id, intake, case when line is null then 'waiting' else 'waiting-key' end, ${NOW}, 0, line, 1, octet_length(message::text), message);
 if line is not null then insert into ${ROUTINE_TABLES.queueHint} (queue, key, due_at) values (intake, line, ${NOW}); end if;
 ${notify('intake')}`;

@@ -98,7 +98,7 @@ export class PostgresJournals {
       (await query(statement, [queue, 0, ...parametersOf([write], checksLists)])).length > 0;
     if (await store(true)) return true;
     const { id, claimId, position, lastRead } = write;
-    const hasSnapshot = `select id from ${queueJob} where id = $1 and claim_id = $2 and state = 'running'
+    const hasSnapshot = `select id from ${queueJob} where id = $1 and last_claim = $2 and state = 'running'
   and current_setting('transaction_isolation') <> 'read committed'`;
     if ((await query(hasSnapshot, [id, claimId])).length === 0) return false;
     const follows = `select id from ${queueJob} job where id = $1 and ${hasRecords(this.#tables, '$2::int')}
@@ -120,7 +120,7 @@ export class PostgresJournals {
     unnest(string_to_array($5::text, chr(1)))
   ) as given (id, claim, position, follows, read_at, closes, record, last_read), lateral (
     select inbox, crashes > 0 or due_at < ${after('$2')} as renews from ${queueJob} job
-    where job.id = given.id and claim_id = claim and ${IN_QUEUE} and state || '' = 'running' and not cancelling
+    where job.id = given.id and last_claim = claim and ${IN_QUEUE} and state || '' = 'running' and not cancelling
       and ${hasRecords(this.#tables, 'follows')} and (read_at is null or ${this.#hasMessage('read_at', 'last_read')})
     for no key update
   ) locked
@@ -187,7 +187,7 @@ export class PostgresJournals {
     const term = (name: string, type: string): string => `(${GIVEN} -> id ->> '${name}')::${type}`;
     const count = `signal_count + coalesce(${term('count', 'int')}, 0)`;
     const sizeBytes = `signal_bytes + coalesce(${term('sizeBytes', 'int')}, 0)`;
-    const wakes = `state > 'waiting' and (started_at is not null or ${term('isUrgent', 'boolean')})`;
+    const wakes = `state > 'waiting' and (last_start is not null or ${term('isUrgent', 'boolean')})`;
     return `with locked as materialized (
   select id, case
     when (state in ('completed', 'cancelled') or (inbox_closed and ${term('count', 'int')} is not null))

@@ -9,7 +9,7 @@ import { after, FENCED, GIVEN, IN_QUEUE, NOW } from './fragments.ts';
 
 /** The key of such a hint has this prefix, followed by the ids of the job and of the claim. */
 const PREFIX = '\u0001pin ';
-const PIN_KEY = `'${PREFIX}' || id || claim_id`;
+const PIN_KEY = `'${PREFIX}' || id || last_claim`;
 
 export const IS_PIN: string = `starts_with(key, '${PREFIX}')`;
 export const IS_PINNED: string = `(${GIVEN} -> id -> 'isPinned' is not null)`;
@@ -19,7 +19,7 @@ const USES_SNAPSHOTS = `current_setting('default_transaction_isolation') not lik
 /** `$2` has the claim, `$3` is its TTL, `$4` its longest time, and `$5` whether to ignore the isolation level. */
 export const pinStatement = (tables: Tables): string => `with pinned as (
   update ${tables.queueJob} set due_at = ${after('$4')}, ${keptRunning(tables)}
-  where ${heldJobs(tables)} and ($5::boolean or ${USES_SNAPSHOTS}) returning id, claim_id
+  where ${heldJobs(tables)} and ($5::boolean or ${USES_SNAPSHOTS}) returning id, last_claim
 ), hints as (
   insert into ${tables.queueHint} (queue, key, due_at) select $1::text, ${PIN_KEY}, ${after('$3')} from pinned
 ) select exists (select from pinned) as pinned, ${USES_SNAPSHOTS} as needed`;

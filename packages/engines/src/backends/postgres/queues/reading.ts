@@ -19,7 +19,7 @@ const storedColumns = (
   abridged, case when abridged then 'null' else data::text end as data, case when not abridged then result::text end as result,
   case when batched then 'running' when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end as state,
   ${epochMs('added_at')} as added, ${epochMs('due_at')} as due,
-  ${epochMs(`case when batched then ${ofBatch(tables, 'claimed_at')}::timestamptz else started_at end`)} as started,
+  ${epochMs(`case when batched then ${ofBatch(tables, 'claimed_at')}::timestamptz else last_start end`)} as started,
   case when terms is not null then array[terms, ${PHASE}, ${INDEX_POSITION}] end as entry`;
 const WEIGHT = `case when abridged then 0 else size + ${lengthOf('result')} end + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
 const POSITION = ['state', RANK, 'due_at', 'seq'];

@@ -41,7 +41,7 @@ type StoredJob = EveryField<
 export const rowOfJob = (job: StoredJob, offsetUs: number): object => ({
   id: job.id,
   key: job.key,
-  key_limit: job.keyConcurrentMax,
+  key_slots: job.keyConcurrentMax,
   dedupe_key: job.dedupeKey,
   replaces: job.replaces,
   priority: job.priority,

@@ -75,7 +75,7 @@ export class QueueStatements {
    * For the commonest call: one job without a key, a dedupe key or a delay. It takes a fraction of the time to plan.
    */
   addPlain(): string {
-    return `insert into ${this.#tables.queueJob} (queue, id, priority, data, options, size, state, due_at, key_limit)
+    return `insert into ${this.#tables.queueJob} (queue, id, priority, data, options, size, state, due_at, key_slots)
 values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text), 'waiting', ${NOW}, 1) on conflict (id) do nothing`;
   }
 
@@ -107,16 +107,16 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     return `with ${hasFingerprints ? `${this.#usedIds()},` : ''} ${replacesCancelled ? `${this.#freeIds(lockTimeoutMs, unlessUsed)},` : ''} given as (
   select *, ${dueAt('delay', 'run_at')} as due_at from rows from (
     json_to_recordset($2::text::json) as (
-      id text, key text, key_limit int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int,
+      id text, key text, key_slots int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int,
       version bigint, named boolean, fingerprint text, terms text),
     json_array_elements($3::text::json)
-  ) with ordinality as jobs (id, key, key_limit, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, fingerprint, terms, data, n)
+  ) with ordinality as jobs (id, key, key_slots, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, fingerprint, terms, data, n)
   ${mayCollide ? `where ${isWanted} ${unlessUsed}` : ''}
 ), ${mayCollide ? `twins as materialized (${twins}),` : ''} added as (
-  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_limit, dedupe_key, size, data, options, version, named, fingerprint, terms)
+  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_slots, dedupe_key, size, data, options, version, named, fingerprint, terms)
   select id, $1::text, case when key is null then ${stateAt('due_at')} else 'waiting-key' end,
     due_at + case when key is null and due_at <= ${NOW} then offset_us else 0 end * interval '1 microsecond',
-    priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true, fingerprint, terms
+    priority, key, key_slots, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true, fingerprint, terms
   from given ${onConflict}
   ${CHANGED}, dedupe_key, named, seq, added_at, terms
 ), ${isIndexed ? `indexed as (${termInsertion(this.#tables, '$4::text', 'added')}),` : ''} ${hintsFor(this.#tables, 'added')}
@@ -278,7 +278,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     const { queueJob: job, queueHint: hint } = this.#tables;
     const ofKey = `${job} where key = keys.key and ${IN_QUEUE}`;
     const line = `${ofKey} and state = 'waiting-key' and ${TURN} <= ${NOW}`;
-    const free = `greatest(0, head.key_limit - (select count(*) from ${ofKey} and ${USES_SLOT}))`;
+    const free = `greatest(0, head.key_slots - (select count(*) from ${ofKey} and ${USES_SLOT}))`;
     return `oldest_hints as materialized (
   select seq, key, priority from ${hint} where queue = $1 ${since(floors?.timed)} and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
 ), due_hints as materialized (
@@ -287,10 +287,10 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
       and (select count(*) from oldest_hints) = ${MAINTAIN_MAX} order by priority desc ${limit(MAINTAIN_MAX)})
 ), ${turn(this.#tables, 'exists (select from due_hints)')}, candidates as materialized (
   select next.id, keys.key from (select distinct key from due_hints where exists (select from turn)) keys,
-    lateral (select key_limit from ${line} order by ${TURN}, seq limit 1) head,
+    lateral (select key_slots from ${line} order by ${TURN}, seq limit 1) head,
     lateral (
-      (select id from ${line} and head.key_limit = 1 order by ${TURN}, seq limit ${free}) union all
-      (select id from ${ofKey} and state = 'waiting-key' and key_limit > 1 and due_at <= ${NOW} and head.key_limit > 1
+      (select id from ${line} and head.key_slots = 1 order by ${TURN}, seq limit ${free}) union all
+      (select id from ${ofKey} and state = 'waiting-key' and key_slots > 1 and due_at <= ${NOW} and head.key_slots > 1
         order by priority desc, seq limit ${free})) next
 ), unlocked as materialized (
   select id, state from ${job} where ${idIn('candidates')} for update skip locked
@@ -322,7 +322,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
       `update ${this.#tables.queueJob}
   set dedupe_key = null, state = 'cancelled', due_at = ${NOW}, result = ((select $3::text::jsonb) ->> id)::json, ending = 'cancelled'
   where ${IS_UNBATCHED}`,
-      `${IDS} and state >= 'waiting' and started_at is null`,
+      `${IDS} and state >= 'waiting' and last_start is null`,
     );
   }
 
@@ -350,7 +350,7 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
     return this.#counting(
       `update ${this.#tables.queueJob} set priority = coalesce($3::int, priority),
   ${ifPutOff(wanted, `least(due_at, ${NOW})`, 'due_at')},
-  ${ifPutOff(`case when state = 'waiting-key' or key_limit > 1 then 'waiting-key' else 'waiting-time' end`, `replace(state, '-time', '')`, 'state')}
+  ${ifPutOff(`case when state = 'waiting-key' or key_slots > 1 then 'waiting-key' else 'waiting-time' end`, `replace(state, '-time', '')`, 'state')}
   where ${IS_UNBATCHED}`,
       `${IDS} and state >= 'waiting'`,
     );

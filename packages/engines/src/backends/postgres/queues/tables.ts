@@ -26,7 +26,7 @@ export const URGENCY: string = `(case when crashes >= 2 then ${SUSPECT_RANK} els
 export const RANK: string = `(case when state <> 'waiting' then 0 else version * ${VERSION_STEP} + ${URGENCY} end)`;
 
 /** Orders the jobs that wait for a key, before `seq` does. An ordered key ignores delays. */
-export const TURN = `(case when key_limit > 1 then due_at else '-infinity' end)`;
+export const TURN = `(case when key_slots > 1 then due_at else '-infinity' end)`;
 
 /** The unfinished jobs with a key for which this holds have one of its slots. */
 export const HAS_SLOT = `state in ('waiting', 'waiting-time', 'running')`;
@@ -63,14 +63,14 @@ export const queueSchema = (tables: Tables): MigrationStep[] => [
     due_at timestamptz not null,
     priority int not null,
     key text collate "C",
-    key_limit int not null,
+    key_slots int not null,
     dedupe_key text collate "C",
     attempt int not null default 0,
     crashes int not null default 0,
-    claim_id text,
+    last_claim text,
     cancelling boolean not null default false,
     added_at timestamptz not null default statement_timestamp(),
-    started_at timestamptz,
+    last_start timestamptz,
     size int not null,
     data json not null,
     options json,
@@ -106,7 +106,7 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
   index(
     'quorate_queue_job_urgent',
     tables.queueJob,
-    `(key, ${QUEUE_NAME}, priority desc, seq, due_at) where state = 'waiting-key' and key_limit > 1`,
+    `(key, ${QUEUE_NAME}, priority desc, seq, due_at) where state = 'waiting-key' and key_slots > 1`,
   );
 
 /**

@@ -73,7 +73,7 @@ const APPEND = `  declare
         order by key on conflict (stream, key) do update set version = 0 where false;
     end if;
     if request_id is not null then
-      if exists (select from quorate_stream_event where append_id = request_id) then first_new := null; end if;
+      if exists (select from quorate_stream_event where append_key = request_id) then first_new := null; end if;
     end if;
     if first_new is not null and unique_list is not null then
       with given as (
@@ -116,7 +116,7 @@ const APPEND = `  declare
     end if;
     if first_new is null or refusal is not null then return refusal; end if;
     with inserted as (
-      insert into quorate_stream_event (stream, append_id, id, is_unique, key, hash, version, headers, body)
+      insert into quorate_stream_event (stream, append_key, id, is_unique, key, hash, version, headers, body)
       select stream_name, case when n = first_new then request_id end, id, is_unique, key, hash, versions[n], coalesce(headers, ''), body
       from (
         select generate_series(1, cardinality(ids)) as n, unnest(ids) as id, unnest(unique_list::boolean[]) as is_unique,
@@ -257,11 +257,11 @@ const EXCHANGE = `  declare
     size int := 0;
   begin
     if header_version = coalesce((select version from quorate_stream_record where stream = stream_name and name = '${STREAM_HEADER}' and slot = 0), 0) then
-      for applied_at, ranges in select * from quorate_stream_swap(stream_name, writes) loop
+      for applied_at, ranges in select * from quorate_stream_write(stream_name, writes) loop
         result := case when ranges is not null and size < ${STREAM_READ_MAX_BYTES} then quorate_stream_read(stream_name, ranges, ${STREAM_READ_MAX_BYTES}) end;
         size := size + coalesce(octet_length(result), 0);
         return next;
       end loop;
     end if;
-    return query select null::int, quorate_stream_load(stream_name, selections);
+    return query select null::int, quorate_stream_state(stream_name, selections);
   end`;

@@ -15,7 +15,7 @@ export const arrayOf = (values: readonly (number | true | undefined)[]): string 
   `{${JSON.stringify(values).slice(1, -1)}}`;
 export const numbersIn = (array: string): number[] => JSON.parse(`[${array.slice(1, -1)}]`);
 
-/** Returns the parameters of `quorate_stream_number` that follow the name. */
+/** Returns the parameters of `quorate_stream_sequence` that follow the name. */
 export function numbering(seen: Tail, pending: NonNullable<Unnumbered['pending']>): string[] {
   const events: { seq: number; hash: number; timeMs: number }[] = [];
   for (const [, timeMs, , seqs, hashArray] of pending) {

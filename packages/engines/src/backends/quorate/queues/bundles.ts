@@ -5,7 +5,9 @@
  * Bundles are only a way to store jobs. Reads return their jobs as if each had its own record and index key, and
  * `job-writes.ts` splits a bundle into those as soon as its jobs differ.
  */
+
 import { hex, type Job, rankKey, TIME_DIGITS } from '../../queue-model/job.ts';
+import { parseTagged, taggedJson } from '../../support/format-tag.ts';
 import type { Directory, Entry, Page, ScanOptions } from './directory.ts';
 import { BACKLOG, hasOneIndexKey, ID_LENGTH, POSITION_LENGTH, stageKey, stagePrefix } from './layout.ts';
 import type { Bundle, StoredJob } from './stored-job.ts';
@@ -103,11 +105,11 @@ export function bundleText({ jobs, payloads }: Bundle): string {
     resultSizes: first.stage === 'completed' ? jobs.map(({ resultSize }) => resultSize) : undefined,
     payloads,
   };
-  return JSON.stringify(stored);
+  return taggedJson(stored);
 }
 
 export function bundleIn(value: string): Bundle {
-  const { first, ids, sizes, resultSizes, payloads } = JSON.parse(value) as StoredBundle;
+  const { first, ids, sizes, resultSizes, payloads } = parseTagged(value) as StoredBundle;
   const shared = { ...UNSET, ...first };
   const base = first.seq.slice(0, -INDEX_DIGITS);
   const jobs = ids.map((id, index) => {

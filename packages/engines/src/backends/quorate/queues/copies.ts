@@ -5,9 +5,11 @@
  * The entry is written together with the record, so the copy is current as long as the record has the entry's revision.
  * The claim's compare-and-set checks exactly that. No other write has to maintain the copy.
  */
+
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import type { Job } from '../../queue-model/job.ts';
 import { created } from '../../queue-model/transitions.ts';
+import { parseTagged, taggedJson } from '../../support/format-tag.ts';
 import type { IndexEntry } from './bundles.ts';
 import { idIn, placeIn } from './layout.ts';
 import type { StoredJob } from './stored-job.ts';
@@ -39,13 +41,13 @@ export function copyOf(job: Job, data: string): string | undefined {
   if (!isPlain || !isSmall(job)) return undefined;
   const copy = [added, priority, data, options, named, version, terms, fingerprint];
   while (copy.at(-1) === undefined) copy.pop();
-  return JSON.stringify(copy);
+  return taggedJson(copy);
 }
 
 /** Returns the job as it was when its entry was written, or undefined if the entry has no copy. */
 export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJob | undefined {
   if (value === '') return bundled;
-  const [added, priority, data, options, named, version, terms, fingerprint] = JSON.parse(value) as Copy;
+  const [added, priority, data, options, named, version, terms, fingerprint] = parseTagged(value) as Copy;
   const job = created(
     {
       id: idIn(key),

@@ -1,8 +1,10 @@
 /** The jobs of one queue. A job is changed by compare-and-set, together with its index keys. */
+
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { type Job, timeKey } from '../../queue-model/job.ts';
 import type { Moment } from '../../queue-model/transitions.ts';
+import { parseTagged } from '../../support/format-tag.ts';
 import { isFinished, type JobStage } from '../../support/queue-stages.ts';
 import type { Compare, Operation } from '../client.ts';
 import { bundleIn, bundleKey, type IndexEntry, type IndexPage, isBundleId, scanIndex } from './bundles.ts';
@@ -108,7 +110,7 @@ export class JobTable {
       if (entry === undefined) continue;
       const { value, revision } = entry;
       if (isBundleId(value)) byBundle.set(value, [...(byBundle.get(value) ?? []), ids[index]!]);
-      else found.set(ids[index]!, { job: JSON.parse(value), revision });
+      else found.set(ids[index]!, { job: parseTagged(value), revision });
     }
     const readBundle = async ([id, wanted]: [string, string[]]): Promise<void> => {
       const entry = await directory.get(bundleKey(id));

@@ -1,5 +1,7 @@
 /** Turns changes of jobs into conditional writes of their records and index keys. */
+
 import { haveSameTerms, type Job, rankKey } from '../../queue-model/job.ts';
+import { taggedJson } from '../../support/format-tag.ts';
 import type { Compare, Operation } from '../client.ts';
 import { bundleIndexKey, bundleKey, bundleText, canBundle } from './bundles.ts';
 import { copyOf } from './copies.ts';
@@ -38,7 +40,7 @@ export function jobWrites(
   position: string,
   copy?: string,
 ): Operation[] {
-  const writes = [directory.put(`job/${after.id}`, JSON.stringify(after))];
+  const writes = [directory.put(`job/${after.id}`, taggedJson(after))];
   const withTerms = !haveSameTerms(before, after);
   const old = before && indexOf(before, withTerms);
   const index = indexOf(after, withTerms);

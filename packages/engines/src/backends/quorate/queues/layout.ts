@@ -1,5 +1,5 @@
 /**
- * The stored format of a queue in a Quorate cluster, under `<prefix>/queue/<format>/<name>/`. Names and keys are
+ * The stored format of a queue in a Quorate cluster, under `<prefix>/queue/<layout>/<name>/`. Names and keys are
  * percent-encoded. Times are milliseconds since the Unix epoch, on the wall clock of the process that wrote them.
  *
  * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result. An expired job has only
@@ -33,7 +33,8 @@ import {
 } from '../../queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
-export const FORMAT = 1;
+/** The version of the arrangement of keys. `../formats.ts` has that of their values. */
+export const LAYOUT = 1;
 
 export const ID_LENGTH = 24;
 export const POSITION_LENGTH = 18;

@@ -47,7 +47,7 @@ import * as index from './job-index.ts';
 import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
 import { listKey } from './keys.ts';
-import { FORMAT, idIn } from './layout.ts';
+import { idIn, LAYOUT } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
 import { RunningJobs } from './running-jobs.ts';
@@ -71,7 +71,7 @@ export class QuorateQueues implements QueueStore {
   constructor(env: EngineEnv, client: QuorateClient, prefix: string, backlogMax: number) {
     this.#env = env;
     this.#client = client;
-    this.#root = `${prefix}/queue/${FORMAT}/`;
+    this.#root = `${prefix}/queue/${LAYOUT}/`;
     this.#batcher = new AddBatcher(env, (queue, jobs) => addJobs(this.#table(queue), jobs, backlogMax));
   }
 

@@ -1,7 +1,9 @@
 /** Appends events under keys of their own, so that producers do not collide, and numbers them afterwards. */
+
 import { countFitting } from '../../../ports/outbox-store.ts';
 import { STREAM_PAGE_MAX, type StreamAppend, type StreamRefusal } from '../../../ports/stream-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { parseTagged, taggedJson } from '../../support/format-tag.ts';
 import { type Admission, admit, emptyTail, numbered } from '../../support/stream-log.ts';
 import type { Compare, Operation } from '../client.ts';
 import { type Directory, inRequests } from '../queues/directory.ts';
@@ -83,7 +85,7 @@ export async function kindOf(directory: Directory): Promise<Kind> {
   const kind = await directory.get('kind');
   if (kind !== undefined) return { isVersioned: kind.value === 'versioned', revision: kind.revision };
   const tail = await directory.get('tail');
-  if (tail === undefined || (JSON.parse(tail.value) as StoredTail).head === 0)
+  if (tail === undefined || (parseTagged(tail.value) as StoredTail).head === 0)
     return { isVersioned: undefined, revision: 0 };
   const late = await directory.get('kind');
   return { isVersioned: late?.value === 'versioned', revision: late?.revision ?? 0 };
@@ -130,7 +132,7 @@ export async function sequence(directory: Directory): Promise<boolean> {
   if (entries.length === 0) return false;
   const oldest = entries.map(({ key, value }) => ({ key, pending: JSON.parse(value) as Pending }));
   const before: StoredTail = stored
-    ? JSON.parse(stored.value)
+    ? parseTagged(stored.value)
     : { ...emptyTail(oldest[0]!.pending.partitions), hasKeys: true };
   const sizes = oldest.map(({ pending }) => pending.events.length);
   let count = countFitting(sizes, STREAM_PAGE_MAX);
@@ -153,7 +155,7 @@ export async function sequence(directory: Directory): Promise<boolean> {
     if (requests.length > 1 && count > 1) continue;
     // The first key stands for a missing tail, which a deletion of the stream can bring back.
     const conditions = [directory.isAt('tail', stored?.revision ?? 0), directory.exists(taken[0]!.key)];
-    const counters = directory.put('tail', JSON.stringify({ ...tail, hasKeys: before.hasKeys }));
+    const counters = directory.put('tail', taggedJson({ ...tail, hasKeys: before.hasKeys }));
     const isDone = await directory.commit(conditions, requests.flat(), [counters]);
     return !isDone || count < oldest.length || oldest.length === PENDING_PAGE;
   }

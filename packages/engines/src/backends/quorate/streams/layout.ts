@@ -1,5 +1,5 @@
 /**
- * Event streams in a Quorate cluster, under `<prefix>/stream/<format>/<name>/`. Names and keys are percent-encoded.
+ * Event streams in a Quorate cluster, under `<prefix>/stream/<layout>/<name>/`. Names and keys are percent-encoded.
  *
  * - `new/<append>/<n>`: a {@link Pending}. The order of their revisions becomes the order of the positions.
  * - `tail`: the counters. Numbering is one request, on the condition that they are unchanged.
@@ -21,7 +21,8 @@ import type { Tail } from '../../support/stream-log.ts';
 import { type Operation, text } from '../client.ts';
 import { type Change, change, type Directory, type Entry as Found, inRequests } from '../queues/directory.ts';
 
-export const FORMAT = 1;
+/** The version of the arrangement of keys. `../formats.ts` has that of their values. */
+export const LAYOUT = 1;
 /** Nested lists share a limit of 128 operations, of which the enclosing ones take up to 64. */
 const OPERATIONS_PER_CHANGE = 60;
 /** More keys than this are read with a transaction, which takes one request but is written to the cluster's log. */

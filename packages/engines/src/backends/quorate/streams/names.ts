@@ -3,7 +3,7 @@ import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
 import { isOutage } from '../../../runtime/errors/classify.ts';
 import type { Operation, QuorateClient } from '../client.ts';
 import { Directory, type Page } from '../queues/directory.ts';
-import { FORMAT } from './layout.ts';
+import { LAYOUT } from './layout.ts';
 
 const NAMES = 'names/';
 /** Exists once the streams of an earlier release, which had no list, are in it. */
@@ -45,11 +45,11 @@ export class StreamNames {
     const orElse = (error: unknown): unknown => isOutage(error) && Promise.reject(error);
     // Each step jumps to the next name.
     for (let from = ''; ;) {
-      const [first] = (await root.scan(`${FORMAT}/`, { limit: 1, from })).entries;
+      const [first] = (await root.scan(`${LAYOUT}/`, { limit: 1, from })).entries;
       if (first === undefined) break;
       const encoded = first.key.split('/')[1]!;
       const name = decodeURIComponent(encoded);
-      const tail = `${FORMAT}/${encoded}/tail`;
+      const tail = `${LAYOUT}/${encoded}/tail`;
       const isRefused = (await root.commit([root.exists(tail)], [], [this.add(name)]).catch(orElse)) === false;
       if (isRefused && (await root.get(tail)) !== undefined) unlisted.push(name);
       // This digit follows the slash.

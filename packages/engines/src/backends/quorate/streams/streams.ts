@@ -4,6 +4,7 @@
  * The cluster has no clock that a client can read, so times are those of the callers. A wrong clock can end a claim
  * early. It cannot break the fence.
  */
+
 import { LruMap } from '@quorate/patterns/resilience';
 import {
   STREAM_HEADER,
@@ -25,6 +26,7 @@ import { backoff, retry } from '../../../runtime/async/retry.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { isOutage } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { parseTagged, taggedJson } from '../../support/format-tag.ts';
 import { emptyTail, fitting, numbersOf } from '../../support/stream-log.ts';
 import type { Compare, QuorateClient } from '../client.ts';
 import { change, Directory, inRequests } from '../queues/directory.ts';
@@ -32,9 +34,9 @@ import { type Kind, kindOf, sequence, tryAppend } from './appends.ts';
 import {
   bodyKey,
   type Entry,
-  FORMAT,
   getMany,
   keyPrefix,
+  LAYOUT,
   lanePrefix,
   numberKey,
   type StoredTail,
@@ -67,7 +69,7 @@ export class QuorateStreams implements StreamStore {
   constructor(env: EngineEnv, client: QuorateClient, prefix: string) {
     this.#env = env;
     this.#client = client;
-    this.#root = `${prefix}/stream/${FORMAT}/`;
+    this.#root = `${prefix}/stream/${LAYOUT}/`;
     this.#reminders = new Directory(client, `${prefix}/stream/due/`);
     this.#names = new StreamNames(client, prefix);
   }
@@ -81,7 +83,7 @@ export class QuorateStreams implements StreamStore {
     const tail: StoredTail = { ...emptyTail(partitions), hasKeys: true };
     // While there are no streams, this is quick.
     await this.#names.complete();
-    const writes = [directory.put('tail', JSON.stringify(tail)), this.#names.add(stream)];
+    const writes = [directory.put('tail', taggedJson(tail)), this.#names.add(stream)];
     await directory.commit([directory.isAt('tail', 0)], [], writes);
   }
 
@@ -118,7 +120,7 @@ export class QuorateStreams implements StreamStore {
     const directory = this.#directory(stream);
     const { entries, revision } = await directory.scan('tail', { limit: 1 });
     const { head, offsets, hasKeys }: StoredTail = entries[0]
-      ? JSON.parse(entries[0].value)
+      ? parseTagged(entries[0].value)
       : { ...emptyTail(0), hasKeys: true };
     // A user that may only read leaves that to others.
     if (!hasKeys) await this.#indexKeys(stream).catch((error) => isOutage(error) && Promise.reject(error));
@@ -157,7 +159,7 @@ export class QuorateStreams implements StreamStore {
     const directory = this.#directory(stream);
     for (;;) {
       const stored = await directory.get('tail');
-      if (stored === undefined || (JSON.parse(stored.value) as StoredTail).hasKeys) return;
+      if (stored === undefined || (parseTagged(stored.value) as StoredTail).hasKeys) return;
       const from = (await directory.get('indexed'))?.value;
       const { entries } = await directory.scan('log/', { limit: SCAN_MAX, from });
       const changes = entries.map(({ key, value }) => {
@@ -169,7 +171,7 @@ export class QuorateStreams implements StreamStore {
       const progress = isLast
         ? [
             directory.delete('indexed'),
-            directory.put('tail', JSON.stringify({ ...JSON.parse(stored.value), hasKeys: true })),
+            directory.put('tail', taggedJson({ ...parseTagged(stored.value), hasKeys: true })),
           ]
         : [directory.put('indexed', entries.at(-1)!.key.slice('log/'.length))];
       await directory.commit([directory.isAt('tail', stored.revision)], changes, progress);
@@ -266,7 +268,8 @@ export class QuorateStreams implements StreamStore {
     // Every append writes this key, and the `kind` of its events must stay.
     const wake = await directory.get('wake');
     const tail = await directory.get('tail');
-    if (guard === undefined || tail === undefined || (JSON.parse(tail.value) as StoredTail).head !== head) return false;
+    if (guard === undefined || tail === undefined || (parseTagged(tail.value) as StoredTail).head !== head)
+      return false;
     if ((await directory.scan('new/', { limit: 0 })).count > 0) return false;
     const conditions = [guard, directory.isAt('tail', tail.revision), directory.isAt('wake', wake?.revision ?? 0)];
     const deletions = ['tail', 'kind', 'guard', 'wake', 'indexed', HEADER_KEY].map((key) => directory.delete(key));

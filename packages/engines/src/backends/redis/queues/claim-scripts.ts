@@ -57,7 +57,7 @@ local function settle(job, outcome)
 end
 
 local function reclaim(claim)
-  local text, ids, jobs = isMarked and redis.call('hget', CLAIMS, claim.claimId .. '/ids') or '', {}, {}
+  local text, ids, jobs = (isMarked or format == '2') and redis.call('hget', CLAIMS, claim.claimId .. '/ids') or '', {}, {}
   for at = 1, #text, ${ID_DIGITS} do ids[#ids + 1] = sub(text, at, at + ${ID_DIGITS - 1}) end
   for _, job in ipairs(load(ids)) do
     -- A job that this claim has had twice is listed twice.

@@ -10,7 +10,7 @@ import type { JobStage } from '../../support/queue-stages.ts';
 import { tagOfShard } from './shard-tags.ts';
 
 /** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */
-export const FORMAT = 2;
+export const FORMAT = 3;
 /** The `format` in the `meta` of a queue with shards. That key also has their number, and is the queue's only one. */
 export const SHARDED_FORMAT = 1000;
 

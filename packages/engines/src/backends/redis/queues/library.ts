@@ -42,7 +42,7 @@ local function markFormat()
   if isMarked then return end
   isMarked = true
   redis.call('hset', META, 'format', '${FORMAT}')
-  redis.call('unlink', CLAIMS)
+  if format ~= '2' then redis.call('unlink', CLAIMS) end
 end`;
 
 /**

@@ -2,7 +2,8 @@
  * The stored format of a stream, and the Lua functions that its scripts share. All keys have the stream's hash tag, and
  * each has a bounded size, because Redis cannot move a key of more than 512 MB between nodes.
  *
- * - `tail`: a hash of `head`, `time`, `versioned`, `offsets` as JSON, and `append`, the id of the last append.
+ * - `tail`: a hash of `head`, `time`, `versioned`, `offsets` as JSON behind the tag of `format-tag.ts`, and
+ *   `append`, the id of the last append.
  * - `records`: a hash. `<slot> <set>` maps to `<version> <value>`.
  * - `events:<n>`: a hash of 256 positions. Each maps to `<partition> <offset> <time> <version> <append> <unique> <id>
  *   <key>`, the headers and the body, separated by NUL, which keys and JSON text never contain. `<append>` is the id of
@@ -15,6 +16,7 @@
  *
  * Format 1 had the keys `events`, `order` and `appends` instead of all but the first two.
  */
+import { FORMAT_TAG, TAGGED_FORMAT } from '../../support/format-tag.ts';
 import { type Script, scriptOf } from '../client.ts';
 
 /**
@@ -30,6 +32,16 @@ export const SMALL_BODY_LENGTH = 4096;
 /** What a script returns instead of working on events of format 1. */
 export const OUTDATED = 'outdated';
 
+/** Defines `offsetsIn`, which takes the stored text or false. It ends the script if the stream has a later format. */
+const DECODE_OFFSETS = `
+local function offsetsIn(text)
+  local version, json = string.match(text or '[]', '^v?(%d*)(.*)$')
+  if (tonumber(version) or 0) > ${TAGGED_FORMAT} then
+    error({err = 'FORMAT this stream was written by a newer release of Quorate: upgrade this process'})
+  end
+  return cjson.decode(json)
+end`;
+
 export const streamScript = (body: string): Script =>
   scriptOf(`
 local TAIL, OLD_EVENTS, OLD_ORDER, OLD_APPENDS, RECORDS = unpack(KEYS)
@@ -41,7 +53,8 @@ local function nowMs()
 end
 -- A full server refuses a script only until its first write, and never refuses a deletion. Consumers must go on.
 local function allowWhenFull() call('hdel', TAIL, '') end
-local function zeros(count) return '[' .. string.rep('0,', count - 1) .. '0]' end
+${DECODE_OFFSETS}
+local function zeros(count) return '${FORMAT_TAG}[' .. string.rep('0,', count - 1) .. '0]' end
 local function isOutdated() return call('exists', OLD_ORDER) == 1 end
 local function bucketKey(position) return format('%sevents:%d', BASE, floor(position / BUCKET)) end
 local function partKey(partition, index) return format('%spart:%d:%d', BASE, partition, index) end

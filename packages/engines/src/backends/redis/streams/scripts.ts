@@ -1,5 +1,7 @@
 /** The scripts of event streams. `layout.ts` has the stored format. */
+
 import { STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES, STREAM_REMINDERS_MAX } from '../../../ports/stream-store.ts';
+import { FORMAT_TAG } from '../../support/format-tag.ts';
 import { type Script, scriptOf } from '../client.ts';
 import { OUTDATED, READER, SMALL_BODY_LENGTH, streamScript, WRITER } from './layout.ts';
 
@@ -32,7 +34,7 @@ for eventId, fingerprint in pairs(fingerprints) do
 end
 if next(used) then return cjson.encode(used) end
 head, time = tonumber(head) or 0, format('%d', math.max(tonumber(time) or 0, nowMs()))
-local offsets, marker, versions, ids = cjson.decode(stored or zeros(tonumber(ARGV[5]))), id, {}, {}
+local offsets, marker, versions, ids = offsetsIn(stored or zeros(tonumber(ARGV[5]))), id, {}, {}
 local first, count, partition, fields = head + 1, #offsets, nil, nil
 local given, i = cjson.decode(ARGV[8]), 10
 for at = 1, #given, 3 do
@@ -64,7 +66,7 @@ if previous and previous ~= '-' and not isSameProducer then
 end
 if isVersioned and first == 1 then call('hset', TAIL, 'versioned', '1') end
 -- cjson formats numbers as floats, which is slower.
-local offsetsJson = format('[%d' .. string.rep(',%d', count - 1) .. ']', unpack(offsets))
+local offsetsJson = format('${FORMAT_TAG}[%d' .. string.rep(',%d', count - 1) .. ']', unpack(offsets))
 call('hset', TAIL, 'head', format('%d', head), 'time', time, 'offsets', offsetsJson, 'append', id)
 -- If this user may not publish, consumers poll.
 redis.pcall('publish', ARGV[1], ARGV[2] .. '\\0' .. format('%d %d', partition, offsets[partition + 1]))
@@ -102,7 +104,7 @@ local function load(selections)
     if wanted.slots then
       for i, slot in ipairs(wanted.slots) do fields[i] = format('%d ', slot) .. wanted.set end
     else
-      for slot = 0, #cjson.decode(offsets or '[]') do fields[slot + 1] = format('%d ', slot) .. wanted.set end
+      for slot = 0, #offsetsIn(offsets) do fields[slot + 1] = format('%d ', slot) .. wanted.set end
     end
     for i, value in ipairs(#fields > 0 and call('hmget', RECORDS, unpack(fields)) or {}) do
       if value then
@@ -174,7 +176,7 @@ allowWhenFull()
 local through, positions = tonumber(ARGV[1]), {}
 addPositions(positions, '', math.max(0, through - ${STREAM_PAGE_MAX}), math.min(through, ${STREAM_PAGE_MAX}))
 local old = read(positions, 0)
-local offsets = cjson.decode(call('hget', TAIL, 'offsets') or '[]')
+local offsets = offsetsIn(call('hget', TAIL, 'offsets'))
 local lastAppend = call('hget', TAIL, 'append')
 local function deleteIf(name, value) if call('get', name) == value then call('del', name) end end
 for i = 1, #old, 2 do

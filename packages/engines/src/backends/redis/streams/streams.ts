@@ -1,4 +1,5 @@
 /** Event streams in Redis. Each call is one script. `layout.ts` has the stored format. */
+
 import type {
   StoredStreamEvent,
   StreamAppend,
@@ -17,6 +18,7 @@ import type {
 } from '../../../ports/stream-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { parseTagged } from '../../support/format-tag.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { Run, Script } from '../client.ts';
 import { QueueDirectory } from '../queues/directory.ts';
@@ -64,7 +66,7 @@ function stateOf(reply: string): StreamState {
   return {
     nowMs: Number(nowMs),
     head: Number(head),
-    offsets: JSON.parse(offsets!),
+    offsets: parseTagged(offsets!),
     isVersioned: isVersioned === '1',
     hasUnsequenced: false,
     records,

@@ -1,11 +1,13 @@
 /**
- * The stored form of a job: a JSON array of its fields, with null for those that are not set. It is half the size of an
- * object, and every decoded job has the same shape, which keeps the model's transitions on V8's fast path.
+ * The stored form of a job: a tagged JSON array of its fields, with null for those that are not set. It is half the size
+ * of an object, and every decoded job has the same shape, which keeps the model's transitions on V8's fast path.
  * A short payload takes the place of its `size`.
  *
  * Add new fields at the end. The compiler rejects `jobOf` until it has every field of the model.
  */
+
 import type { Job } from '../../queue-model/job.ts';
+import { parseTagged, taggedJson } from '../../support/format-tag.ts';
 
 type EveryField = { readonly [Name in keyof Required<Job>]: Job[Name] };
 
@@ -61,7 +63,7 @@ const FIELDS = /* @__PURE__ */ Object.keys(/* @__PURE__ */ jobOf([])) as (keyof 
 const SIZE_AT = /* @__PURE__ */ FIELDS.indexOf('size');
 
 export function decodeJob(record: string): JobRow {
-  const fields = JSON.parse(record);
+  const fields = parseTagged(record);
   const data = typeof fields[SIZE_AT] === 'string' ? fields[SIZE_AT] : undefined;
   if (data !== undefined) fields[SIZE_AT] = data.length;
   return { job: jobOf(fields), data };
@@ -71,5 +73,5 @@ export function encodeJob({ job, data }: JobRow): string {
   const fields = FIELDS.map((name) => job[name]);
   fields[SIZE_AT] = data ?? job.size;
   while (fields.at(-1) === undefined) fields.pop();
-  return JSON.stringify(fields);
+  return taggedJson(fields);
 }
