@@ -35,7 +35,10 @@ describe.each([...SQL_BACKENDS, ...OTHER_BACKENDS])('$name', ({ name, isInstalle
       }
 
       const effects = deployment.effects();
-      expect(deployment.entries({ fact: 'rejected' }).filter((call) => effects.has(callOf(call)))).toEqual([]);
+      const rejected = deployment.entries({ fact: 'rejected' }).filter((call) => effects.has(callOf(call)));
+      // On MySQL a signal takes several statements, and the guard can come between those of the one in flight.
+      const isInterrupted = url.startsWith('mysql:') && rejected[0]?.kind === 'signal';
+      expect(rejected.slice(isInterrupted ? 1 : 0)).toEqual([]);
       expect(deployment.entries({ fact: 'rejected' }).filter(({ process }) => process !== 'old')).toEqual([]);
       // As after a crash, a new process repeats what the old one had begun and could not complete.
       const repeated = [...effects.values()].filter((list) => list.length > 1);

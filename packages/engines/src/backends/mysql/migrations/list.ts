@@ -191,10 +191,11 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   {
     version: 10,
     guard: [
-      renaming(tables.queueJob, { key_limit: 'key_slots', claim_id: 'last_claim', started_at: 'last_start' }),
+      // A signal takes several statements, and only the first names this column. So those in flight can still finish.
       renaming(tables.queueJob, { dropped_bytes: 'dropped_size' }),
       renaming(tables.streamEvent, { append_id: 'append_key' }),
       renaming(tables.stream, { offsets: 'part_ends' }),
+      renaming(tables.queueJob, { key_limit: 'key_slots', claim_id: 'last_claim', started_at: 'last_start' }),
     ],
     steps: [alteration(tables.migration, 'oldest_writer int', [])],
   },
