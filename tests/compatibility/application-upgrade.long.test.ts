@@ -1,8 +1,8 @@
 /** `QUORATE_RELEASE_DIR` is a built checkout of the last release, which `.ci/full` provides. */
 import { DatabaseSync } from 'node:sqlite';
+import { openBackend } from '@quorate/engines';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import pg from 'pg';
-import { openBackend } from '@quorate/engines';
 import { describe, expect, test } from 'vitest';
 import { CHECKOUT, callOf, Deployment, OTHER_BACKENDS, SQL_BACKENDS } from './deployment.fixture.ts';
 
