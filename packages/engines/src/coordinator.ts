@@ -1,15 +1,19 @@
 import type { Kv } from '@quorate/cluster/kv';
 import { begin } from './api/begin.ts';
 import type { CloseOptions } from './api/close-options.ts';
-import { checkOptions } from './api/known-options.ts';
+import { COORDINATOR } from './api/signatures.ts';
 import { Admin } from './features/admin/admin.ts';
+import { ADMIN } from './features/admin/signatures.ts';
 import { Cache } from './features/cache/cache.ts';
 import type { CacheLoader, CacheOptions } from './features/cache/options.ts';
+import { CACHE } from './features/cache/signatures.ts';
 import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
+import { CRON_JOB } from './features/cron/signatures.ts';
 import { Ids, type IdsOptions } from './features/ids/ids.ts';
+import { IDS } from './features/ids/signatures.ts';
 import { type JobStatus, listJobs } from './features/inspection/jobs.ts';
 import { type HeldLock, heldLocks } from './features/inspection/locks.ts';
-import { type ListOptions, timeOfList } from './features/inspection/options.ts';
+import { type ListOptions, timeoutIn } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
 import { listQueues, type QueueStatus, type QueuesOptions } from './features/inspection/queues.ts';
 import { listSagas, type SagaListOptions, type SagaStatus } from './features/inspection/sagas.ts';
@@ -21,29 +25,39 @@ import { Lock, type LockOptions } from './features/lock/lock.ts';
 import { type LostLock, LostLocks } from './features/lock/lost-locks.ts';
 import { MultiLock } from './features/lock/multi-lock.ts';
 import { ReadWriteLock, type ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
+import { ELECTION, HANDLE, LOCK, MULTI_LOCK } from './features/lock/signatures.ts';
 import type { Claim } from './features/once/claims.ts';
 import { type OnceOptions, once } from './features/once/once.ts';
 import { RequestKeys } from './features/once/request-keys.ts';
 import { retentionFor } from './features/once/retention.ts';
 import { Outbox } from './features/outbox/outbox.ts';
+import { OUTBOX } from './features/outbox/signatures.ts';
 import type { QueueOptions } from './features/queue/options.ts';
 import { Queue } from './features/queue/queue.ts';
+import { QUEUE } from './features/queue/signatures.ts';
 import type { RateLimiterOptions } from './features/rate-limit/options.ts';
 import { RateLimiter } from './features/rate-limit/rate-limiter.ts';
+import { RATE_LIMITER } from './features/rate-limit/signatures.ts';
 import { Instances, type InstancesOptions } from './features/registry/instances.ts';
 import { type RegisterOptions, Registration } from './features/registry/registration.ts';
 import { Settings, type SettingsOptions } from './features/registry/settings.ts';
+import { INSTANCES, REGISTRATION, SETTINGS } from './features/registry/signatures.ts';
 import { type SagaOptions, Sagas } from './features/saga/sagas.ts';
+import { SAGAS } from './features/saga/signatures.ts';
 import type { Step } from './features/saga/steps.ts';
 import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore.ts';
+import { SEMAPHORE } from './features/semaphore/signatures.ts';
 import type { StreamOptions } from './features/stream/options.ts';
+import { STREAM } from './features/stream/signatures.ts';
 import { listStreams, type StreamStatus } from './features/stream/status.ts';
 import { Stream } from './features/stream/stream.ts';
+import { WITHIN } from './features/transactions/signatures.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
 import type { WorkflowOptions } from './features/workflow/options.ts';
 import type { WorkflowSignals } from './features/workflow/schemas.ts';
 import type { WorkflowFunction } from './features/workflow/scope.ts';
+import { WORKFLOW } from './features/workflow/signatures.ts';
 import { Workflow } from './features/workflow/workflow.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
@@ -52,12 +66,10 @@ import type { EngineEnv } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
 import type { CoordinatorOptions } from './runtime/options.ts';
-import { checkFrom, checkKnown, checkName, type Names, refuseIgnored } from './runtime/validation/arguments.ts';
+import { checkCalls, checkFrom, checkName } from './runtime/validation/arguments.ts';
 import type { StoredInput, StoredValue } from './runtime/values/stored.ts';
 
 export type { CloseOptions };
-
-const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: true };
 
 /**
  * Locks, jobs, rate limits and other features that the instances of an application share through one backend.
@@ -73,6 +85,10 @@ const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: 
  * await shared.lock('invoices').run(() => sendInvoices());
  */
 export class Coordinator<Tx = never> implements AsyncDisposable {
+  static {
+    checkCalls(Coordinator, COORDINATOR);
+  }
+
   /** The underlying backend, for low-level access. */
   readonly backend: Backend<Tx>;
   readonly #context: Context<Tx>;
@@ -102,7 +118,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Runs and pauses jobs, retries dead letters and resumes sagas by name, without the application's code. */
   get admin(): Admin {
-    return this.#context.state(Admin);
+    return ADMIN.expose(this.#context.state(Admin));
   }
 
   /** The SQL that `prepare()` runs, for use with your own migration tool. Empty if the backend needs no schema. */
@@ -124,8 +140,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * });
    */
   lock(name: string, options?: LockOptions): Lock<Tx> {
-    checkOptions('lock', options);
-    return Lock.open(this.#context, checkName(name), options);
+    return LOCK.expose(Lock.open(this.#context, checkName(name), options));
   }
 
   /**
@@ -133,12 +148,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * sagas use internally.
    */
   async locks(prefix: string = '', options?: ListOptions): Promise<readonly HeldLock[]> {
-    return heldLocks(this.#context.env, this.backend, checkName(prefix, 'prefix'), timeOfList('locks', options));
+    return heldLocks(this.#context.env, this.backend, checkName(prefix, 'prefix'), timeoutIn(options));
   }
 
   /** Lists the 50 locks most recently lost while any process was using them, the latest first. */
   async lostLocks(options?: ListOptions): Promise<readonly LostLock[]> {
-    return this.#context.state(LostLocks).list(timeOfList('lostLocks', options));
+    return this.#context.state(LostLocks).list(timeoutIn(options));
   }
 
   /**
@@ -148,8 +163,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.lockAll([`account/${from}`, `account/${to}`]).run(() => transfer(from, to));
    */
   lockAll(names: readonly string[], options?: LockOptions): MultiLock<Tx> {
-    checkOptions('lockAll', options);
-    return new MultiLock(this.#context, names, options);
+    return MULTI_LOCK.expose(new MultiLock(this.#context, names, options));
   }
 
   /**
@@ -159,8 +173,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.readWriteLock('catalog').read.run(() => exportCatalog());
    */
   readWriteLock(name: string, options?: ReadWriteLockOptions): ReadWriteLock<Tx> {
-    checkOptions('readWriteLock', options);
-    return new ReadWriteLock(this.#context, checkName(name), options);
+    return HANDLE.expose(new ReadWriteLock(this.#context, checkName(name), options));
   }
 
   /**
@@ -170,7 +183,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.election('indexer').run(({ signal }) => runIndexer(signal));
    */
   election(name: string, options?: LockOptions): Election<Tx> {
-    return new Election(this.lock(name, options), this.#context.env);
+    return ELECTION.expose(new Election(this.lock(name, options), this.#context.env));
   }
 
   /**
@@ -180,8 +193,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.semaphore('exports', { size: 3 }).run(() => exportOrders());
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore<Tx> {
-    checkOptions('semaphore', options);
-    return new Semaphore(this.#context, checkName(name), options).declare();
+    return SEMAPHORE.expose(new Semaphore(this.#context, checkName(name), options)).declare();
   }
 
   /**
@@ -193,8 +205,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await limit.run(() => sendMail(message));
    */
   limit(name: string, options: RateLimiterOptions): RateLimiter {
-    checkOptions('limit', options);
-    return new RateLimiter(this.#context, checkName(name), options);
+    return RATE_LIMITER.expose(new RateLimiter(this.#context, checkName(name), options));
   }
 
   /**
@@ -205,15 +216,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.cron('cleanup', { cron: '0 3 * * *' }, ({ signal }) => deleteOldRows(signal));
    */
   cron(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
-    // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    const extra: unknown = arguments[3];
-    refuseIgnored(extra, 'cron() takes its options with the schedule, before the handler');
-    return begin(this.#context, undefined, options, () => Job.start(this.#context, name, options, work));
+    return begin(this.#context, options, () => CRON_JOB.expose(Job.start(this.#context, name, options, work)));
   }
 
   /** Lists every cron job that any instance has declared, with its schedule, next run and recent runs. */
   async cronJobs(options?: ListOptions): Promise<readonly JobStatus[]> {
-    return listJobs(this.#context, timeOfList('cronJobs', options));
+    return listJobs(this.#context, timeoutIn(options));
   }
 
   /**
@@ -230,7 +238,6 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const orderId = await shared.once(`order/${requestId}`, (tx) => insertOrder(tx, order));
    */
   async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<StoredValue<T>> {
-    checkOptions('once', options);
     return once(this.#context, key, fn, options) as Promise<StoredValue<T>>;
   }
 
@@ -260,8 +267,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const rate = await rates.get('EUR');
    */
   cache<V>(name: string, load: CacheLoader<V> | null, options: CacheOptions): Cache<StoredValue<V>, V> {
-    checkOptions('cache', options);
-    return new Cache(this.#context, name, load as CacheLoader<StoredValue<V>> | null, options);
+    return CACHE.expose(new Cache(this.#context, name, load as CacheLoader<StoredValue<V>> | null, options));
   }
 
   /**
@@ -272,7 +278,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await flags.set({ newCheckout: true });
    */
   settings<T extends object>(name: string, defaults: T, options?: SettingsOptions<T>): Promise<Settings<T>> {
-    return begin(this.#context, 'settings', options, () => Settings.open(this.#context, name, defaults, options));
+    return begin(this.#context, options, () => SETTINGS.expose(Settings.open(this.#context, name, defaults, options)));
   }
 
   /**
@@ -283,13 +289,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const orderId = ids.next();
    */
   ids(name: string, options?: IdsOptions): Promise<Ids> {
-    return begin(
-      this.#context,
-      'ids',
-      options,
-      () => Ids.open(this.#context, name, options),
-      (ids) => void ids.close(),
-    );
+    const open = (): Promise<Ids> => IDS.expose(Ids.open(this.#context, name, options));
+    return begin(this.#context, options, open, (ids) => void ids.close());
   }
 
   /**
@@ -299,7 +300,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.register('api', { url: 'http://10.0.0.7:3000' });
    */
   register<V>(service: string, value: V, options?: RegisterOptions): Promise<Registration<V>> {
-    return begin(this.#context, 'register', options, () => Registration.open(this.#context, service, value, options));
+    return begin(this.#context, options, () =>
+      REGISTRATION.expose(Registration.open(this.#context, service, value, options)),
+    );
   }
 
   /**
@@ -310,7 +313,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const urls = api.all.map(({ value }) => value.url);
    */
   instances<V = unknown>(service: string, options?: InstancesOptions<V>): Promise<Instances<V>> {
-    return begin(this.#context, 'instances', options, () => Instances.open(this.#context, service, options));
+    return begin(this.#context, options, () => INSTANCES.expose(Instances.open(this.#context, service, options)));
   }
 
   /**
@@ -323,9 +326,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * void outbox.relay(({ body }) => publish(body));
    */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
-    // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    refuseIgnored(arguments[1], 'outbox() takes only a name; pass options to relay()');
-    return new Outbox(this.#context, name);
+    return OUTBOX.expose(new Outbox(this.#context, name));
   }
 
   /**
@@ -338,7 +339,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * emails.work((job) => send(job.data));
    */
   queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Tx, In> {
-    return new Queue(this.#context, name, options);
+    return QUEUE.expose(new Queue(this.#context, name, options));
   }
 
   /** Lists the queues that contain jobs or are paused, sorted by name, with the number of jobs in each state. */
@@ -356,12 +357,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * orders.consume('mail', (event) => sendMail(event.body));
    */
   stream<E = unknown, In = E>(name: string, options?: StreamOptions<In, E>): Stream<E, Tx, Tx, In> {
-    return Stream.open(this.#context, name, options);
+    return STREAM.expose(Stream.open(this.#context, name, options));
   }
 
   /** Lists the streams, sorted by name, with the position and lag of each group. */
   async streams(options?: ListOptions): Promise<readonly StreamStatus[]> {
-    return listStreams(this.#context, timeOfList('streams', options));
+    return listStreams(this.#context, timeoutIn(options));
   }
 
   /**
@@ -387,12 +388,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.transaction((db) => shared.within(db).add(emails, { to: order.email }));
    */
   within(tx: Tx): Within<Tx> {
-    return new Within(this.#context, tx);
+    return WITHIN.expose(new Within(this.#context, tx));
   }
 
   /** Lists the outboxes that contain messages. */
   async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
-    return listOutboxes(this.#context.env, this.backend, timeOfList('outboxes', options));
+    return listOutboxes(this.#context.env, this.backend, timeoutIn(options));
   }
 
   /**
@@ -412,8 +413,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     steps: readonly Step<Tx, I, NoInfer<R>>[],
     options: SagaOptions<Tx, I, NoInfer<R>> = {},
   ): Sagas<Tx, I, R> {
-    checkOptions('sagas', options);
-    return new Sagas(this.#context, name, steps, options);
+    return SAGAS.expose(new Sagas(this.#context, name, steps, options));
   }
 
   /**
@@ -433,7 +433,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     run: WorkflowFunction<I, R, Tx, NoInfer<S>, NoInfer<In>> & NoInfer<StoredInput<I>>,
     options?: WorkflowOptions<Tx, S, In, I>,
   ): Workflow<In, StoredValue<R>, Tx, S> {
-    return new Workflow(this.#context, name, run, options);
+    return WORKFLOW.expose(new Workflow(this.#context, name, run, options));
   }
 
   /** Lists the workflows that have runs, sorted by name, with the number of runs in each state. */
@@ -475,7 +475,6 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * A second call does not shorten the `jobsMs` and `requestsMs` of the first.
    */
   async close(options: CloseOptions = {}): Promise<void> {
-    checkKnown('close', options, CLOSE);
     const { timeoutMs = 10_000, requestsMs = 0, jobsMs = 0 } = options;
     checkFrom('timeoutMs', timeoutMs, 0);
     checkFrom('requestsMs', requestsMs, 0);

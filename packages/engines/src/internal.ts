@@ -49,7 +49,10 @@ export { randomId } from './runtime/random-id.ts';
 export { type StopOptions, stopOnAbort } from './runtime/stop-signal.ts';
 export { Operation } from './runtime/tracing/operation.ts';
 export {
+  boundary,
   checkAbove,
+  checkCalls,
+  checked,
   checkFrom,
   checkFunction,
   checkKnown,

@@ -1,7 +1,7 @@
 import type { Agent } from 'node:http';
 import type { Coordinator } from '@quorate/engines';
-import { attach, checkFunction, checkKnown, stopOnAbort } from '@quorate/engines/internal';
-import { onAbort } from '@quorate/patterns/base';
+import { attach, boundary, checkCalls, checkFunction, stopOnAbort } from '@quorate/engines/internal';
+import { ANY, onAbort, rejects, throws } from '@quorate/patterns/base';
 import type { Route } from './balancer/balancer.ts';
 import { meshMetrics } from './balancer/metrics.ts';
 import { ServiceDirectory } from './balancer/service-directory.ts';
@@ -23,7 +23,7 @@ import {
 import { startProxy } from './proxy/proxy.ts';
 import type { ProxyOptions, RunningProxy } from './proxy/proxy-options.ts';
 import { type ListedInstance, listServices, type ServiceListing } from './registry/listing.ts';
-import { type ServiceRegisterOptions, ServiceRegistration } from './registry/registration.ts';
+import { REGISTER_OPTIONS, type ServiceRegisterOptions, ServiceRegistration } from './registry/registration.ts';
 import { serviceKey } from './registry/service-name.ts';
 import { ServiceWatch, type ServiceWatchOptions } from './registry/service-watch.ts';
 
@@ -43,6 +43,23 @@ export function services<Tx>(shared: Coordinator<Tx>, options?: ServicesOptions)
 
 /** Registers, finds and calls services. Create it with {@link services}. Calls fail with an `EngineError`. */
 export class Mesh implements AsyncDisposable {
+  static {
+    checkCalls(
+      Mesh,
+      boundary<Omit<Mesh, 'fetch'>>('mesh', {
+        register: rejects(ANY, REGISTER_OPTIONS),
+        list: rejects(),
+        instances: rejects(ANY),
+        watch: rejects(ANY, { onChange: true, signal: true }),
+        agent: throws(ROUTING_OPTIONS),
+        route: rejects(ANY, ROUTING_OPTIONS),
+        proxy: rejects(ANY),
+        metrics: throws(),
+        close: rejects(),
+      }),
+    );
+  }
+
   readonly #shared: Coordinator<unknown>;
   readonly #settings: MeshSettings;
   readonly #directory: ServiceDirectory;
@@ -100,7 +117,6 @@ export class Mesh implements AsyncDisposable {
    * await mesh.watch('orders', { onChange: (instances) => pool.setHosts(instances) });
    */
   async watch(service: string, options: ServiceWatchOptions = {}): Promise<ServiceWatch> {
-    checkKnown('watch', options, { onChange: true, signal: true });
     if (options.onChange !== undefined) checkFunction('onChange', options.onChange);
     const close = (): void => watch.close();
     const onClose = (): void => void this.#resources.delete(close);
@@ -129,7 +145,6 @@ export class Mesh implements AsyncDisposable {
    * const client = axios.create({ httpAgent: mesh.agent(), baseURL: 'http://orders' });
    */
   agent(options: RoutingOptions = {}): Agent {
-    checkKnown('agent', options, ROUTING_OPTIONS);
     checkRouting(options);
     return new ServiceAgent(this.#directory, this.#dialer, { ...options });
   }
@@ -143,7 +158,6 @@ export class Mesh implements AsyncDisposable {
    * route.settle(reply === undefined ? 'no-response' : 'success');
    */
   async route(service: string, options: RoutingOptions = {}): Promise<Route> {
-    checkKnown('route', options, ROUTING_OPTIONS);
     checkRouting(options);
     return this.#directory.route(service, options);
   }

@@ -11,7 +11,7 @@ const operate = <R>(fleet: Fleet, work: (admin: ActorAdmin) => Promise<R>, timeo
 const ids = (fleet: Fleet, type: string, prefix?: string): Promise<string[]> =>
   operate(fleet, async (admin) => {
     const found: string[] = [];
-    for await (const { id } of admin.list(type, { prefix })) found.push(id);
+    for await (const { id } of admin.list(type, { prefix: prefix ?? '' })) found.push(id);
     return found;
   });
 

@@ -1,6 +1,7 @@
 import type { Coordinator } from '@quorate/engines';
-import { attach, checkAbove, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { attach, boundary, checkAbove, checked, checkKnown, invalid, shown } from '@quorate/engines/internal';
 import { callListener } from '@quorate/env/async';
+import { ANY, FILTER, rejects, throws } from '@quorate/patterns/base';
 import type { AnyActor } from '../api/definition.ts';
 import { checkGroup } from '../api/options.ts';
 import { decodeRecord } from '../host/rows.ts';
@@ -33,7 +34,7 @@ export interface ActorAdmin {
    *
    * @param options `prefix` selects the ids that start with it.
    */
-  list(type: AnyActor | string, options?: { readonly prefix?: string | undefined }): AsyncGenerator<ActorSummary, void>;
+  list(type: AnyActor | string, options?: { readonly prefix?: string }): AsyncGenerator<ActorSummary, void>;
   /** Returns an actor's committed state, alarms and undelivered messages, or undefined if it has none. */
   get(type: AnyActor | string, id: string): Promise<ActorDetails | undefined>;
   /**
@@ -57,6 +58,14 @@ export interface ActorAdmin {
   dropMessage(type: AnyActor | string, id: string, messageId: string): Promise<boolean>;
 }
 
+const ADMIN = boundary<ActorAdmin>('actorAdmin', {
+  list: throws(ANY, { prefix: FILTER }),
+  get: rejects(ANY, ANY),
+  delete: rejects(ANY, ANY),
+  deleteAll: rejects(ANY, { onProgress: true }),
+  dropMessage: rejects(ANY, ANY, ANY),
+});
+
 const TIMEOUT_MS = 30_000;
 const LIST_CHUNK_KEYS = 1000;
 const DELETE_CHUNK_KEYS = 10_000;
@@ -76,9 +85,8 @@ export function actorAdmin<Tx>(shared: Coordinator<Tx>, options: ActorAdminOptio
   const name = checkGroup(options.group ?? 'default');
   const timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? TIMEOUT_MS, 0);
   const open = (): Promise<StoredGroup> => StoredGroup.open(context, name, timeoutMs);
-  return {
+  const admin: ActorAdmin = {
     async *list(type, listOptions = {}) {
-      checkKnown('list', listOptions, { prefix: true });
       const { prefix = '' } = listOptions;
       const start = prefix === '' ? `${nameOf(type)}/` : actorKey(nameOf(type), prefix);
       yield* summaries(await open(), start);
@@ -94,7 +102,6 @@ export function actorAdmin<Tx>(shared: Coordinator<Tx>, options: ActorAdminOptio
       return (await group.withHost(() => group.execute(steps))).length > 0;
     },
     async deleteAll(type, deleteOptions = {}) {
-      checkKnown('deleteAll', deleteOptions, { onProgress: true });
       const [prefix, group] = [`${nameOf(type)}/`, await open()];
       return group.withHost(() => deleteRows(group, prefix, deleteOptions.onProgress));
     },
@@ -106,6 +113,7 @@ export function actorAdmin<Tx>(shared: Coordinator<Tx>, options: ActorAdminOptio
       return changed.length > 0;
     },
   };
+  return checked(admin, ADMIN);
 }
 
 function nameOf(type: AnyActor | string): string {

@@ -1,15 +1,17 @@
 import type { Coordinator } from '@quorate/engines';
 import {
   attach,
+  boundary,
   type Context,
   checkDurable,
+  checked,
   checkFrom,
-  checkKnown,
   invalid,
   type Running,
   shown,
   stopOnAbort,
 } from '@quorate/engines/internal';
+import { rejects } from '@quorate/patterns/base';
 import { ActorSystem } from '../actor-system.ts';
 import { declareActors } from '../runtime/hot-reload.ts';
 import { type ActorCallOptions, type ActorStub, type ActorType, type AnyActor, checkType } from './definition.ts';
@@ -70,6 +72,8 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
   return stopOnAbort(context, options.signal, await started) as Actors<Types>;
 }
 
+const HANDLE = boundary<ActorsHandle>('actors', { close: rejects({ timeoutMs: true }) });
+
 function handleOf(
   context: Context<unknown>,
   system: ActorSystem,
@@ -77,7 +81,6 @@ function handleOf(
   stopping: AbortController,
 ): ActorsHandle {
   const close: ActorsHandle['close'] = async (closeOptions = {}) => {
-    checkKnown('close', closeOptions, { timeoutMs: true });
     const timeoutMs = checkFrom('timeoutMs', closeOptions.timeoutMs ?? CLOSE_MS, 0);
     stopping.abort();
     await system.close(timeoutMs);
@@ -91,7 +94,7 @@ function handleOf(
     name,
     (id: string, call?: ActorCallOptions) => system.stubs.create(type, id, call),
   ]);
-  return { ...Object.fromEntries(stubs), close, [Symbol.asyncDispose]: () => close() };
+  return checked({ ...Object.fromEntries(stubs), close, [Symbol.asyncDispose]: () => close() }, HANDLE);
 }
 
 function entriesOf(types: unknown): [name: string, type: ActorType][] {

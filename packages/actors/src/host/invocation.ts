@@ -3,10 +3,12 @@
  * and messages are collected here. Nothing reaches the actor unless the handler returns in time, so a failure needs no
  * rollback, and a timer that outlives the handler cannot change anything.
  */
+
 import { EngineError } from '@quorate/engines';
-import { checkFrom, checkName, clampDuration, invalid, knownOptions, shown } from '@quorate/engines/internal';
+import { boundary, checkCalls, checkFrom, checkName, clampDuration, invalid, shown } from '@quorate/engines/internal';
 import type { CallChain } from '@quorate/patterns/actors';
 import type { Instant } from '@quorate/patterns/base';
+import { ANY, throws } from '@quorate/patterns/base';
 import { type ActorCallOptions, type ActorType, type AlarmOptions, checkType } from '../api/definition.ts';
 import { actorKey, digestOf, idOf } from '../runtime/keys.ts';
 import type { CallRequest, Origin, TraceContext } from '../runtime/messages.ts';
@@ -226,9 +228,11 @@ function fits(list: readonly { readonly args?: string | undefined }[], args: str
   return total(({ length }) => length) <= bytesMax || total(sizeInBytes) <= bytesMax;
 }
 
+const ALARM = { delayMs: true, runAt: true, id: true, argument: true } as const;
+
 function dueTimeOf(time: AlarmOptions, now: number): number {
   const given = time as { readonly delayMs?: number; readonly runAt?: Date | number; id?: string; argument?: unknown };
-  const { delayMs, runAt } = knownOptions('alarm', given, { delayMs: true, runAt: true, id: true, argument: true });
+  const { delayMs, runAt } = given ?? {};
   if ((delayMs === undefined) === (runAt === undefined)) throw invalid('alarm: set either delayMs or runAt');
   if (typeof runAt === 'string') throw invalid(`runAt must be a Date or milliseconds since 1970, not ${shown(runAt)}`);
   const waitMs =
@@ -240,6 +244,19 @@ function dueTimeOf(time: AlarmOptions, now: number): number {
 
 /** The implementation of `ActorSelf`. It hides the rest of the invocation from the application. */
 class Self {
+  static {
+    checkCalls(
+      Self,
+      boundary<Self>('self', {
+        alarm: throws(ANY, ALARM),
+        cancelAlarm: throws(ANY, ANY),
+        remove: throws(),
+        call: throws(ANY, ANY, { key: true, timeoutMs: true, signal: true }),
+        send: throws(ANY, ANY),
+      }),
+    );
+  }
+
   readonly #invocation: Invocation;
 
   constructor(invocation: Invocation) {

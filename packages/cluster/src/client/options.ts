@@ -1,7 +1,9 @@
 import type { Address, ConnectionHandler, Env } from '@quorate/env';
+import type { Names } from '@quorate/patterns/base';
 import { parseAddress } from '../protocol/addresses.ts';
 import { describeValue, invalidArgument, wholeNumber } from './arguments.ts';
 import type { Dial, Login } from './server-link.ts';
+import { checkOptions } from './signatures.ts';
 
 /** The parts of the runtime environment that a client needs. */
 export type ClientEnv = Pick<Env, 'clock' | 'timers' | 'tasks' | 'random' | 'net'>;
@@ -41,6 +43,7 @@ export interface ResolvedClientOptions {
 
 /** Validates the options and fills in defaults. Throws `invalid-request` with the name of an invalid option. */
 export function resolveClientOptions(options: ClientOptions): ResolvedClientOptions {
+  checkOptions('connect', options, OPTIONS);
   const { env, name } = options;
   const endpoints = typeof options.endpoints === 'string' ? listed(options.endpoints) : options.endpoints;
   if (!Array.isArray(endpoints))
@@ -81,3 +84,15 @@ function positive(name: string, value: number): number {
   if (value > 0 && Number.isFinite(value)) return value;
   throw invalidArgument(`${name} must be a number above 0, not ${describeValue(value)}`);
 }
+
+const OPTIONS: Names<ClientOptions> = {
+  env: true,
+  endpoints: true,
+  timeoutMs: true,
+  inFlightMax: true,
+  clusterId: true,
+  name: true,
+  dial: true,
+  user: true,
+  password: true,
+};

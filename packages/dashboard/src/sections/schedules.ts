@@ -117,7 +117,7 @@ async function ownersTable(shared: Shared, params: Params): Promise<Table> {
 }
 
 async function schedulesTable(shared: Shared, owner: Owner, params: Params): Promise<Table> {
-  const { search: prefix, page: cursor } = params;
+  const { search: prefix = '', page: cursor } = params;
   const { schedules, next } = await schedulesOf(shared, owner).list({ prefix, cursor, limit: PAGE_ROWS });
   return {
     kind: 'table',

@@ -2,18 +2,14 @@ import { orAborted } from '../runtime/async/or-aborted.ts';
 import type { Context } from '../runtime/context.ts';
 import { quietWhenClosed } from '../runtime/shutdown.ts';
 import { type StopOptions, stopOnAbort } from '../runtime/stop-signal.ts';
-import { checkSignal } from '../runtime/validation/arguments.ts';
-import { checkOptions } from './known-options.ts';
 
 /**
  * Opens something that lasts until `close()` or until its `signal` aborts, unless the coordinator is closing.
  *
- * @param call Undefined if `open` checks the options itself.
  * @param end Disposes of a result that `close()` would miss and that the caller will never receive.
  */
 export function begin<T extends AsyncDisposable>(
   context: Context<unknown>,
-  call: Parameters<typeof checkOptions>[0] | undefined,
   options: StopOptions | undefined,
   open: () => Promise<T>,
   end?: (begun: T) => void,
@@ -21,8 +17,7 @@ export function begin<T extends AsyncDisposable>(
   const { shutdown } = context;
   const { closing } = shutdown;
   const run = async (): Promise<T> => {
-    if (call !== undefined) checkOptions(call, options);
-    const signal = checkSignal(options?.signal);
+    const signal = options?.signal ?? undefined;
     signal?.throwIfAborted();
     if (closing.aborted) await shutdown.refuse();
     let begun: T | undefined;

@@ -96,13 +96,6 @@ test('inherited or undefined properties do not count as unknown options', async 
   await shared.limit('x', { perSecond: 1 }).acquire(new AbortController());
 });
 
-test('options passed to a call that takes none are refused with an error that says where they belong', async () => {
-  await using shared = memory();
-  const cron = async () => Reflect.apply(shared.cron, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
-  await expect(cron()).rejects.toThrow(/^attemptsMax: .* with the schedule/);
-  expect(() => Reflect.apply(shared.outbox, shared, ['o', { pollMs: 5 }])).toThrow(/^pollMs: .* relay/);
-});
-
 test('an invalid duration is refused by name', async () => {
   await using shared = memory();
   await expect(shared.register('web', 1, { ttlMs: Number.NaN })).rejects.toThrow('ttlMs must be a number');

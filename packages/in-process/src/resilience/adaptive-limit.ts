@@ -1,8 +1,9 @@
+import { definedOnly } from '@quorate/patterns/base';
 import { GradientLimit, LimitConcurrency, type ResilienceEvent } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
 import { callable, checkOptions, count, countOrNone, type Rules, runtime, text } from '../platform/options.ts';
 import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
-import { definedOnly, eventsOf, type Guard, guardOf } from './guard.ts';
+import { eventsOf, type Guard, guardOf } from './guard.ts';
 
 /** Options of {@link adaptiveLimit}. */
 export interface AdaptiveLimitOptions extends RuntimeOptions {

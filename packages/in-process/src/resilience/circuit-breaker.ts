@@ -1,8 +1,9 @@
+import { definedOnly } from '@quorate/patterns/base';
 import { CircuitBreaker, type CircuitState, type ResilienceEvent } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
 import { callable, checkOptions, count, fraction, positive, type Rules, runtime, text } from '../platform/options.ts';
 import { type Runtime, type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
-import { definedOnly, eventsOf, type Guard, guardOf, unwrapFailure } from './guard.ts';
+import { eventsOf, type Guard, guardOf, unwrapFailure } from './guard.ts';
 
 /** Settings of a circuit breaker, for {@link circuitBreaker} and the `breaker` option of `resilient`. */
 export interface BreakerOptions {

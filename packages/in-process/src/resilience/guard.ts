@@ -66,8 +66,3 @@ export function eventsOf(onEvent: OnEvent<ResilienceEvent> | undefined): {
   );
   return events === undefined ? {} : { events };
 }
-
-/** Removes the properties that are `undefined`. Policies apply a default only when the property is absent. */
-export function definedOnly<O extends object>(options: O): { readonly [K in keyof O]?: Exclude<O[K], undefined> } {
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as never;
-}

@@ -1,8 +1,9 @@
+import { definedOnly } from '@quorate/patterns/base';
 import { RateLimit, type ResilienceEvent } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
 import { callable, checkOptions, count, duration, positive, type Rules, runtime, text } from '../platform/options.ts';
 import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';
-import { definedOnly, eventsOf, type Guard, guardOf } from './guard.ts';
+import { eventsOf, type Guard, guardOf } from './guard.ts';
 
 /** Options of {@link rateLimit}. */
 export interface RateLimitOptions extends RuntimeOptions {

@@ -1,8 +1,9 @@
+import { definedOnly } from '@quorate/patterns/base';
 import { type Pipeline, type ResilienceEvent, Timeout } from '@quorate/patterns/resilience';
 import type { OnEvent } from '../platform/events.ts';
 import { abortSignal, callable, checkFunction, positive, type Rules, runtime, text } from '../platform/options.ts';
 import type { RuntimeOptions } from '../platform/runtime.ts';
-import { type Callable, type CallOptions, definedOnly, eventsOf, pipelineOf } from './guard.ts';
+import { type Callable, type CallOptions, eventsOf, pipelineOf } from './guard.ts';
 import { PipelineCache } from './pipeline-cache.ts';
 
 /** Options of {@link timeout}. */

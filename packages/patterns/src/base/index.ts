@@ -5,6 +5,7 @@ export { type Brand, Instant, WallTime } from './brand.ts';
 export { BrandedError } from './branded-error.ts';
 export { ByteReader, BytesError, ByteWriter, uintSize } from './bytes.ts';
 export { clear } from './clear.ts';
+export { definedOnly } from './defined-only.ts';
 export { fieldOf } from './field-of.ts';
 export { isBytes } from './is-bytes.ts';
 export { isPlain } from './is-plain.ts';
@@ -28,6 +29,7 @@ export {
   type Refuse,
   refusingWith,
   rejects,
+  type Signature,
   type Signatures,
   type SignatureTable,
   throws,

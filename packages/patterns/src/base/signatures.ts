@@ -38,6 +38,8 @@ export interface Signature<Fails = 'throws' | 'rejects', Declared = readonly Par
   readonly parameters: Declared;
   /** For each parameter, the names of its filters. */
   readonly filters: readonly (readonly string[])[];
+  /** Receives the error of a method that rejects, and throws what the caller gets. */
+  readonly rethrow?: (error: unknown) => never;
 }
 
 /** An object whose properties are all optional is a set of options, and must be declared as one. */
@@ -194,7 +196,9 @@ export function guardMethods<T extends object>(
     if (signature === INTERNAL) continue;
     methods[name] = function checked(...given) {
       const objection = objectionToArguments(signature, given, allowsNull);
-      return objection === undefined ? method.apply(this, given) : refuse(name, objection, signature, this);
+      if (objection !== undefined) return refuse(name, objection, signature, this);
+      const result = method.apply(this, given);
+      return signature.rethrow === undefined ? result : (result as Promise<unknown>).catch(signature.rethrow);
     };
   }
   return target;

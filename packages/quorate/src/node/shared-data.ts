@@ -9,6 +9,7 @@ import type {
   StoreOptions,
   StoreTypes,
 } from '@quorate/cluster/store';
+import { ANY, guardMethods, refusingWith, rejects, throws } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 
 /** The shared data API of a node: replicated stores, presence and pub/sub. It works without a leader. */
@@ -58,8 +59,21 @@ export interface Sharing {
   acceptLoss(): AcceptedLoss;
 }
 
+const SIGNATURES = {
+  // The node checks the options of a store.
+  store: throws(ANY, ANY),
+  session: throws(ANY),
+  presence: throws(ANY),
+  channel: throws(ANY),
+  ready: rejects({ members: true, timeoutMs: true, signal: true }),
+  figures: throws(),
+  drain: rejects(),
+  acceptLoss: throws(),
+};
+const refuse = refusingWith((method, objection) => new TypeError(`${method}: ${objection}`));
+
 export function sharingOf(node: () => DataNode): Sharing {
-  return {
+  const sharing: Sharing = {
     store: (name, options) => node().store(name, options),
     session: (token) => node().session(token),
     presence: (room) => node().presence(room),
@@ -69,4 +83,5 @@ export function sharingOf(node: () => DataNode): Sharing {
     drain: () => node().drain(),
     acceptLoss: () => node().acceptLoss(),
   };
+  return guardMethods(sharing, SIGNATURES, refuse);
 }

@@ -1,6 +1,9 @@
 /** Decides whether a request to a service is sent, to which instance, and whether it is repeated. */
+
 import type { EngineEnv } from '@quorate/engines';
+import { boundary, checkCalls } from '@quorate/engines/internal';
 import type { Instant, RandomNumber } from '@quorate/patterns/base';
+import { ANY, throws } from '@quorate/patterns/base';
 import type { RequestResult } from '@quorate/patterns/discovery';
 import { Circuit, type CircuitTicket, REFUSED, RetryBudget } from '@quorate/patterns/resilience';
 import { circuitOpen, noInstances } from '../errors.ts';
@@ -128,6 +131,10 @@ export class Balancer {
 }
 
 class BalancedRoute implements Route {
+  static {
+    checkCalls(BalancedRoute, boundary<Route>('route', { settle: throws(ANY), retry: throws(ANY) }));
+  }
+
   readonly #balancer: Balancer;
   readonly #options: PickOptions;
   #attempt: Attempt;

@@ -1,8 +1,9 @@
 /** Starts and stops the server of a proxy, whatever it routes by. */
+
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
-import { type Context, ServerDrain } from '@quorate/engines/internal';
-import { reasonOf } from '@quorate/patterns/base';
+import { boundary, type Context, checked, ServerDrain } from '@quorate/engines/internal';
+import { reasonOf, rejects } from '@quorate/patterns/base';
 import { Connections } from '../client/connections.ts';
 import type { Dialer } from '../client/dialer.ts';
 import { type ExchangeHandler, forwardingServer } from './http-server.ts';
@@ -27,7 +28,10 @@ export async function listen(
     closing ??= drain.close(settings.closeTimeoutMs).finally(onClose);
     return closing;
   };
-  return { host, port, close, [Symbol.asyncDispose]: close };
+  return checked(
+    { host, port, close, [Symbol.asyncDispose]: close },
+    boundary<RunningProxy>('proxy', { close: rejects() }),
+  );
 }
 
 export interface HttpProxyParts {

@@ -6,13 +6,15 @@
  *
  * The instance serves normally while it drains, because clients learn of the change only at their next poll.
  */
+
 import type { Server } from 'node:net';
 import type { Coordinator, Registration } from '@quorate/engines';
 import {
+  boundary,
   type Context,
+  checkCalls,
   checkFrom,
   checkFunction,
-  checkKnown,
   invalid,
   type Names,
   randomId,
@@ -20,6 +22,7 @@ import {
   type StopOptions,
   sleepUnlessAborted,
 } from '@quorate/engines/internal';
+import { rejects, throws } from '@quorate/patterns/base';
 import {
   instanceToValue,
   type ServiceInstance,
@@ -65,7 +68,7 @@ export interface ServiceRegisterOptions extends InstanceUpdate, StopOptions {
 }
 
 const UPDATE: Names<InstanceUpdate> = { tags: true, meta: true, weight: true, maintenance: true };
-const OPTIONS: Names<ServiceRegisterOptions> = {
+export const REGISTER_OPTIONS: Names<ServiceRegisterOptions> = {
   ...UPDATE,
   ...{ server: true, port: true, address: true, id: true, zone: true },
   ...{ ttlMs: true, drainMs: true, closeTimeoutMs: true, signal: true },
@@ -79,6 +82,16 @@ interface Shutdown {
 
 /** This process's instance of a service. Create it with `mesh.register()`. */
 export class ServiceRegistration implements AsyncDisposable {
+  static {
+    checkCalls(
+      ServiceRegistration,
+      boundary<ServiceRegistration>('registration', {
+        update: throws(UPDATE),
+        deregister: rejects(),
+      }),
+    );
+  }
+
   readonly #context: Context<unknown>;
   readonly #entry: Registration<unknown>;
   readonly #shutdown: Shutdown;
@@ -95,7 +108,6 @@ export class ServiceRegistration implements AsyncDisposable {
     defaultZone: string,
     onEnd: (registration: ServiceRegistration) => void,
   ): Promise<ServiceRegistration> {
-    checkKnown('register', options, OPTIONS);
     const { context } = shared;
     const { server, id, ttlMs, zone = defaultZone } = options;
     if (server !== undefined) checkFunction('server.address', server?.address);
@@ -142,7 +154,6 @@ export class ServiceRegistration implements AsyncDisposable {
 
   /** Changes the given properties. Clients see the change shortly afterwards. */
   update(changes: InstanceUpdate): void {
-    checkKnown('update', changes, UPDATE);
     this.#publish(updated(this.#instance, changes));
   }
 

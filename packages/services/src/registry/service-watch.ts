@@ -1,11 +1,14 @@
 import type { Coordinator, Instance, Instances } from '@quorate/engines';
 import {
+  boundary,
   type Context,
+  checkCalls,
   guardedListener,
   pingRegistry,
   type StopOptions,
   sleepUnlessAborted,
 } from '@quorate/engines/internal';
+import { throws } from '@quorate/patterns/base';
 import { instanceFromValue, instanceStatus } from '@quorate/patterns/discovery';
 import type { MeshSettings } from '../options.ts';
 import { LastKnown } from './last-known.ts';
@@ -22,6 +25,15 @@ const NOTIFY_INTERVAL_MS = 100;
 
 /** A live list of the instances of a service, which outlasts outages of the registry. Create it with `mesh.watch()`. */
 export class ServiceWatch implements Disposable {
+  static {
+    checkCalls(
+      ServiceWatch,
+      boundary<ServiceWatch>('watch', {
+        close: throws(),
+      }),
+    );
+  }
+
   /** The name of the service, in lower case. */
   readonly service: string;
   readonly #context: Context<unknown>;

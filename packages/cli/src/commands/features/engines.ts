@@ -30,7 +30,7 @@ const locks: Listing = {
     },
   },
   ask: async (shared, prefix, time) =>
-    listed(['NAME', 'TOKEN', 'SINCE', 'SECONDS LEFT', 'WAITING'], await shared.locks(prefix, time), (lock) => {
+    listed(['NAME', 'TOKEN', 'SINCE', 'SECONDS LEFT', 'WAITING'], await shared.locks(prefix ?? '', time), (lock) => {
       const seconds = lock.leftMs === undefined ? undefined : Math.ceil(lock.leftMs / 1000);
       return [lock.name, String(lock.token), lock.since, seconds, lock.waiting];
     }),

@@ -1,5 +1,6 @@
 import type { Coordinator, ListOptions, Queue, QueueBulkOptions, QueueJobInfo } from '@quorate/engines';
 import { formatErrorDetails, toJsonText, wouldExposeInput } from '@quorate/engines/internal';
+import { definedOnly } from '@quorate/patterns/base';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -115,7 +116,9 @@ async function changed(queue: Queue, id: string, isChanged: boolean): ReturnType
 async function cancelAll(queue: Queue, { state, key }: ListingFlags): ReturnType<Action['run']> {
   if (state !== undefined && state !== 'waiting' && state !== 'delayed')
     throw new SettingsError(`cancel --all takes --state waiting or --state delayed, not ${state}`);
-  const count = await inBulk('cancelling', (options) => queue.cancelAll({ ...options, state, key }));
+  const count = await inBulk('cancelling', (options) =>
+    queue.cancelAll({ ...options, ...definedOnly({ state, key }) }),
+  );
   const which = `${state ?? 'waiting or delayed'} jobs${key === undefined ? '' : ` with the key ${key}`}`;
   if (count === 0) throw new Error(`queue ${queue.name} has no ${which}`);
   return { message: `queue ${queue.name}: cancelled ${pluralize(count, 'job')}`, object: { state, key, count } };

@@ -1,5 +1,7 @@
 /** The flags of `quorate workflows` that select runs. */
+
 import type { WorkflowRunFilter, WorkflowRunState } from '@quorate/engines';
+import { definedOnly } from '@quorate/patterns/base';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { parseTime } from '../support/times.ts';
@@ -18,6 +20,12 @@ function pastTime(text: string): Date {
   throw new InvalidArgumentError('expected an age such as 30m, 24h or 7d, or a time such as 2027-01-05T10:00Z.');
 }
 
+/** An empty prefix usually comes from a shell variable that is not set, and would select every run. */
+function somePrefix(text: string): string {
+  if (text === '') throw new InvalidArgumentError('expected at least one character.');
+  return text;
+}
+
 /** A flag that may be repeated. */
 export const tagOption = (description: string): Option =>
   new Option('--tag <tag>', description).argParser((tag, earlier: readonly string[] = []) => [...earlier, tag]);
@@ -30,21 +38,22 @@ function onlyTag(tags: readonly string[] = []): string | undefined {
 export const filterOptions = (): Option[] => [
   new Option('--key <key>', 'only the runs with this key, or the key of the run to start'),
   tagOption('only the runs with this tag, or a tag of the run to start (repeatable)'),
-  new Option('--id-prefix <text>', 'only the runs whose id starts with this text'),
+  new Option('--id-prefix <text>', 'only the runs whose id starts with this text').argParser(somePrefix),
   new Option('--since <time>', 'only the runs started since this time, or within an age such as 24h').argParser(
     pastTime,
   ),
   new Option('--until <time>', 'only the runs started before this time or age').argParser(pastTime),
 ];
 
-export const filterOf = ({ state, key, tag, idPrefix, since, until }: ListingFlags): WorkflowRunFilter => ({
-  state: state as WorkflowRunState | undefined,
-  key,
-  tag: onlyTag(tag),
-  idPrefix,
-  since,
-  until,
-});
+export const filterOf = ({ state, key, tag, idPrefix, since, until }: ListingFlags): WorkflowRunFilter =>
+  definedOnly({
+    state: state as WorkflowRunState | undefined,
+    key,
+    tag: onlyTag(tag),
+    idPrefix,
+    since,
+    until,
+  });
 
 export const hasFilter = (flags: ListingFlags): boolean => FILTER_FLAGS.some((flag) => flags[flag] !== undefined);
 

@@ -43,7 +43,11 @@ async function listSchedules({ schedules }: Owner, flags: ListingFlags): ReturnT
   const found: Omit<ScheduleInfo, 'input'>[] = [];
   let cursor: string | undefined;
   do {
-    const page = await schedules.list({ prefix, cursor, limit: Math.min(limit - found.length, PAGE_MAX) });
+    const page = await schedules.list({
+      prefix: prefix ?? '',
+      cursor,
+      limit: Math.min(limit - found.length, PAGE_MAX),
+    });
     // Leave out the application's values, which may be confidential.
     for (const { input: _input, ...schedule } of page.schedules) found.push(schedule);
     cursor = page.next;

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { Coordinator, ListOptions, Stream, StreamEvent, StreamStart, StreamStatus } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
+import { definedOnly } from '@quorate/patterns/base';
 import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -101,7 +102,7 @@ function resuming(name: 'redrive' | 'skip', description: string, state: string):
     async run(shared, args, time, { position }) {
       const { stream } = await existing(shared, args, time);
       const group = args[1]!;
-      const count = await stream[name](group, { position });
+      const count = await stream[name](group, definedOnly({ position }));
       const where = position === undefined ? '' : ` at position ${position}`;
       if (count === 0) throw new Error(`group ${group} of stream ${stream.name} has no ${state} partition${where}`);
       const message = `stream ${stream.name}: group ${group} continues in ${count} partition${count === 1 ? '' : 's'}`;

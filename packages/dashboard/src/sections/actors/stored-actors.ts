@@ -81,7 +81,7 @@ export async function typeView(shared: Shared, params: Params): Promise<View> {
   if (!Number.isInteger(page) || page < 1 || page > PAGES_MAX)
     throw new HttpError(400, `The page must be an integer from 1 to ${PAGES_MAX}, not ${params['page']}.`);
   const found: ActorSummary[] = [];
-  for await (const actor of adminOf(shared, params).list(type, { prefix: params['search'] }))
+  for await (const actor of adminOf(shared, params).list(type, { prefix: params['search'] ?? '' }))
     if (found.push(actor) > page * PAGE_ROWS) break;
   const hasMore = found.length > page * PAGE_ROWS;
   const table: Table = {

@@ -1,5 +1,7 @@
 /** The events of a stream, or the dead letters of a group. */
+
 import type { Stream, StreamEvent } from '@quorate/engines';
+import { definedOnly } from '@quorate/patterns/base';
 import { notFound } from '../../section.ts';
 import type { Block, Field, Params, Row, Table } from '../../views.ts';
 import { integerIn, timeIn } from '../inputs.ts';
@@ -24,12 +26,13 @@ function startIn(params: Params): number | Date | undefined {
  */
 export async function eventsTable(stream: Stream, title: string, here: Params, params: Params): Promise<Table> {
   const { key } = params;
+  const filter = definedOnly({ key });
   const from = startIn(params);
-  const { events, next } = await stream.browse({ key, from, reverse: true, limit: PAGE_ROWS });
+  const { events, next } = await stream.browse({ ...filter, from, reverse: true, limit: PAGE_ROWS });
   const newer =
     from === undefined
       ? []
-      : (await stream.browse({ key, from: (events[0]?.position ?? 0) + 1, limit: PAGE_ROWS })).events;
+      : (await stream.browse({ ...filter, from: (events[0]?.position ?? 0) + 1, limit: PAGE_ROWS })).events;
   const hasFailures = events.some(({ failure }) => failure !== undefined);
   const rowOf = ({ position, time: at, key, body, failure }: StreamEvent): Row => ({
     id: String(position),

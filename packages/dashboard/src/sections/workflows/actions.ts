@@ -123,7 +123,7 @@ const previewAll = (verb: string) => async (shared: Shared, params: Params) => {
 async function confirmedFilter(workflow: WorkflowRuns, params: Params): Promise<WorkflowRunFilter> {
   const count = await countMatching(workflow, params);
   if (count === 0 || count > integerIn(params, 'seen')) throw changedSince('The number of these runs', true);
-  return { ...seenFilter(params), state: params['state'] === undefined ? undefined : stateIn(params) };
+  return { ...seenFilter(params), ...(params['state'] !== undefined && { state: stateIn(params) }) };
 }
 
 export const PREVIEWS: NonNullable<Section['previews']> = {

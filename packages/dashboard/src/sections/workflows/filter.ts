@@ -1,5 +1,7 @@
 /** The conditions that select runs, as parameters of a view or an action. */
+
 import type { WorkflowRunFilter } from '@quorate/engines';
+import { definedOnly } from '@quorate/patterns/base';
 import type { Fact, Field, Params } from '../../views.ts';
 import { timeIn } from '../inputs.ts';
 
@@ -20,11 +22,11 @@ export const conditionFacts = (params: Params): Fact[] =>
 
 export function filterIn(params: Params): Omit<WorkflowRunFilter, 'state'> {
   const { id: idPrefix, tag, key, since, until } = conditionsIn(params);
-  return {
+  return definedOnly({
     idPrefix,
     tag,
     key,
     since: since === undefined ? undefined : timeIn(since),
     until: until === undefined ? undefined : timeIn(until),
-  };
+  });
 }

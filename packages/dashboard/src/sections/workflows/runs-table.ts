@@ -17,7 +17,7 @@ const SEARCH_BATCH = 200;
 type Found = WorkflowRunPage & Pick<Table, 'note'>;
 
 async function findRuns(workflow: WorkflowRuns, state: WorkflowRunState | undefined, params: Params): Promise<Found> {
-  const filter = { ...filterIn(params), state };
+  const filter = { ...filterIn(params), ...(state !== undefined && { state }) };
   let next = params['page'];
   if (params['search'] === undefined)
     return workflow.find({ ...filter, cursor: next, limit: PAGE_ROWS, valueMaxBytes: LISTED_VALUE_MAX_BYTES });

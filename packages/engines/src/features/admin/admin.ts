@@ -1,7 +1,7 @@
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkAbove, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import { type ControlledJob, requestExtraRun, setPaused } from '../cron/job-control.ts';
 import { JOB_PREFIX, type JobRecord } from '../cron/job-record.ts';
 import { JobStore } from '../cron/job-store.ts';
@@ -22,8 +22,6 @@ export interface AdminOptions {
   /** Timeout of each request, in milliseconds. A request that times out may still take effect. Default 5,000. */
   readonly timeoutMs?: number;
 }
-
-const OPTIONS: Names<AdminOptions> = { timeoutMs: true };
 
 /**
  * Controls jobs, dead letters and sagas by name, from a process that does not have the application's code, such as a
@@ -49,7 +47,7 @@ export class Admin {
    * come before warnings. It rejects if a feature cannot be read, so an empty list means that all are healthy.
    */
   async problems(options?: AdminOptions): Promise<readonly Problem[]> {
-    return listProblems(this.#context, timeoutOf('problems', options));
+    return listProblems(this.#context, timeoutOf(options));
   }
 
   /**
@@ -57,27 +55,27 @@ export class Admin {
    * job is running.
    */
   async runJob(name: string, options?: AdminOptions): Promise<boolean> {
-    return requestExtraRun(await this.#job(name, timeoutOf('runJob', options)));
+    return requestExtraRun(await this.#job(name, timeoutOf(options)));
   }
 
   /** Returns a queue, to add or manage its jobs and schedules. Its workers apply their `schema` to what is added. */
   queue(name: string, options?: AdminOptions): Queue {
-    return new Queue(this.#context as Context<never>, name, { timeoutMs: timeoutOf('queue', options) });
+    return new Queue(this.#context as Context<never>, name, { timeoutMs: timeoutOf(options) });
   }
 
   /** Returns the runs of a workflow, to start, inspect, signal, cancel, terminate or redrive them. */
   workflow(name: string, options?: AdminOptions): AdminWorkflow {
-    return new AdminWorkflow(this.#context, name, timeoutOf('workflow', options));
+    return new AdminWorkflow(this.#context, name, timeoutOf(options));
   }
 
   /** Returns a stream, to browse or delete it, or to pause, move, unblock or remove its groups. */
   stream(name: string, options?: AdminOptions): StreamAdmin {
-    return Stream.open(this.#context as Context<never>, name, { timeoutMs: timeoutOf('stream', options) });
+    return Stream.open(this.#context as Context<never>, name, { timeoutMs: timeoutOf(options) });
   }
 
   /** Lists the names of the streams in order. Unlike `shared.streams()`, it loads nothing else about them. */
   async streamNames(options?: AdminOptions): Promise<readonly string[]> {
-    return streamNames(this.#context, timeoutOf('streamNames', options));
+    return streamNames(this.#context, timeoutOf(options));
   }
 
   /**
@@ -90,12 +88,12 @@ export class Admin {
 
   /** Pauses a job on all instances, like `job.pause()`. A run in progress continues. */
   async pauseJob(name: string, options?: AdminOptions): Promise<void> {
-    await setPaused(await this.#job(name, timeoutOf('pauseJob', options)), true);
+    await setPaused(await this.#job(name, timeoutOf(options)), true);
   }
 
   /** Resumes a paused job, like `job.resume()`. Instances notice within a minute. */
   async resumeJob(name: string, options?: AdminOptions): Promise<void> {
-    await setPaused(await this.#job(name, timeoutOf('resumeJob', options)), false);
+    await setPaused(await this.#job(name, timeoutOf(options)), false);
   }
 
   /**
@@ -103,7 +101,7 @@ export class Admin {
    * unpaused. Rejects with `in-progress` while the job is running.
    */
   async removeJob(name: string, options?: AdminOptions): Promise<void> {
-    const { store, lock } = await this.#job(name, timeoutOf('removeJob', options));
+    const { store, lock } = await this.#job(name, timeoutOf(options));
     const held = await lock.tryAcquire();
     if (held === undefined)
       throw new EngineError('in-progress', `job ${name} is running: remove it when it has ended`, {
@@ -121,12 +119,12 @@ export class Admin {
    * with `shared.outbox(name).deadLetters()`.
    */
   async redriveDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
-    return unblockKey(this.#context, checkName(outbox), key, 'retry', timeoutOf('redriveDeadLetters', options));
+    return unblockKey(this.#context, checkName(outbox), key, 'retry', timeoutOf(options));
   }
 
   /** Deletes the dead letters of `key`, like `outbox.drop()`, and returns their number, which may be 0. */
   async dropDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
-    return unblockKey(this.#context, checkName(outbox), key, 'drop', timeoutOf('dropDeadLetters', options));
+    return unblockKey(this.#context, checkName(outbox), key, 'drop', timeoutOf(options));
   }
 
   /**
@@ -134,12 +132,12 @@ export class Admin {
    * calls `recover()` continues it within its `pollMs`. Returns false if the saga is running or has ended.
    */
   async retrySaga(name: string, id: string, options?: AdminOptions): Promise<boolean> {
-    return resumeStuckSaga(this.#context, name, id, timeoutOf('retrySaga', options));
+    return resumeStuckSaga(this.#context, name, id, timeoutOf(options));
   }
 
   /** Returns the input and history of an unfinished saga. Returns undefined if it has ended or does not exist. */
   async inspectSaga(name: string, id: string, options?: AdminOptions): Promise<SagaDetails | undefined> {
-    return inspectSaga(this.#context, checkName(name), checkName(id, 'id'), timeoutOf('inspectSaga', options));
+    return inspectSaga(this.#context, checkName(name), checkName(id, 'id'), timeoutOf(options));
   }
 
   async #job(name: string, timeoutMs: number): Promise<ControlledJob> {
@@ -154,7 +152,6 @@ export class Admin {
   }
 }
 
-function timeoutOf(method: string, options: AdminOptions = {}): number {
-  checkKnown(`admin.${method}`, options, OPTIONS);
+function timeoutOf(options: AdminOptions = {}): number {
   return checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
 }

@@ -9,7 +9,7 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { type Definition, replacementOf } from '../../runtime/declarations.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
-import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { checkFunction } from '../../runtime/validation/arguments.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { forCaller } from './for-caller.ts';
 import { type InvalidationGroup, InvalidationGroups, type Member } from './invalidation/group.ts';
@@ -23,8 +23,6 @@ import { type Copy, Refill } from './loading/refill.ts';
 import { Writer } from './loading/writer.ts';
 import type { CacheGetOptions, CacheLoader, CacheOptions } from './options.ts';
 import { BACKEND_TIMEOUT_MS, settingsOf } from './settings.ts';
-
-const GET_OPTIONS: Names<CacheGetOptions> = { load: true, signal: true };
 
 /** If a fetch fails with an `AbortError`, `StaleWhileRevalidate` starts another for the callers that still wait. */
 const CANCELLED = Object.assign(new Error('the caller that started this load has aborted'), { name: 'AbortError' });
@@ -92,7 +90,6 @@ export class Cache<V, Loaded = unknown> {
    * While the backend is unreachable, each process loads values for itself. Objects and arrays are frozen.
    */
   async get(key: string, options: CacheGetOptions<Loaded> = {}): Promise<V> {
-    checkKnown('cache.get', options, GET_OPTIONS);
     const signal = options.signal ?? undefined;
     const load =
       (options.load as CacheLoader<unknown> as CacheLoader<V>) ?? replacementOf(this.#declared) ?? this.#declared.value;

@@ -2,19 +2,14 @@ import type { Backend } from '../../ports/backend.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
-import {
-  checkAbove,
-  checkFunction,
-  clampDuration,
-  knownOptions,
-  type Names,
-} from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFunction, clampDuration, copyOf } from '../../runtime/validation/arguments.ts';
 import type { LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import type { Calendar, ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
 import { checkMissed, type MissedRunPolicy } from './missed.ts';
+import { CRON_OPTIONS } from './option-names.ts';
 
 /** Options of `shared.cron()`. */
 export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
@@ -52,26 +47,9 @@ export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
   readonly onError?: (error: unknown, run?: JobRun) => void;
 }
 
-const OPTIONS: Names<JobOptions> = {
-  cron: true,
-  timeZone: true,
-  everyMs: true,
-  missed: true,
-  attemptsMax: true,
-  retryDelayMs: true,
-  historyMax: true,
-  runMaxMs: true,
-  warnAfterMs: true,
-  concurrentMax: true,
-  ttlMs: true,
-  timeoutMs: true,
-  onError: true,
-  signal: true,
-};
-
-/** Rejects unknown options, and returns a copy of the others. */
+/** Returns a copy of the defined options. */
 export function checkJobOptions(options: JobOptions): JobOptions {
-  const known = knownOptions('cron', options, OPTIONS);
+  const known = copyOf<JobOptions>(options ?? {}, CRON_OPTIONS);
   if (known.retryDelayMs !== undefined) checkFunction('retryDelayMs', known.retryDelayMs);
   return known;
 }

@@ -11,7 +11,7 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import type { Shutdown } from '../../runtime/shutdown.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
-import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import type { AcquireOptions } from '../lock/wait-limit.ts';
@@ -27,8 +27,6 @@ export interface IdsOptions extends StopOptions {
    */
   readonly ttlMs?: number;
 }
-
-const READY: Names<AcquireOptions> = { signal: true };
 
 const PROCESSES_MAX = 2 ** TWITTER_LAYOUT.workerBits;
 /**
@@ -145,7 +143,6 @@ export class Ids implements AsyncDisposable {
    * process pause or an outage. Rejects on permanent errors.
    */
   async ready(options: AcquireOptions = {}): Promise<void> {
-    checkKnown('ids.ready', options, READY);
     for (let before = this.#problem; this.#hasEnded || !this.#hasNumber;) {
       if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
       for (const signal of [options.signal, this.#shutdown.closing]) signal?.throwIfAborted();

@@ -10,7 +10,12 @@ export interface ListOptions {
 
 const OPTIONS: Names<ListOptions> = { timeoutMs: true };
 
-export function timeOfList(call: string, options: ListOptions = {}): number | undefined {
+export function timeOfList(call: string, options?: ListOptions): number | undefined {
   checkKnown(call, options, OPTIONS);
+  return timeoutIn(options);
+}
+
+/** Returns the valid timeout of a method whose signature is declared. */
+export function timeoutIn(options: ListOptions = {}): number | undefined {
   return options.timeoutMs === undefined ? undefined : checkAbove('timeoutMs', options.timeoutMs, 0);
 }

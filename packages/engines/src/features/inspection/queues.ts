@@ -4,7 +4,7 @@ import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { countEach } from './counting.ts';
@@ -37,7 +37,6 @@ export async function listQueues<Tx>(
   options: QueuesOptions = {},
   only: string | ((name: string) => boolean) = '',
 ): Promise<QueueStatus[]> {
-  checkKnown('queues', options, { limit: true, timeoutMs: true });
   const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
   const timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
   const store = queueStoreOf(context);

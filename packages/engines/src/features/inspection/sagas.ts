@@ -4,7 +4,7 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type BegunEntry, describeJournals, readJournal } from '../saga/journal.ts';
 import { errorAt } from '../saga/saga-errors.ts';
@@ -43,7 +43,7 @@ export interface SagaListOptions extends ListOptions {
   /** The maximum number of sagas. Stuck ones then come first. Unlimited by default. */
   readonly limit?: number | undefined;
   /** Lists only the sagas whose name or id contains this text, ignoring case. */
-  readonly search?: string | undefined;
+  readonly search?: string;
 }
 
 /** Something that has happened to a saga. */
@@ -83,7 +83,6 @@ export async function listSagas(
   only?: string,
   options: SagaListOptions = {},
 ): Promise<readonly SagaStatus[]> {
-  checkKnown('openSagas', options, { timeoutMs: true, limit: true, search: true });
   const { timeoutMs, limit, search = '' } = options;
   if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
   if (limit !== undefined) checkInteger('limit', limit, 1);

@@ -2,7 +2,7 @@ import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
 import { companionQueueOf } from '../queue/companions.ts';
 import { checkInteger } from '../queue/options.ts';
 import { queueStoreOf } from '../queue/store.ts';
@@ -24,7 +24,6 @@ export interface ScheduleStatus {
 }
 
 export async function listSchedules<Tx>(context: Context<Tx>, options: QueuesOptions = {}): Promise<ScheduleStatus[]> {
-  checkKnown('schedules', options, { limit: true, timeoutMs: true });
   const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
   const timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
   const store = queueStoreOf(context);

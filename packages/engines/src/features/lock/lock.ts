@@ -1,7 +1,7 @@
 import type { Context } from '../../runtime/context.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFunction } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { acquireLock } from './acquisition.ts';
 import { criticalSection } from './critical-section.ts';
@@ -12,9 +12,6 @@ import { heldInScope, runAndRelease } from './scopes.ts';
 import { ttlOn } from './ttl.ts';
 import { type AcquireOptions, type LockAcquireOptions, withWaitLimit } from './wait-limit.ts';
 import { WaitQueues } from './wait-queues.ts';
-
-const ACQUIRE_OPTIONS: Names<LockAcquireOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
-const TRY_OPTIONS: Names<AcquireOptions & TokenOption> = { signal: true, token: true };
 
 /** Options of locks and of the features built on them. */
 export interface LockOptions {
@@ -92,7 +89,6 @@ export class Lock<Tx = never> {
    * await using handle = await shared.lock('invoices').acquire({ waitMaxMs: 5_000 });
    */
   async acquire(options: LockAcquireOptions & TokenOption = {}): Promise<LockHandle<Tx>> {
-    checkKnown('lock.acquire', options, ACQUIRE_OPTIONS);
     const isOurs = (): boolean => handlesNamed(this.#context, [this.name]).some(({ isReentrant }) => !isReentrant);
     const { token } = options;
     const acquire = (signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> =>
@@ -104,7 +100,6 @@ export class Lock<Tx = never> {
    * Acquires the lock without waiting. Returns undefined if it is held, or awaited by another caller in this process.
    */
   async tryAcquire(options: AcquireOptions & TokenOption = {}): Promise<LockHandle<Tx> | undefined> {
-    checkKnown('lock.tryAcquire', options, TRY_OPTIONS);
     if (options.token !== undefined) return this.#reenter(options.token, options.signal);
     const { shutdown } = this.#context;
     if (this.#context.state(WaitQueues).isEmpty(this.name)) return this.#acquire(false, options.signal);

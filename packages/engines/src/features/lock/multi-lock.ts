@@ -3,7 +3,7 @@ import { settleAll } from '../../runtime/async/settled.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { awaitUnderLock } from '../../runtime/handlers/outcome.ts';
-import { checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { bindMethods } from './bind-methods.ts';
 import { criticalSection } from './critical-section.ts';
@@ -17,8 +17,6 @@ import {
   withPromptCancel,
   withWaitLimit,
 } from './wait-limit.ts';
-
-const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
 /** The acquired locks of a {@link MultiLock}. */
 export class MultiLockHandle<Tx = never> implements AsyncDisposable {
@@ -88,7 +86,6 @@ export class MultiLock<Tx = never> {
 
   /** Waits until all the locks are acquired. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<MultiLockHandle<Tx>> {
-    checkKnown('lockAll.acquire', options, ACQUIRE_OPTIONS);
     const { holdings } = this.#context;
     // Check all names before waiting for the first: its holder may be waiting for one that this code holds.
     for (const name of this.names) refuseDeadlock(this.#context, name);

@@ -1,7 +1,7 @@
-import { offAbort, onAbort } from '@quorate/patterns/base';
+import { ANY, offAbort, onAbort, rejects } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import { checkFrom, checkFunction, checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
+import { boundary, checked, checkFrom, checkFunction, copyOf, type Names } from '../../runtime/validation/arguments.ts';
 import { checkSize, Semaphore } from '../semaphore/semaphore.ts';
 import { criticalSection } from './critical-section.ts';
 import { Lock, type LockOptions } from './lock.ts';
@@ -18,7 +18,8 @@ import {
 } from './wait-limit.ts';
 
 const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
-const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+const WAIT = { signal: true, waitMaxMs: true } as const;
+const ACCESS = boundary<Access>('readWriteLock', { acquire: rejects(WAIT), run: rejects(ANY, WAIT) });
 
 /** Options of `shared.readWriteLock()`. */
 export interface ReadWriteLockOptions extends LockOptions {
@@ -98,6 +99,7 @@ export class ReadWriteLock<Tx = never> {
         return runAndRelease(context, await this.write.acquire(acquiring), criticalSection(context, fn, acquiring));
       },
     };
+    for (const access of [this.read, this.write]) checked(access, ACCESS);
   }
 
   /**
@@ -105,7 +107,6 @@ export class ReadWriteLock<Tx = never> {
    * waiting for this one.
    */
   #readAround(options: LockAcquireOptions = {}): LockHandle<Tx> | undefined {
-    checkKnown('acquire', options, ACQUIRE_OPTIONS);
     const [outer] = heldInScope<Tx>(this.#context, (held) => this.#readers.names.includes(held));
     if (outer === undefined) return undefined;
     if (options.waitMaxMs !== undefined) checkFrom('waitMaxMs', options.waitMaxMs, 0);
@@ -117,7 +118,6 @@ export class ReadWriteLock<Tx = never> {
     const { holdings } = this.#context;
     const names = [this.#gate.name, ...this.#readers.names];
     return async (options = {}) => {
-      checkKnown('acquire', options, ACQUIRE_OPTIONS);
       // Only parts that were held before this call count, because a waiting caller also holds some.
       const ours = options.waitMaxMs === undefined ? [] : holdings.named(names);
       const isOurs = (): boolean => ours.some((held) => holdings.has(held));

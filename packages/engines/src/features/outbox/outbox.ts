@@ -12,9 +12,8 @@ import {
   checkFunction,
   checkKnown,
   checkName,
-  knownOptions,
+  copyOf,
   type Names,
-  refuseIgnored,
 } from '../../runtime/validation/arguments.ts';
 import { BATCH_MAX_BYTES, BatchSize, RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
@@ -30,7 +29,7 @@ import type { Deliver, Message } from './delivery.ts';
 import { Relay } from './relay.ts';
 import { NewMessages } from './relay-config.ts';
 
-const RELAY_OPTIONS: Names<RelayOptions> = {
+export const RELAY_OPTIONS: Names<RelayOptions> = {
   runMaxMs: true,
   concurrentMax: true,
   attemptsMax: true,
@@ -40,7 +39,6 @@ const RELAY_OPTIONS: Names<RelayOptions> = {
   pollMs: true,
   ttlMs: true,
 };
-const DEAD_LETTER_OPTIONS: Names<DeadLetterOptions> = { limit: true, after: true, timeoutMs: true };
 
 export type { Deliver, Delivery, Message } from './delivery.ts';
 
@@ -139,9 +137,8 @@ export class Outbox<Tx = never, M = unknown> {
     const size = new BatchSize('the bodies of one send()', RECORD_MAX_BYTES);
     return messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
-      const { key, body, ...unknown } = message ?? {};
-      if (body !== undefined && Object.keys(unknown).length > 0)
-        refuseIgnored(unknown, 'a message has only key and body');
+      const { key, body } = message ?? {};
+      if (body !== undefined) checkKnown('a message', message, { key: true, body: true });
       const text = values.encode('body', body, RECORD_MAX_BYTES);
       size.add(text);
       return { id: randomId(env), key: checkName(key, 'key'), body: text };
@@ -154,7 +151,7 @@ export class Outbox<Tx = never, M = unknown> {
    */
   async relay(deliver: Deliver<M>, options: RelayOptions = {}): Promise<void> {
     checkFunction('deliver', deliver);
-    const current = knownOptions('outbox.relay', options, RELAY_OPTIONS);
+    const current = copyOf(options, RELAY_OPTIONS);
     const { signal, ttlMs, pollMs = 500, runMaxMs, concurrentMax, retryDelayMs, ...others } = current;
     checkAbove('pollMs', pollMs, 0);
     const sendMs = checkAbove('runMaxMs', runMaxMs ?? 30_000, 0);
@@ -229,7 +226,6 @@ export class Outbox<Tx = never, M = unknown> {
    * continue with `after` until one is empty.
    */
   async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
-    checkKnown('outbox.deadLetters', options, DEAD_LETTER_OPTIONS);
     const { limit = 100, after = 0, timeoutMs } = options;
     checkInteger('after', after, 0);
     if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);

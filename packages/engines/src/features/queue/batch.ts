@@ -5,8 +5,10 @@ import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
+import { checked } from '../../runtime/validation/arguments.ts';
 import type { WorkerConfig } from './attempt.ts';
 import type { QueueBatchHandler, QueueBatchJob, QueueJob } from './job.ts';
+import { BATCH_JOB } from './job-signatures.ts';
 import type { QueueDelay } from './options.ts';
 
 type Job<Tx> = QueueBatchJob<unknown, unknown, Tx>;
@@ -73,7 +75,7 @@ export class Batch<Tx> {
           return result;
         },
       });
-      this.#joined[position] = job;
+      this.#joined[position] = checked(job, BATCH_JOB);
       this.#open.add(job);
       this.leave(position);
     });

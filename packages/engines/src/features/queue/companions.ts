@@ -2,7 +2,7 @@
  * The internal queues that a worker serves beside its own, such as the timers of its schedules. Most are never used. So
  * a companion has no worker until its queue has a job, and until then costs one lookup in the wait loop's request.
  */
-import { OwnContext } from '@quorate/patterns/base';
+import { OwnContext, rejects } from '@quorate/patterns/base';
 import type { DueAnswer } from '../../ports/due-work.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -10,7 +10,7 @@ import type { Running } from '../../runtime/declarations.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
-import { checkKnown, NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
+import { boundary, checked, NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { OutcomeHandler } from './attempt.ts';
 import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './options.ts';
@@ -126,6 +126,8 @@ export class Standby {
   }
 }
 
+const WORKER = boundary<QueueWorker>('worker', { stop: rejects(), stopWhenEmpty: rejects({ includeDelayed: true }) });
+
 /** Returns a worker that also serves `companions`, for as long as `worker` runs. */
 export function withCompanions(
   context: Context<unknown>,
@@ -133,13 +135,12 @@ export function withCompanions(
   companions: readonly Companion[],
   options: CompanionOptions,
 ): QueueWorker & Running {
-  if (worker.stopping.aborted) return worker;
+  if (worker.stopping.aborted) return checked(worker, WORKER);
   const standbys = companions.map((companion) => new Standby(context, companion, options));
   const stopCompanions = (): Promise<unknown> => Promise.all(standbys.map((each) => each.stop()));
   worker.stopping.addEventListener('abort', () => void stopCompanions().catch(() => {}), { once: true });
   const stop = async (): Promise<void> => void (await Promise.all([worker.stop(), stopCompanions()]));
   const stopWhenEmpty = async (emptyOptions: QueueEmptyOptions = {}): Promise<void> => {
-    checkKnown('worker.stopWhenEmpty', emptyOptions, { includeDelayed: true });
     try {
       // The companions go first, because they add jobs.
       await Promise.all(standbys.map((each) => each.stopWhenEmpty(emptyOptions)));
@@ -149,5 +150,5 @@ export function withCompanions(
       throw error;
     }
   };
-  return { stopping: worker.stopping, stop, stopWhenEmpty, [Symbol.asyncDispose]: stop };
+  return checked({ stopping: worker.stopping, stop, stopWhenEmpty, [Symbol.asyncDispose]: stop }, WORKER);
 }

@@ -15,7 +15,6 @@ import {
   checkFunction,
   checkKnown,
   clampDuration,
-  type Names,
 } from '../../runtime/validation/arguments.ts';
 import type { QueueSchema } from './schema.ts';
 
@@ -180,15 +179,15 @@ export interface QueueBulkOptions {
 /** Options of {@link Queue.redriveAll}. */
 export interface QueueRedriveAllOptions extends QueueBulkOptions {
   /** Redrives only the dead letters with this key. */
-  readonly key?: string | undefined;
+  readonly key?: string;
 }
 
 /** Options of {@link Queue.cancelAll}. */
 export interface QueueCancelAllOptions extends QueueBulkOptions {
   /** Cancels only the jobs in this state. By default it cancels both. */
-  readonly state?: 'waiting' | 'delayed' | undefined;
+  readonly state?: 'waiting' | 'delayed';
   /** Cancels only the jobs with this key. */
-  readonly key?: string | undefined;
+  readonly key?: string;
 }
 
 /** Options of {@link Queue.deleteAll}. */
@@ -227,26 +226,6 @@ export interface QueueCountOptions {
   readonly limit?: number | undefined;
 }
 
-const WORK_OPTIONS: Names<QueueWorkOptions> = {
-  concurrentMax: true,
-  attemptsMax: true,
-  retryDelayMs: true,
-  runMaxMs: true,
-  keyRateLimit: true,
-  ttlMs: true,
-  pollMs: true,
-  keepMs: true,
-  keepDeadMs: true,
-  keepMax: true,
-  keepDeadMax: true,
-  queueConcurrentMax: true,
-  queueRateLimit: true,
-  onCompleted: true,
-  onDeadLetter: true,
-  whenPoisoned: true,
-  signal: true,
-};
-
 const HOUR_MS = 3_600_000;
 /** A period that never ends. */
 export const FOREVER_MS: number = clampDuration(Number.POSITIVE_INFINITY);
@@ -283,19 +262,13 @@ export interface WorkSettings
   readonly isInternal?: boolean;
 }
 
-export function workSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
-  checkKnown('queue.work', options, WORK_OPTIONS);
-  return commonSettings(env, options);
-}
-
 export function batchSettings(env: EngineEnv, options: QueueBatchOptions): WorkSettings {
-  checkKnown('queue.workBatches', options, { ...WORK_OPTIONS, sizeMax: true });
   const sizeMax = checkInteger('sizeMax', options.sizeMax ?? 100, 1, 1000);
   const concurrentMax = checkInteger('concurrentMax', options.concurrentMax ?? 1, 1, Math.floor(RUNNING_MAX / sizeMax));
-  return { ...commonSettings(env, options), concurrentMax, sizeMax };
+  return { ...workSettings(env, options), concurrentMax, sizeMax };
 }
 
-function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
+export function workSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
   const defaultDelayMs = backoff(env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } });
   const retryDelayMs = boundOption(options, 'retryDelayMs') ?? defaultDelayMs;
   checkFunction('retryDelayMs', retryDelayMs);

@@ -19,7 +19,6 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Holding } from '../../runtime/holdings.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { checkKnown } from '../../runtime/validation/arguments.ts';
 import { refusedResult } from '../../runtime/values/values.ts';
 import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
@@ -181,7 +180,6 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   async stopWhenEmpty(options: QueueEmptyOptions = {}): Promise<void> {
-    checkKnown('worker.stopWhenEmpty', options, { includeDelayed: true });
     this.#emptying ??= { ...options };
     this.#lookForJobs();
     await this.#done;

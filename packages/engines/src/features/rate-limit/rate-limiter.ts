@@ -5,7 +5,7 @@ import { isOverload, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFunction } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { Counter } from './counter.ts';
 import type {
@@ -20,10 +20,6 @@ import { RateLimitState } from './state.ts';
 import type { WaitQueue } from './wait-queue.ts';
 import { WaitQueues } from './wait-queues.ts';
 import type { Decision, Demand } from './waiters.ts';
-
-const KEY_OPTIONS: Names<RateLimitKeyOptions> = { key: true };
-const CONSUME_OPTIONS: Names<ConsumeOptions> = { key: true, amount: true };
-const WAIT_OPTIONS: Names<WaitOptions> = { key: true, amount: true, signal: true, priority: true, waitMaxMs: true };
 
 /** The result of a call that passes uncounted during an outage. */
 const UNCOUNTED: Decision = { waitMs: 0 };
@@ -113,7 +109,6 @@ export class RateLimiter {
 
   /** Returns the amount available now to all instances together, without consuming any. */
   async remaining(options: RateLimitKeyOptions = {}): Promise<number> {
-    checkKnown('limit.remaining', options, KEY_OPTIONS);
     return wholeAmount(await this.#counterOf(options.key).remaining(this.#timeoutMs));
   }
 
@@ -122,7 +117,6 @@ export class RateLimiter {
    * and their existing waiters within two. It takes longer in a process that waits on hundreds of limits.
    */
   async reset(options: RateLimitKeyOptions = {}): Promise<void> {
-    checkKnown('limit.reset', options, KEY_OPTIONS);
     await this.#counterOf(options.key).reset(this.#timeoutMs);
     this.#queueOf(options.key).forgetDenials();
   }
@@ -139,7 +133,6 @@ export class RateLimiter {
   }
 
   #try(options: ConsumeOptions, needsUsage: boolean): Promise<Decision> {
-    checkKnown('limit.tryAcquire', options, CONSUME_OPTIONS);
     const demand: Demand = {
       amount: this.#policy.checkAmount(options.amount ?? 1),
       priority: 0,
@@ -154,7 +147,6 @@ export class RateLimiter {
   }
 
   async #acquire(options: WaitOptions): Promise<void> {
-    checkKnown('limit.acquire', options, WAIT_OPTIONS);
     const { env, shutdown } = this.#context;
     const { key, signal, priority = 0, waitMaxMs = Number.POSITIVE_INFINITY } = options;
     const amount = this.#policy.checkAmount(options.amount ?? 1);

@@ -10,7 +10,7 @@ import { isTooLarge, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { comparesContent, type WhenUsedOptions } from '../../runtime/identity.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import { checkAbove, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
 import { digestOfValue } from '../../runtime/values/compare.ts';
 import { deserialise, serialise } from '../../runtime/values/format.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
@@ -28,9 +28,6 @@ import type { SagaWorker } from './worker.ts';
 
 export type { SagaOptions } from './saga-definition.ts';
 export type { StepVerdict, StuckSaga } from './verdict.ts';
-
-const RUN_OPTIONS: Names<SagaRunOptions> = { signal: true, whenUsed: true };
-const RECOVER_OPTIONS: Names<RecoverOptions> = { signal: true, pollMs: true };
 
 /** Options of {@link Sagas.run}. */
 export interface SagaRunOptions extends WhenUsedOptions {
@@ -116,7 +113,6 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   async run(id: string, input: I, options: SagaRunOptions = {}): Promise<SagaResult<R>> {
     const replacement = replacementOf(this.#declared);
     if (replacement !== undefined) return replacement.run(id, input, options);
-    checkKnown('sagas.run', options, RUN_OPTIONS);
     const { signal } = options;
     checkSagaId(this.name, id);
     // Take a copy now, because the caller may modify its object later.
@@ -155,7 +151,6 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
    * Resolves when `signal` aborts or the coordinator is closed, and rejects only on permanent errors.
    */
   async recover(options: RecoverOptions = {}): Promise<void> {
-    checkKnown('sagas.recover', options, RECOVER_OPTIONS);
     const { signal, pollMs = 5000 } = options;
     checkAbove('pollMs', pollMs, 0);
     this.#declared.value.#recoversByDefault = false;

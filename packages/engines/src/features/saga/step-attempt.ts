@@ -1,6 +1,6 @@
 /** One call of a step or compensation, with the `signal` and the `once` that it receives. */
 
-import { fieldOf, offAbort, onAbort } from '@quorate/patterns/base';
+import { ANY, fieldOf, offAbort, onAbort, rejects } from '@quorate/patterns/base';
 import { retry } from '../../runtime/async/retry.ts';
 import { settle } from '../../runtime/async/settled.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -11,12 +11,13 @@ import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome, notDone } from '../../runtime/handlers/outcome.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
-import { NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
+import { boundary, checked, NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { once } from '../once/once.ts';
 import { recordName } from '../once/record.ts';
 import type { StepTools } from './steps.ts';
 
+const TOOLS = boundary<StepTools<unknown>>('step', { once: rejects(ANY) });
 /** Longer than the `once` claim of a crashed process lasts on any backend. */
 const BLOCKED_MAX_MS = 60_000;
 const BLOCKED_RETRY_MS = 1000;
@@ -86,7 +87,7 @@ export class StepAttempt<Tx> {
       return invoke(async () => {
         // A repeated call is like the attempt of another process, whose `once` finds the stored result.
         this.#hasCalledOnce = false;
-        const result = await work({ signal: this.signal, once: (fn) => this.#once(fn) });
+        const result = await work(checked<StepTools<Tx>>({ signal: this.signal, once: (fn) => this.#once(fn) }, TOOLS));
         if (isFailedSaga(result))
           throw notDone('the step', `a saga that is ${result.kind}: throw a SagaRefusal unless it has completed`);
         return awaitOutcome(this.#context.env, 'the step', result);

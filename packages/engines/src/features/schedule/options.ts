@@ -26,7 +26,7 @@ export interface ScheduleCallOptions<Tx = never> {
 /** Options of {@link Schedules.list}. */
 export interface ScheduleListOptions {
   /** Lists only the schedules whose ids start with it. */
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
   /** The maximum number of schedules, up to 1,000. Default 100. */
   readonly limit?: number | undefined;
   /** The `next` of the previous page. */

@@ -1,7 +1,8 @@
+import { ANY, throws } from '@quorate/patterns/base';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { checkFrom, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { boundary, checked, checkFrom, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { checkMissed } from '../cron/missed.ts';
 import { storedIdOf } from '../queue/job-ids.ts';
 import { JOB_OPTIONS, jobOptionsFor } from '../queue/job-options.ts';
@@ -22,7 +23,7 @@ import {
 import { type Change, ScheduleStore } from './store.ts';
 import type { ScheduleTarget } from './timers.ts';
 
-const FIELDS: Names<ScheduleDefinition> = {
+export const DEFINITION: Names<ScheduleDefinition> = {
   cron: true,
   timeZone: true,
   everyMs: true,
@@ -32,6 +33,12 @@ const FIELDS: Names<ScheduleDefinition> = {
   ...JOB_OPTIONS.schedule,
   tags: true,
 };
+const WITHIN = boundary<SchedulesWithin>('within().schedules', {
+  put: throws(ANY, DEFINITION),
+  pause: throws(ANY),
+  resume: throws(ANY),
+  delete: throws(ANY),
+});
 /** The record is rewritten at each of its times. */
 const INPUT_MAX_BYTES = 2 ** 16;
 /** Leaves room for the prefix of its record, and for the time in the ids of its runs. */
@@ -77,7 +84,7 @@ export class Schedules<I = unknown, Tx = never> {
    * await reports.schedules.put('acme-daily', { cron: '0 7 * * *', timeZone: 'Europe/Berlin', input: { tenant: 'acme' } });
    */
   async put(id: string, definition: ScheduleDefinition<I>, options: ScheduleCallOptions<Tx> = {}): Promise<void> {
-    const tx = txOf('put', id, options);
+    const tx = txOf(id, options);
     const stored = this.#stored(definition);
     const { schema } = this.#owner;
     if (schema !== undefined) await validated(schema, this.#inputOf(stored), 'input', this.#kind);
@@ -94,7 +101,7 @@ export class Schedules<I = unknown, Tx = never> {
 
   /** Returns a schedule with its next times and its last outcome, or undefined if it does not exist. */
   async get(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<ScheduleInfo<I> | undefined> {
-    const { record } = await this.#store.read(id, txOf('get', id, options));
+    const { record } = await this.#store.read(id, txOf(id, options));
     return record && this.#infoOf(id, record);
   }
 
@@ -102,7 +109,6 @@ export class Schedules<I = unknown, Tx = never> {
   async list(
     options: ScheduleListOptions = {},
   ): Promise<{ readonly schedules: readonly ScheduleInfo<I>[]; readonly next: string | undefined }> {
-    checkKnown('schedules.list', options, { prefix: true, limit: true, cursor: true });
     const { prefix = '', cursor } = options;
     const limit = checkInteger('limit', options.limit ?? 100, 1, 1000);
     if (prefix !== '') checkId(prefix, 'prefix');
@@ -116,12 +122,12 @@ export class Schedules<I = unknown, Tx = never> {
 
   /** Stops a schedule until `resume()`. What it has started continues. Returns false if it does not exist. */
   async pause(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<boolean> {
-    return (await this.#store.change(id, this.#pausing(true), txOf('pause', id, options))).existed;
+    return (await this.#store.change(id, this.#pausing(true), txOf(id, options))).existed;
   }
 
   /** Undoes `pause()`. `missed` decides about the times that have passed. Returns false if it does not exist. */
   async resume(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<boolean> {
-    const tx = txOf('resume', id, options);
+    const tx = txOf(id, options);
     await this.#readClock(tx);
     return (await this.#store.change(id, this.#pausing(false), tx)).existed;
   }
@@ -166,7 +172,7 @@ export class Schedules<I = unknown, Tx = never> {
 
   /** Deletes a schedule. What it has started continues. Returns false if it does not exist. */
   async delete(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<boolean> {
-    return (await this.#store.change(id, () => undefined, txOf('delete', id, options))).existed;
+    return (await this.#store.change(id, () => undefined, txOf(id, options))).existed;
   }
 
   /** @internal */
@@ -182,7 +188,7 @@ export class Schedules<I = unknown, Tx = never> {
   /** @internal */
   within(tx: Tx): SchedulesWithin<I> {
     const apply = (id: string, change: Change): boolean => this.#store.changeWithin(checkId(id), change, tx);
-    return {
+    const methods: SchedulesWithin<I> = {
       put: (id, definition) => {
         const stored = this.#stored(definition);
         const { schema } = this.#owner;
@@ -193,6 +199,7 @@ export class Schedules<I = unknown, Tx = never> {
       resume: (id) => apply(id, this.#pausing(false)),
       delete: (id) => apply(id, () => undefined),
     };
+    return checked(methods, WITHIN);
   }
 
   #pausing(isPaused: boolean): Change {
@@ -214,9 +221,8 @@ export class Schedules<I = unknown, Tx = never> {
   }
 
   #stored(definition: ScheduleDefinition<I>): StoredDefinition {
-    checkKnown('schedules.put', definition ?? null, FIELDS);
-    const { cron, timeZone, everyMs, overlap = 'skip' } = definition;
-    const jobOptions = jobOptionsFor('schedule', definition);
+    const { cron, timeZone, everyMs, overlap = 'skip' } = definition ?? {};
+    const jobOptions = jobOptionsFor('schedule', definition ?? {});
     if ((cron === undefined) === (everyMs === undefined)) throw invalid('a schedule needs either cron or everyMs');
     if (cron !== undefined) checkName(cron, 'cron');
     if (timeZone !== undefined) checkName(timeZone, 'timeZone');
@@ -291,8 +297,7 @@ function checkId(id: string, what: string = 'the id of a schedule'): string {
   throw invalid(`${what} must have 1 to ${ID_MAX_BYTES} bytes of UTF-8, not ${shown(id)}`);
 }
 
-function txOf<Tx>(method: string, id: string, options: ScheduleCallOptions<Tx>): Tx | undefined {
-  checkKnown(`schedules.${method}`, options, { tx: true });
+function txOf<Tx>(id: string, options: ScheduleCallOptions<Tx>): Tx | undefined {
   checkId(id);
   return options.tx;
 }

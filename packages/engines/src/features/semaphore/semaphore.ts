@@ -2,7 +2,7 @@ import type { Context } from '../../runtime/context.ts';
 import type { Definition } from '../../runtime/declarations.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { checkFunction } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { criticalSection } from '../lock/critical-section.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
@@ -16,9 +16,6 @@ export interface SemaphoreOptions extends LockOptions {
   /** The number of permits, from 1 to 100. Required. */
   readonly size: number;
 }
-
-const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
-const TRY_OPTIONS: Names<AcquireOptions> = { signal: true };
 
 const OPERATION = new Operation('lock.take');
 
@@ -73,7 +70,6 @@ export class Semaphore<Tx = never> {
    * Acquires a permit without waiting. Returns undefined if all are held, or awaited by other callers in this process.
    */
   async tryAcquire(options: AcquireOptions = {}): Promise<LockHandle<Tx> | undefined> {
-    checkKnown('semaphore.tryAcquire', options, TRY_OPTIONS);
     const held = await this.#acquire(false, options.signal);
     if (held === undefined) await this.#context.shutdown.throttleRefusal();
     return held;
@@ -81,7 +77,6 @@ export class Semaphore<Tx = never> {
 
   /** Waits for a permit. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<LockHandle<Tx>> {
-    checkKnown('semaphore.acquire', options, ACQUIRE_OPTIONS);
     const { holdings } = this.#context;
     const isOurs = (): boolean => holdings.named(this.names).length >= this.size;
     this.#refuseWithinAll();

@@ -4,7 +4,6 @@ import type { Fence } from '../../ports/backend.ts';
 import type { SyncStores } from '../../ports/sync-transactions.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { checkKnown } from '../../runtime/validation/arguments.ts';
 import type { OnceOptions } from '../once/once.ts';
 import { onceSynchronously } from '../once/synchronous.ts';
 import type { Message, Outbox } from '../outbox/outbox.ts';
@@ -116,7 +115,6 @@ export class Within<Tx = never> {
    * writes are undone.
    */
   once<T>(key: string, fn: (tx: Tx) => T, options: Pick<OnceOptions, 'body' | 'keepMs'> = {}): T {
-    checkKnown('within().once', options, { body: true, keepMs: true });
     return onceSynchronously(this.#context, this.#tx, key, fn, options);
   }
 

@@ -4,7 +4,7 @@ import { VERSION_MAX } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../runtime/identity.ts';
-import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFunction, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import type { JobOptionsFor } from '../queue/job-options.ts';
 import { checkInteger, type QueueResultOptions, type QueueWorkOptions } from '../queue/options.ts';
 import { checkSchema, type QueueSchema } from '../queue/schema.ts';
@@ -95,21 +95,6 @@ export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'p
 
 export const ATTEMPT_OPTIONS: Names<WorkflowAttemptOptions> = { attemptsMax: true, retryDelayMs: true, runMaxMs: true };
 
-const OPTIONS: Names<WorkflowOptions> = {
-  ...ATTEMPT_OPTIONS,
-  schema: true,
-  signals: true,
-  whenFailed: true,
-  version: true,
-  before: true,
-  acceptsNewOrder: true,
-  entriesMax: true,
-  sizeMaxBytes: true,
-  shards: true,
-  outputMaxBytes: true,
-  timeoutMs: true,
-};
-
 /** Leaves room for the prefix of its queue. */
 const NAME_MAX_LENGTH = 100;
 const OUTPUT_MAX_BYTES = 16 * 2 ** 20;
@@ -137,7 +122,6 @@ export function definitionOf(
   options: WorkflowOptions<unknown>,
 ): Definition {
   checkFunction('the workflow', run);
-  checkKnown('workflow', options, OPTIONS);
   const version = checkInteger('version', options.version ?? 1, 1, VERSION_MAX);
   const functions = new Map([[version, run]]);
   for (const [number, earlier] of Object.entries(options.before ?? {})) {

@@ -5,7 +5,7 @@
 import type { RedriveChoices } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
 import { deadlineOf } from './deadline.ts';
 import type { WorkflowRedriveOptions } from './options.ts';
 import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
@@ -29,7 +29,6 @@ export async function proposalFor(
   jobId: string,
   options: WorkflowRedriveOptions,
 ): Promise<Proposal | undefined> {
-  checkKnown('workflow.redrive', options, { fromStep: true, state: true, afterUndone: true, calls: true });
   checkRedrive(options);
   const job = await store.job(jobId);
   const state = job && stateOf(job);

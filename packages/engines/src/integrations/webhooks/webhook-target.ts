@@ -6,7 +6,7 @@ import { type Deliver, type Delivery, outgoingIdOf } from '../../features/outbox
 import { EngineError, invalid, shown, shownAddress } from '../../runtime/errors/engine-error.ts';
 import { discardBody } from '../../runtime/handlers/outcome.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { checkFunction, checkKnown, type Names, refuseIgnored } from '../../runtime/validation/arguments.ts';
+import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import {
@@ -62,7 +62,8 @@ export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
 ): Deliver<M> {
   // biome-ignore lint/complexity/noArguments: the signature must keep rejecting a second argument
-  refuseIgnored(arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
+  if (Object.keys(arguments[1] ?? {}).length > 0)
+    throw invalid('webhookTarget() takes only a receiver: pass options to relay()');
   // A fixed receiver is validated now instead of at the first delivery.
   if (typeof to !== 'function') checkReceiver(to);
   return async (delivery) => {

@@ -170,9 +170,3 @@ export function checkSignal(signal: unknown): AbortSignal | undefined {
   if (typeof addEventListener === 'function' && typeof throwIfAborted === 'function') return signal as AbortSignal;
   throw invalid(`signal must be an AbortSignal, not ${shown(signal)}`);
 }
-
-/** Refuses an options object that was passed to a call that takes none. */
-export function refuseIgnored(given: unknown, advice: string): void {
-  if (typeof given !== 'object' || given === null || Object.keys(given).length === 0) return;
-  throw invalid(`${Object.keys(given).join(', ')}: not accepted, because ${advice}`);
-}

@@ -1,8 +1,19 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { EngineEnv, WarningOptions } from '@quorate/engines';
-import { checkKnown, invalid, messageOf, type Names, processEnv, shown, Warnings } from '@quorate/engines/internal';
+import {
+  boundary,
+  checkCalls,
+  checkKnown,
+  invalid,
+  messageOf,
+  type Names,
+  processEnv,
+  shown,
+  Warnings,
+} from '@quorate/engines/internal';
 import { formatMetrics } from '@quorate/env';
+import { ANY, rejects, throws } from '@quorate/patterns/base';
 import type { CellStore } from '../ownership/cell-store.ts';
 import { NO_TENANT, problem, refusalResponse, TENANT_HEADER } from '../protocol.ts';
 import { respondOnSocket } from '../respond.ts';
@@ -35,6 +46,19 @@ const UNCHECKED = problem(503, 'The cell cannot check whether it owns the tenant
 
 /** The part of an application process that refuses the tenants of other cells. Create it with {@link cell}. */
 export class Cell<Tx> {
+  static {
+    checkCalls(
+      Cell,
+      boundary<Pick<Cell<unknown>, 'of' | 'guard' | 'owns' | 'admitUpgrade' | 'metrics'>>('cell', {
+        of: throws(ANY),
+        guard: rejects(ANY, ANY),
+        owns: rejects(ANY),
+        admitUpgrade: rejects(ANY, ANY),
+        metrics: throws(),
+      }),
+    );
+  }
+
   /**
    * Refuses requests for tenants that this cell does not serve, and requests without a tenant, before they are handled.
    */

@@ -1,4 +1,13 @@
-import { attach, checkKnown, invalid, type Names, shown, sleepUnlessAborted } from '@quorate/engines/internal';
+import {
+  attach,
+  boundary,
+  checkCalls,
+  invalid,
+  type Names,
+  shown,
+  sleepUnlessAborted,
+} from '@quorate/engines/internal';
+import { ANY, rejects } from '@quorate/patterns/base';
 import { CellTable } from '@quorate/patterns/cells';
 import { Mover } from '../mover/mover.ts';
 import { type CellControlOptions, type MoveOptions, type MoverSettings, moverSettings } from '../mover/options.ts';
@@ -10,6 +19,7 @@ import {
   CELLS_MAX,
   type CellDeclaration,
   cellNamed,
+  DECLARATION,
   DEFAULT_SET,
   declaredCell,
   type Layout,
@@ -30,6 +40,25 @@ const STANDBY_POLL_MS = 500;
 
 /** Declares cells and moves tenants between them. Create it with {@link cellControl}. */
 export class CellControl {
+  static {
+    checkCalls(
+      CellControl,
+      boundary<CellControl>('control', {
+        init: rejects(ANY, INIT),
+        add: rejects(ANY, DECLARATION),
+        remove: rejects(ANY),
+        status: rejects(),
+        metrics: rejects(),
+        locate: rejects(ANY),
+        move: rejects(ANY, ANY, MOVE),
+        drain: rejects(ANY, MOVE),
+        rebalance: rejects(MOVE),
+        resume: rejects(MOVE),
+        standby: rejects(MOVE),
+      }),
+    );
+  }
+
   readonly #shared: AnyCoordinator;
   readonly #store: LayoutStore;
   readonly #settings: MoverSettings;
@@ -46,7 +75,6 @@ export class CellControl {
    * these cells, it changes nothing and returns false.
    */
   async init(cells: Readonly<Record<string, CellDeclaration>>, options: CellInitOptions = {}): Promise<boolean> {
-    checkKnown('init', options, INIT);
     const { buckets = 256 } = options;
     if (!Number.isInteger(buckets) || buckets < 1 || buckets > BUCKETS_MAX)
       throw invalid(`buckets must be a whole number from 1 to ${BUCKETS_MAX}, not ${shown(buckets)}`);
@@ -121,7 +149,7 @@ export class CellControl {
    */
   async move(tenant: string, to: string, options: MoveOptions = {}): Promise<readonly CellMoveResult[]> {
     const key = checkTenant(tenant);
-    const mover = this.#mover('move', options);
+    const mover = this.#mover(options);
     // Report a bad argument now, instead of after waiting for another mover.
     planMove(await this.#store.load(), key, to);
     return mover.run((layout) => planMove(layout, key, to));
@@ -129,7 +157,7 @@ export class CellControl {
 
   /** Moves all tenants out of a cell, bucket by bucket. Call it again to continue after an interruption. */
   async drain(cell: string, options: MoveOptions = {}): Promise<readonly CellMoveResult[]> {
-    const mover = this.#mover('drain', options);
+    const mover = this.#mover(options);
     this.#settings.hooks('buckets');
     await this.#store.update((layout) => startDrain(layout, cell));
     return mover.run((layout) => planDrain(layout, cell));
@@ -137,7 +165,7 @@ export class CellControl {
 
   /** Moves buckets until each cell has its share, for example after `add`. Pinned tenants stay where they are. */
   async rebalance(options: MoveOptions = {}): Promise<readonly CellMoveResult[]> {
-    const mover = this.#mover('rebalance', options);
+    const mover = this.#mover(options);
     this.#settings.hooks('buckets');
     await this.#store.load();
     return mover.run(planRebalance);
@@ -145,7 +173,7 @@ export class CellControl {
 
   /** Finishes the moves that a crashed mover has left. */
   async resume(options: MoveOptions = {}): Promise<readonly CellMoveResult[]> {
-    const mover = this.#mover('resume', options);
+    const mover = this.#mover(options);
     return (await this.#store.load()).migration.moves.length === 0 ? [] : mover.run(() => []);
   }
 
@@ -155,7 +183,6 @@ export class CellControl {
    * tenant does not stay paused when a mover crashes. Failures become `QUORATE_CELLS` warnings.
    */
   async standby(options: MoveOptions = {}): Promise<void> {
-    checkKnown('standby', options, MOVE);
     this.#settings.hooks('tenants');
     const { env, shutdown, warnings } = this.#shared.context;
     const isStopped = (): boolean => shutdown.closing.aborted || options.signal?.aborted === true;
@@ -173,8 +200,7 @@ export class CellControl {
     }
   }
 
-  #mover(call: string, options: MoveOptions): Mover {
-    checkKnown(call, options, MOVE);
+  #mover(options: MoveOptions): Mover {
     this.#settings.hooks('tenants');
     return new Mover(this.#shared, this.#store, this.#settings, options);
   }

@@ -37,7 +37,7 @@ export const BUCKETS_MAX = 4096;
 export const CELLS_MAX = 256;
 export const ADDRESSES_MAX = 64;
 const VERSION = 1;
-const DECLARATION: Names<CellDeclaration> = { addresses: true, service: true, weight: true };
+export const DECLARATION: Names<CellDeclaration> = { addresses: true, service: true, weight: true };
 
 /** Checks the name of a cell or of a set of cells, which appears in headers, keys and metric labels. */
 export function checkLabel(what: string, name: string): string {

@@ -2,7 +2,9 @@ import type { IncomingMessage } from 'node:http';
 import { EngineError } from '@quorate/engines';
 import {
   attach,
+  boundary,
   checkAbove,
+  checkCalls,
   checkFrom,
   checkKnown,
   invalid,
@@ -12,6 +14,7 @@ import {
   shown,
   stopOnAbort,
 } from '@quorate/engines/internal';
+import { ANY, rejects, throws } from '@quorate/patterns/base';
 import { Dialer } from '../../client/dialer.ts';
 import { checkTls, type ServiceTlsOptions } from '../../options.ts';
 import { listenHttp } from '../../proxy/listener.ts';
@@ -61,6 +64,18 @@ const MIB = 1024 * 1024;
 
 /** Forwards each request to the cell of its tenant. Create it with {@link cellRouter}. */
 export class TenantRouter implements AsyncDisposable {
+  static {
+    checkCalls(
+      TenantRouter,
+      boundary<TenantRouter>('router', {
+        locate: throws(ANY),
+        listen: rejects(LISTENER_OPTIONS),
+        metrics: throws(),
+        close: rejects(),
+      }),
+    );
+  }
+
   readonly #shared: AnyCoordinator;
   readonly #parts: ForwarderParts;
   readonly #forwarder: Forwarder;
@@ -85,7 +100,6 @@ export class TenantRouter implements AsyncDisposable {
 
   /** Starts a server for HTTP/1.1 and WebSocket. Here `replayLimitBytes` defaults to 1 MiB. */
   async listen(options: ListenerOptions): Promise<RunningProxy> {
-    checkKnown('listen', options, LISTENER_OPTIONS);
     if (this.#closing !== undefined) throw new EngineError('closed', 'the router has been closed');
     const settings = listenerSettings({ ...options, replayLimitBytes: options?.replayLimitBytes ?? MIB });
     const forget = (): void => void this.#listeners.delete(listener);

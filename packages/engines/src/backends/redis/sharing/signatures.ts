@@ -1,5 +1,7 @@
 /** The signatures of the public methods of stores, rooms and channels on Redis. */
 import { ANY, Defined, rejects, throws } from '@quorate/patterns/base';
+import { CLOSE_OPTIONS } from '../../../api/signatures.ts';
+import type { Coordinator } from '../../../coordinator.ts';
 import type {
   SessionOption,
   SharedChannel,
@@ -11,6 +13,7 @@ import type {
   SharedSet,
   SharedStore,
   SharedTexts,
+  Sharing,
 } from '../../../ports/sharing.ts';
 import { type Boundary, boundary } from '../../../runtime/validation/arguments.ts';
 
@@ -24,6 +27,14 @@ const CALL = {
   waitForPeers: true,
 } as const;
 const EXPIRY = { ...CALL, ttlMs: true } as const;
+const NODE_OPTIONS = {
+  copies: true,
+  replicas: true,
+  answers: true,
+  sloppy: true,
+  waitForDisk: true,
+  waitForPeers: true,
+} as const;
 const PREFIX = new Defined('prefix');
 
 const STORE = {
@@ -92,3 +103,12 @@ export const ROOM: Boundary = boundary<SharedPresence>('room', {
 });
 
 export const CHANNEL: Boundary = boundary<SharedChannel>('channel', { publish: rejects(ANY) });
+
+export const SHARING: Boundary = boundary<Sharing & Pick<Coordinator, 'close'>>('', {
+  // The method refuses the options of a node's stores as unsupported.
+  store: throws(ANY, { type: true, ...NODE_OPTIONS }),
+  session: throws(ANY),
+  presence: throws(ANY),
+  channel: throws(ANY),
+  close: rejects(CLOSE_OPTIONS),
+});

@@ -1,14 +1,17 @@
 /** One claim of a partition: reads its next events, runs the handler, and decides on the cursor that ends the claim. */
+
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import { Renewal } from '@quorate/env/async';
-import { Instant, type OwnContext } from '@quorate/patterns/base';
+import { ANY, Instant, type OwnContext, rejects } from '@quorate/patterns/base';
 import type { StoredStreamEvent, StreamRange } from '../../../ports/stream-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { HandlerRun } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
+import { boundary, checked } from '../../../runtime/validation/arguments.ts';
 import { type QueueSchema, validated } from '../../queue/schema.ts';
+import type { StreamBatch } from '../events.ts';
 import { eventOf, headersOf, type StreamBatchHandler, type StreamEvent, type StreamHandler } from '../events.ts';
 import type { ConsumeSettings } from '../options.ts';
 import { consecutive } from '../reading/reader.ts';
@@ -19,6 +22,7 @@ import { CRASHES_MAX } from './admission.ts';
 import { Failures } from './failures.ts';
 import { BatchTransaction } from './transaction.ts';
 
+const BATCH = boundary<StreamBatch<unknown>>('batch', { transaction: rejects(ANY), complete: rejects(ANY) });
 const CONSUME = new Operation('stream.consume');
 
 /** Single events are acknowledged after this time, even if their batch has more. It bounds what a crash repeats. */
@@ -271,7 +275,7 @@ export class Batch<Tx> implements HandlerRun {
     this.#transaction = new BatchTransaction(this.#config, this.cursor, next, signal);
     const { run: transaction, complete } = this.#transaction;
     const batch = { partition: this.cursor.slot, attempt: this.#attempt, signal, transaction, complete };
-    await this.#invoke(() => handler(valid, batch));
+    await this.#invoke(() => handler(valid, checked(batch, BATCH)));
   }
 
   get #attempt(): number {

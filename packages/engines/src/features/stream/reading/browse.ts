@@ -1,7 +1,7 @@
 /** `stream.browse()`: one page of events, in either direction. */
 import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkKnown, checkName, type Names } from '../../../runtime/validation/arguments.ts';
+import { checkName } from '../../../runtime/validation/arguments.ts';
 import { checkInteger } from '../../queue/options.ts';
 import { inspectedEvent, type StreamEvent } from '../events.ts';
 import { checkBoolean } from '../options.ts';
@@ -11,7 +11,7 @@ import { eventsAt, positionBefore, positionsOfKey } from '../storage/search.ts';
 /** Options of {@link Stream.browse}. */
 export interface StreamBrowseOptions {
   /** Returns only the events of this key. */
-  readonly key?: string | undefined;
+  readonly key?: string;
   /** The position or time at which the page starts, inclusive. Default: the first event, or with `reverse` the last. */
   readonly from?: number | Date | undefined;
   /** Goes from newer to older events. Default false. */
@@ -28,10 +28,7 @@ export interface StreamPage {
   readonly next: number | undefined;
 }
 
-const OPTIONS: Names<StreamBrowseOptions> = { key: true, from: true, reverse: true, limit: true };
-
 export async function browse<Tx>(log: Log<Tx>, options: StreamBrowseOptions): Promise<StreamPage> {
-  checkKnown('stream.browse', options, OPTIONS);
   const { key, from } = options;
   const isReversed = checkBoolean('reverse', options.reverse ?? false);
   const limit = checkInteger('limit', options.limit ?? 100, 1, STREAM_PAGE_MAX);

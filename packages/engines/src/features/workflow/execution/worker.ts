@@ -4,7 +4,6 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Declaration, Running } from '../../../runtime/declarations.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
-import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
 import { withCompanions } from '../../queue/companions.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
@@ -20,13 +19,6 @@ import { Activation, type WorkerState } from './activation.ts';
 import { RunCache } from './run-cache.ts';
 import { StepLines } from './step-lines.ts';
 
-const OPTIONS: Names<WorkflowWorkOptions> = {
-  concurrentMax: true,
-  ttlMs: true,
-  pollMs: true,
-  keepMs: true,
-  signal: true,
-};
 const KEEP_MS = 30 * 86_400_000;
 /** How long a run in a format that this release does not know is put off. */
 const NEWER_FORMAT_DELAY_MS = 30_000;
@@ -37,7 +29,6 @@ export function startWorker(
   options: WorkflowWorkOptions,
   start: StartRun,
 ): QueueWorker {
-  checkKnown('workflow.work', options, OPTIONS);
   const { context, name, version, functions } = definition;
   const declarationOf = (number: number): Declaration => ({
     subject: `version ${number} of workflow ${name}`,

@@ -1,4 +1,5 @@
 /** Builds the `wf` of a workflow function. It validates the arguments of calls, and passes them on as tasks. */
+import { ANY, guardMethods, type Refuse, rejects, throws } from '@quorate/patterns/base';
 import type { WorkflowCall } from '@quorate/patterns/transactions';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
@@ -28,6 +29,17 @@ const CHILD_OPTIONS = {
   tags: true,
   compensate: true,
 } as const;
+
+/** The methods without options. The others check theirs as part of the call, so that the error names the call. */
+const WITHOUT_OPTIONS = {
+  now: throws(),
+  random: throws(),
+  patched: throws(ANY),
+  progress: throws(ANY),
+  restart: rejects(ANY),
+  race: rejects(ANY),
+};
+const REQUEST = { reply: rejects(ANY), reject: rejects(ANY) };
 
 type Callback = (...parameters: unknown[]) => unknown;
 
@@ -128,6 +140,7 @@ export interface ScopeTarget {
 
 /** Its methods are bound, so that the function can destructure it. */
 export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): WorkflowScope<unknown> {
+  const refuse: Refuse = (method, objection) => target.refuse(`wf.${method}()`, invalid(objection));
   const step =
     (type: 'step' | 'transaction') =>
     (
@@ -164,12 +177,17 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
       };
       return { isCleanup: true, replyTo, work };
     });
-  const requestOf = (name: string, value: unknown, replyTo: string | undefined): WorkflowRequest => ({
-    value,
-    reply: (result) => reply(name, replyTo, () => ({ kind: 'done', value: storable('the reply', result) })),
-    reject: (error) => reply(name, replyTo, () => ({ kind: 'failed', error: errorDetailsOf(error) })),
-  });
-  return {
+  const requestOf = (name: string, value: unknown, replyTo: string | undefined): WorkflowRequest =>
+    guardMethods<WorkflowRequest>(
+      {
+        value,
+        reply: (result) => reply(name, replyTo, () => ({ kind: 'done', value: storable('the reply', result) })),
+        reject: (error) => reply(name, replyTo, () => ({ kind: 'failed', error: errorDetailsOf(error) })),
+      },
+      REQUEST,
+      refuse,
+    );
+  const scope: WorkflowScope<unknown> = {
     id,
     now: () => target.now(),
     random: () => target.random(),
@@ -221,6 +239,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
       return raceOf(promises) as Promise<never>;
     },
   };
+  return guardMethods(scope, WITHOUT_OPTIONS, refuse);
 }
 
 function checkMembers(members: unknown): void {

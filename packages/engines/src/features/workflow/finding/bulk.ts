@@ -1,11 +1,11 @@
 /** Cancels or redrives the runs that match a filter. */
 import { type EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkFunction, checkKnown } from '../../../runtime/validation/arguments.ts';
+import { checkFunction } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowRedriveOptions } from '../options.ts';
 import { applyProposal, checkRedrive, proposalFor } from '../redrive.ts';
 import { jobIdOf } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import { CONDITIONS, isUnfiltered, queryOf, type WorkflowRunFilter } from './filter.ts';
+import { isUnfiltered, queryOf, type WorkflowRunFilter } from './filter.ts';
 import { changeAll } from './queries.ts';
 
 /** It goes newest first, so that no run gets its key only to be cancelled. */
@@ -14,7 +14,6 @@ export async function cancelRuns(
   filter: WorkflowRunFilter,
   cancel: (id: string) => Promise<boolean>,
 ): Promise<number> {
-  checkKnown('workflow.cancelAll', filter, { ...CONDITIONS, state: true });
   const query = queryOf(filter);
   if (isUnfiltered(query))
     throw invalid(
@@ -42,8 +41,6 @@ export async function redriveRuns(
   filter: WorkflowRunFilter,
   options: WorkflowRedriveAllOptions,
 ): Promise<number> {
-  checkKnown('workflow.redriveAll', filter, { ...CONDITIONS, state: true });
-  checkKnown('workflow.redriveAll', options, { afterUndone: true, calls: true, onSkipped: true });
   const { state = 'stuck' } = filter;
   if (state !== 'stuck' && state !== 'failed') throw invalid(`state must be stuck or failed, not ${shown(state)}`);
   const warn = (_: string, { message }: EngineError): void => store.context.warnings.emit('QUORATE_WORKFLOW', message);

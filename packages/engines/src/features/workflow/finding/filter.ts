@@ -9,17 +9,17 @@ import { keyTerm, tagTerm } from './terms.ts';
 /** Selects runs. A run must meet all conditions that are set. */
 export interface WorkflowRunFilter {
   /** The run is in this state. */
-  readonly state?: WorkflowRunState | undefined;
+  readonly state?: WorkflowRunState;
   /** It was started with this key. */
-  readonly key?: string | undefined;
+  readonly key?: string;
   /** It has this tag. */
-  readonly tag?: string | undefined;
+  readonly tag?: string;
   /** Its id starts with this text. */
-  readonly idPrefix?: string | undefined;
+  readonly idPrefix?: string;
   /** It was started at this time or later. */
-  readonly since?: Date | undefined;
+  readonly since?: Date;
   /** It was started before this time. */
-  readonly until?: Date | undefined;
+  readonly until?: Date;
 }
 
 /** Options of {@link WorkflowRuns.find}. */

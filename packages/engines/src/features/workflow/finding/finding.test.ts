@@ -86,7 +86,7 @@ test('invalid tags, filters and cursors are refused', () =>
       orders.find({ since: '2027-01-05' as never }),
       orders.find({ cursor: 'page 2' }),
       orders.find({ tags: ['a'] } as never),
-      orders.cancelAll({ tag: undefined }),
+      orders.cancelAll({ tag: undefined } as never),
       orders.cancelAll({ idPrefix: '' }),
       orders.cancelAll({ state: 'failed' }),
       orders.redriveAll({ state: 'completed' }),

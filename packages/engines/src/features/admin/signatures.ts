@@ -1,0 +1,34 @@
+/** The signatures of the public methods of `shared.admin`. */
+
+import { ANY, INTERNAL, rejects, throws } from '@quorate/patterns/base';
+import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
+import { QUEUE } from '../queue/signatures.ts';
+import { STREAM } from '../stream/signatures.ts';
+import { ADMIN_WORKFLOW } from '../workflow/signatures.ts';
+import { Admin } from './admin.ts';
+
+const OPTIONS = { timeoutMs: true } as const;
+
+export const ADMIN: ExposedClass = exposedClass<Admin>(
+  Admin,
+  'admin',
+  {
+    problems: rejects(OPTIONS),
+    queue: throws(ANY, OPTIONS),
+    workflow: throws(ANY, OPTIONS),
+    stream: throws(ANY, OPTIONS),
+    streamNames: rejects(OPTIONS),
+    streamStatuses: INTERNAL,
+    runJob: rejects(ANY, OPTIONS),
+    pauseJob: rejects(ANY, OPTIONS),
+    resumeJob: rejects(ANY, OPTIONS),
+    removeJob: rejects(ANY, OPTIONS),
+    redriveDeadLetters: rejects(ANY, ANY, OPTIONS),
+    dropDeadLetters: rejects(ANY, ANY, OPTIONS),
+    retrySaga: rejects(ANY, ANY, OPTIONS),
+    inspectSaga: rejects(ANY, ANY, OPTIONS),
+  },
+  QUEUE,
+  STREAM,
+  ADMIN_WORKFLOW,
+);

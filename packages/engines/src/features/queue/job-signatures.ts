@@ -1,0 +1,24 @@
+/** The signatures of the methods of the job that a handler receives. */
+import { ANY, rejects, throws } from '@quorate/patterns/base';
+import { type Boundary, boundary } from '../../runtime/validation/arguments.ts';
+import type { QueueBatchJob, QueueJob } from './job.ts';
+
+const DELAY = { delayMs: true, runAt: true } as const;
+
+export const JOB: Boundary = boundary<QueueJob<unknown, unknown, unknown>>('job', {
+  progress: throws(ANY),
+  log: throws(ANY),
+  postpone: throws(DELAY),
+  transaction: rejects(ANY),
+  complete: rejects(ANY, ANY),
+});
+
+/** The methods that a job of a batch adds or replaces. */
+export const BATCH_JOB: Boundary = boundary<
+  Omit<QueueBatchJob<unknown, unknown, unknown>, 'progress' | 'log' | 'complete'>
+>('job', {
+  succeed: throws(ANY),
+  fail: throws(ANY),
+  postpone: throws(DELAY),
+  transaction: rejects(ANY),
+});

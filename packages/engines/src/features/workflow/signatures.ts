@@ -1,0 +1,65 @@
+/** The signatures of the public methods of workflows. */
+
+import { ANY, Defined, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
+import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
+import { inSteps } from '../../runtime/validation/in-steps.ts';
+import { JOB_OPTIONS } from '../queue/job-options.ts';
+import { PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
+import { SCHEDULES } from '../schedule/signatures.ts';
+import { AdminWorkflow } from './admin-workflow.ts';
+import { WorkflowRuns } from './runs.ts';
+import { Workflow } from './workflow.ts';
+
+const START = { ...JOB_OPTIONS.start, deadlineMs: true, tags: true, tx: true } as const;
+const CONDITIONS = { key: FILTER, tag: FILTER, idPrefix: FILTER, since: FILTER, until: FILTER } as const;
+const SELECTION = { ...CONDITIONS, state: FILTER } as const;
+const CHOICES = { afterUndone: true, calls: true } as const;
+const REDRIVE = { ...CHOICES, fromStep: true, state: true } as const;
+const SIGNAL_VALUE = new Defined('the value of the signal');
+
+const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
+  WorkflowRuns,
+  'workflow',
+  {
+    signal: rejects(ANY, ANY, SIGNAL_VALUE, { dedupeKey: true, whenUsed: true, tx: true }),
+    signalWithin: INTERNAL,
+    request: inSteps(rejects(ANY, ANY, SIGNAL_VALUE, { dedupeKey: true, whenUsed: true, ...RESULT_OPTIONS })),
+    result: rejects(ANY, RESULT_OPTIONS),
+    get: rejects(ANY),
+    output: throws(ANY, { after: true, follow: true, signal: true }),
+    list: rejects(ANY, PAGE_OPTIONS),
+    find: rejects({ ...SELECTION, ...PAGE_OPTIONS }),
+    counts: rejects({ ...CONDITIONS, limit: true }),
+    cancel: inSteps(rejects(ANY)),
+    cancelAll: inSteps(rejects(SELECTION)),
+    terminate: inSteps(rejects(ANY)),
+    redrive: inSteps(rejects(ANY, REDRIVE)),
+    redrivePlan: rejects(ANY, REDRIVE),
+    redriveAll: inSteps(rejects(SELECTION, { ...CHOICES, onSkipped: true })),
+    delete: inSteps(rejects(ANY)),
+  },
+  SCHEDULES,
+);
+
+export const WORKFLOW: ExposedClass = exposedClass<Omit<Workflow, keyof WorkflowRuns>>(
+  Workflow,
+  'workflow',
+  {
+    start: rejects(ANY, ANY, START),
+    startVersion: INTERNAL,
+    startWithin: INTERNAL,
+    work: throws({ concurrentMax: true, ttlMs: true, pollMs: true, keepMs: true, signal: true }),
+    history: rejects(ANY),
+    replay: rejects(new Defined('runs')),
+  },
+  RUNS,
+);
+
+export const ADMIN_WORKFLOW: ExposedClass = exposedClass<Omit<AdminWorkflow, keyof WorkflowRuns>>(
+  AdminWorkflow,
+  'workflow',
+  {
+    start: rejects(ANY, ANY, START),
+  },
+  RUNS,
+);
