@@ -1,6 +1,7 @@
 /**
  * Argument checks. They throw `invalid-request` with the argument's name, which is clearer than a later encoding error.
  */
+import { type KnownNames, objectionToOptions } from '@quorate/patterns/base';
 import { CoreError } from '../protocol/errors.ts';
 import { isLeaseId } from '../protocol/lease-id.ts';
 
@@ -48,4 +49,10 @@ export function describeValue(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
   if (value instanceof Promise) return 'a promise';
   return Array.isArray(value) ? 'an array' : 'an object';
+}
+
+/** Refuses an unknown option of a function. */
+export function checkOptions(call: string, options: object | undefined, known: KnownNames): void {
+  const objection = objectionToOptions(options ?? undefined, known);
+  if (objection !== undefined) throw invalidArgument(`${call}: ${objection}`);
 }

@@ -11,9 +11,16 @@ import type {
   TxnRequest,
 } from '../protocol/requests.ts';
 import type { CallOptions } from '../protocol/statuses.ts';
-import { leaseId as checkedLeaseId, describeValue, invalidArgument, list, oneOf, wholeNumber } from './arguments.ts';
+import {
+  leaseId as checkedLeaseId,
+  checkOptions,
+  describeValue,
+  invalidArgument,
+  list,
+  oneOf,
+  wholeNumber,
+} from './arguments.ts';
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
-import { CALL, checkOptions } from './signatures.ts';
 
 /** Options for writing a key. */
 export interface PutOptions {
@@ -83,8 +90,13 @@ export function put(key: Bytes, value: Bytes, options?: PutOptions): PutRequest 
   };
 }
 
-export const PUT_OPTIONS: Names<PutOptions & CallOptions> = { lease: true, previous: true, ...CALL };
-export const DELETE_OPTIONS: Names<DeleteOptions & CallOptions> = { previous: true, ...CALL };
+export const PUT_OPTIONS: Names<PutOptions & CallOptions> = {
+  lease: true,
+  previous: true,
+  signal: true,
+  timeoutMs: true,
+};
+export const DELETE_OPTIONS: Names<DeleteOptions & CallOptions> = { previous: true, signal: true, timeoutMs: true };
 export const RANGE_OPTIONS: Names<RangeOptions> = {
   limit: true,
   revision: true,

@@ -1,12 +1,5 @@
 /** What the signatures of the client's public methods share. */
-import {
-  guardClass,
-  type KnownNames,
-  objectionToOptions,
-  refusingWith,
-  type Signatures,
-  type SignatureTable,
-} from '@quorate/patterns/base';
+import { guardClass, refusingWith, type Signatures, type SignatureTable } from '@quorate/patterns/base';
 import { invalidArgument } from './arguments.ts';
 
 export const SIGNAL = { signal: true } as const;
@@ -22,10 +15,4 @@ export function checkCalls<T extends object>(
   signatures: NoInfer<Signatures<T>>,
 ): void {
   guardClass(owner, signatures as SignatureTable, refuse, { allowsNull: true });
-}
-
-/** Refuses an unknown option of a function. */
-export function checkOptions(call: string, options: object | undefined, known: KnownNames): void {
-  const objection = objectionToOptions(options ?? undefined, known);
-  if (objection !== undefined) throw invalidArgument(`${call}: ${objection}`);
 }
