@@ -174,12 +174,12 @@ export class Activation implements StepRun, ParentRun {
         const release = await earlyRelease(this);
         if (release !== undefined) return release;
       }
+      // An attempt that has crashed may have left chunks behind.
+      if (this.#claim.job.crashes > 0) await this.output.load();
       this.#host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
       if (isResumed) this.kernel.unblock();
       if (!isResumed) await startFunction(this, this.#host, run, this.#claim.job.crashes > 0);
-      // An attempt that has crashed may have left chunks behind.
-      this.outputIf(this.#claim.job.crashes > 0);
       const outcome = await this.#loop();
       if (this.#output !== undefined)
         await this.#output.close(

@@ -112,8 +112,9 @@ export class StepAttempt implements HandlerRun {
   async run(): Promise<void> {
     const { call, attempt, deferredMs } = this.#request;
     // An earlier attempt may have emitted chunks.
-    const output = call.type === 'step' ? this.#run.outputIf(attempt > 1 || deferredMs > 0) : undefined;
-    if (output !== undefined) await output.load();
+    const isRetry = call.type === 'step' && (attempt > 1 || deferredMs > 0);
+    const output = this.#run.outputIf(isRetry);
+    if (isRetry) await output!.load();
     const limits = this.#isCompensation ? undefined : this.#task.limits;
     const admission = limits && (await this.#run.gate.admit(limits, this.#request));
     if (limits !== undefined && admission === undefined) return;

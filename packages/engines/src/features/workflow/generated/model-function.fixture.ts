@@ -195,8 +195,11 @@ export class ModelFunction {
     const begin = (index: number): void => {
       const member = members[index]!;
       const onOutcome: Continuation = (outcome) => {
-        if (isSettled) return;
         pending.delete(parts[index]!);
+        // The calls of a race that something else has won still lose against the first of them.
+        if (isSettled && (kind === 'Promise.race' || kind === 'firstOf') && isCall(member))
+          for (const loser of pending) loser.hasLost ||= isCall(members[parts.indexOf(loser)]!);
+        if (isSettled) return;
         if (kind === 'Promise.all' && 'value' in outcome) {
           values[index] = outcome.value;
           if (pending.size === 0) settle({ value: values }, index);

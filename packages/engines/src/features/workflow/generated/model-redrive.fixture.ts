@@ -45,7 +45,7 @@ class Ended {
     return this.#recorded.some((call) =>
       isAfter(call, this.#cause)
         ? call.node.cleanup && 'compensates' in call.node && !this.#isCompensated(call)
-        : this.#isOrdinary(call) && this.#followsCompensated(call),
+        : this.#isOrdinary(call) && this.#followsCompensated(call, this.#recorded),
     );
   }
 
@@ -68,8 +68,8 @@ class Ended {
     if (!this.#isOrdinary(call)) return { keeping: 'may', isNew: false };
     // "'keep' repeats only the compensated and failed calls, and 'repeat' the listed ones too."
     if (choice !== 'repeat') return KEPT;
-    if (this.#followsCompensated(call)) return REPEATED;
-    return this.#hasCleanup || this.#mayFollowFailure(call) ? EITHER : KEPT;
+    if (this.#followsCompensated(call, this.#recorded)) return REPEATED;
+    return this.#hasCleanup || this.#followsCompensated(call) || this.#mayFollowFailure(call) ? EITHER : KEPT;
   }
 
   get #hasCleanup(): boolean {
@@ -91,8 +91,9 @@ class Ended {
     return node.kind === 'receive' && outcome !== undefined && 'value' in outcome && outcome.value !== undefined;
   }
 
-  #followsCompensated(call: ModelCall): boolean {
-    return this.#model.calls.some((other) => this.#isCompensated(other) && isAfter(call, other));
+  /** The trace need not show when a cancelled call has ended, so only the recorded ones give certainty. */
+  #followsCompensated(call: ModelCall, among: readonly ModelCall[] = this.#model.calls): boolean {
+    return among.some((other) => this.#isCompensated(other) && isAfter(call, other));
   }
 
   /** A failure is handled if the function has gone on to a further call, such as the cause. */
