@@ -197,7 +197,8 @@ export class ModelFunction {
       const onOutcome: Continuation = (outcome) => {
         pending.delete(parts[index]!);
         // The calls of a race that something else has won still lose against the first of them.
-        if (isSettled && (kind === 'Promise.race' || kind === 'firstOf') && isCall(member))
+        const decides = kind !== ('value' in outcome ? 'Promise.all' : 'Promise.any');
+        if (isSettled && decides && kind !== 'firstOfWrapped' && isCall(member))
           for (const loser of pending) loser.hasLost ||= isCall(members[parts.indexOf(loser)]!);
         if (isSettled) return;
         if (kind === 'Promise.all' && 'value' in outcome) {
