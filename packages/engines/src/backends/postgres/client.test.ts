@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { queryOf } from './client.ts';
 import { type PostgresClient, postgres } from './index.ts';
 
 test.each([
@@ -30,14 +31,8 @@ test('a client of another database is detected by its results', async () => {
 });
 
 test('booleans that the application leaves as text are understood', async () => {
-  const asked: string[] = [];
-  const query = async (text: string) => {
-    asked.push(text);
-    if (String(asked.at(-1)).includes('pg_depend')) return { rows: [], rowCount: 0 };
-    return { rows: [{ usable: 't' }], fields: [{ name: 'usable', dataTypeID: 16 }], rowCount: 1 };
-  };
-  await postgres({ query }).prepare();
-  expect(asked.filter((text) => text.includes('create table'))).toEqual([]);
+  const query = async () => ({ rows: [{ done: 't' }], fields: [{ name: 'done', dataTypeID: 16 }], rowCount: 1 });
+  expect(await queryOf({ query }, 'client')('select true as done')).toEqual([{ done: true }]);
 });
 
 test('an unconnected client is rejected instead of queueing forever', async () => {

@@ -141,7 +141,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
       new PostgresRecords(within(tx), tablesWithin, hasExpiryTable, isPool(client) ? records : undefined);
     this.#query = query;
     this.#connection = connection;
-    const searchPath = new SearchPathCheck(env, within, poolQuery);
+    const searchPath = new SearchPathCheck(env, within, client, poolQuery);
     this.#prepare = async () => {
       if (urlSchema !== undefined) await refuseTablesElsewhere(poolQuery, urlSchema);
       await prepareSchema(poolQuery, { env, warnings, client, schema });

@@ -8,6 +8,8 @@ export interface TransactionPool {
   // biome-ignore lint/suspicious/noExplicitAny: the connection type that the dialect declares
   getConnection(callback: (error: null, connection: any) => void): void;
   end(callback?: (error: null) => void): Promise<void>;
+  /** Empty. Kysely reads it only to open another connection, which this pool cannot. */
+  readonly options: object;
 }
 
 function checkConnection(caller: string, tx: object): void {
@@ -28,6 +30,7 @@ export function toKysely(tx: object): TransactionPool {
     connect: async () => tx,
     getConnection: (callback) => callback(null, tx),
     end: async (callback) => callback?.(null),
+    options: {},
   };
 }
 
