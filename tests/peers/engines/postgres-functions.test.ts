@@ -141,6 +141,62 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     expect((await shared.queues()).map(({ name }) => name)).toContain('workflow-signals/örders');
   });
 
+  test('a committed job exists without a worker, for each call that names it', async () => {
+    const { shared, pool } = await open('named');
+    const { rows } = await pool.query(`select quorate_add_job('q', '"generated"') as id,
+      quorate_add_job('q', '"first"', key => 'k'), quorate_add_job('q', '"second"', 'second', 'k'),
+      quorate_add_job('q', '"cancelled"', 'cancelled'), quorate_add_job('q', '"cancelled"', 'cancelled'),
+      quorate_add_job('q', '"deleted"', 'deleted'), quorate_add_job('q', '"of a tenant"', key => 'tenant'),
+      quorate_add_job('q', '"early"', 'early', run_at => '2999-01-01Z'), quorate_add_job('q', '"awaited"', 'awaited')`);
+    const queue = shared.queue('q');
+    expect(await queue.get(rows[0].id)).toMatchObject({ data: 'generated', state: 'waiting' });
+    expect(await queue.get('second')).toMatchObject({ data: 'second', key: 'k' });
+    const changes = [queue.cancel('cancelled'), queue.delete('deleted'), queue.runNow('early'), queue.cancel('other')];
+    expect(await Promise.all(changes)).toEqual([true, true, true, false]);
+    expect(await queue.cancelAll({ key: 'tenant' })).toBe(1);
+    await expect(queue.result('awaited', { waitMaxMs: 0 })).rejects.toMatchObject({ code: 'timed-out' });
+    const seen: string[] = [];
+    await queue.work(({ data }) => void seen.push(data as string)).stopWhenEmpty();
+    expect(seen.toSorted()).toEqual(['awaited', 'early', 'first', 'generated', 'second']);
+    expect(seen.indexOf('first')).toBeLessThan(seen.indexOf('second'));
+  });
+
+  test('jobs are added in the order of their calls, and replace only a job that was cancelled before', async () => {
+    const { shared, pool } = await open('ordered');
+    const queue = shared.queue<number>('q');
+    for (const id of ['before', 'after']) await queue.add(0, { id, delayMs: 3_600_000 });
+    await queue.cancel('before');
+    await pool.query(`select quorate_add_job('q', '0', 'after'), quorate_add_job('q', '1', 'before')`);
+    await queue.cancel('after');
+    await pool.query(`select quorate_add_job('q', to_jsonb(n)) from generate_series(2, 60) n`);
+    const seen: number[] = [];
+    await queue.work(({ data }) => void seen.push(data), { concurrentMax: 1 }).stopWhenEmpty();
+    expect(seen).toEqual(Array.from({ length: 60 }, (_, index) => index + 1));
+  });
+
+  test('a committed run exists without a worker, and gets the signals from SQL first', async () => {
+    const { shared, pool } = await open('starts');
+    const orders = shared.workflow('orders', async (wf, input) => [input, await wf.receive('s'), await wf.receive('s')]);
+    await pool.query(`select quorate_start_run('orders', id, '7') from unnest(array['a', 'b', 'c', 'd', 'e', 'f']) id;
+      select quorate_signal('orders', 'a', 's', '1')`);
+    await orders.signal('a', 's', 2);
+    expect([await orders.cancel('b'), await orders.terminate('c'), await orders.cancel('other')]).toEqual([true, true, false]);
+    expect(await orders.get('d')).toMatchObject({ state: 'queued', input: 7 });
+    await expect(orders.result('e', { waitMaxMs: 0 })).rejects.toMatchObject({ code: 'timed-out' });
+    expect(await Array.fromAsync(orders.output('f', { follow: false }))).toEqual([]);
+    await orders.delete('c');
+    await orders.work(QUICK).stopWhenEmpty();
+    expect(await orders.result('a')).toEqual([7, 1, 2]);
+    expect([(await orders.get('b'))?.state, await orders.get('c')]).toEqual(['cancelled', undefined]);
+  });
+
+  test('a process without the codec does not move a payload into its queue', async () => {
+    const { pool } = await open('plain');
+    await pool.query(`select quorate_add_job('q', '"secret"', 'a')`);
+    const { shared } = await open('plain', false);
+    await expect(shared.queue('q').get('a')).rejects.toMatchObject({ code: 'refused', reason: 'unencodable' });
+  });
+
   test('an idle worker is notified', async () => {
     const { shared, pool } = await open('idle');
     const echo = shared.workflow('echo', async () => 1);

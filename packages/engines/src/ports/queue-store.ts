@@ -311,6 +311,8 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   readonly limitsRunning?: boolean;
   /** True if other programs can add jobs to the queue `quorate/intake/<name>`, which workers must then drain. */
   readonly hasIntake?: boolean;
+  /** Returns the ids that begin with one of `prefixes`, in the order of their jobs. Required with `hasIntake`. */
+  idsWithPrefix?(queue: string, prefixes: readonly string[]): Promise<readonly string[]>;
   /**
    * Makes later calls spread a queue over `count` shards, or reject with `mismatch` if it is stored with another
    * number. It sends no request. Only a store with several servers has it.

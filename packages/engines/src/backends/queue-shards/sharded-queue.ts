@@ -12,7 +12,7 @@ import type { ShardQueues } from './shard-store.ts';
 
 /** Wake-ups carry the name of the whole queue, and a backend with shards has no transactions. */
 type Unrouted = 'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'limitsRunning' | 'declareShards';
-type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey';
+type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey' | 'idsWithPrefix';
 
 /** The requests of the port that concern one queue, without their first parameter. */
 export type ShardedQueue = {

@@ -1,60 +1,187 @@
-/** Moves the jobs that `quorate_add_job()` has stored into their queue. Each has an id, so a repeat adds nothing. */
+/**
+ * Moves the jobs that `quorate_add_job()` has stored into their queue. Each has an id, so a repeat adds nothing. Workers
+ * move all of them. Any other process moves those that a call names, so that a committed job always exists.
+ */
+import { Batcher } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
-import { INTAKE_PREFIX, type IntakeRequest } from '../../ports/queue-intake.ts';
-import type { NewQueueJob, QueueOutcome } from '../../ports/queue-store.ts';
+import { INTAKE_ID_PREFIX_LENGTH, INTAKE_PREFIX, type IntakeRequest } from '../../ports/queue-intake.ts';
+import type { AddedIds, ClaimedQueueJob, QueueOutcome, QueueStore } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import type { HeldJob } from './attempt.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { type Companion, companionQueueOf } from './companions.ts';
+import { storedIdOf } from './job-ids.ts';
+import { UNFINISHED } from './keyed-jobs.ts';
 import { newJob, VALUE_MAX_BYTES } from './new-jobs.ts';
-import { withContent } from './used-ids.ts';
+import { type RequestedJob, withContent } from './used-ids.ts';
 
 const JOBS_AT_ONCE = 200;
+const BATCH_MAX_LENGTH = 4 * 2 ** 20;
+/** Each may have 1 MiB. */
+const ROWS_PER_READ = 50;
 const RETRY_MS = 1000;
 
-export function intakeCompanion(
-  context: Context<unknown>,
-  queue: string,
-  add: (job: NewQueueJob) => Promise<unknown>,
-): Companion {
-  const { env, values, warnings } = context;
-  const intake = companionQueueOf(INTAKE_PREFIX, queue);
+export interface IntakeTarget {
+  readonly name: string;
+  readonly store: Omit<QueueStore, 'add' | 'completeWithin'>;
+  request<T>(send: () => Promise<T>): Promise<T>;
+  add(jobs: readonly RequestedJob[]): Promise<AddedIds>;
+}
 
-  const reject = (id: string, error: unknown): QueueOutcome => {
-    const message = `queue ${queue} has rejected a job from SQL, which is now dead letter ${id} of queue ${intake}: ${reasonOf(error)}`;
-    warnings.emit('QUORATE_QUEUE', message, error);
-    return { kind: 'fail', error: values.encodeText(reasonOf(error)) };
-  };
+/** A job of the intake. */
+type Row = ClaimedQueueJob;
 
-  const retry = (attempt: number, error: unknown): QueueOutcome => {
+interface Move {
+  readonly row: Row;
+  readonly job: RequestedJob;
+}
+
+/** Whether no retry can add the job. */
+const isRejection = (error: unknown): boolean =>
+  error instanceof EngineError &&
+  (error.code === 'mismatch' || error.code === 'invalid-argument' || error.reason === 'too-large') &&
+  !isCallbackFailure(error);
+
+export class Intake {
+  readonly #context: Context<unknown>;
+  readonly #target: IntakeTarget;
+  readonly #name: string;
+  /** One batch at a time, so that jobs are added in the order of their rows. */
+  readonly #moves: Batcher<Move, void>;
+
+  constructor(context: Context<unknown>, target: IntakeTarget) {
+    this.#context = context;
+    this.#target = target;
+    this.#name = companionQueueOf(INTAKE_PREFIX, target.name);
+    const limits = { concurrentMax: 1, itemsMax: JOBS_AT_ONCE, sizeMax: BATCH_MAX_LENGTH, defer: afterMicrotasks };
+    this.#moves = new Batcher({ ...limits, send: (moves) => this.#addAll(moves) });
+  }
+
+  get companion(): Companion {
+    const done: QueueOutcome = { kind: 'complete', result: undefined };
+    const handle = (row: Row) => this.#move(row).then(() => done, (error: unknown) => this.#failure(row, error));
+    return { queue: this.#name, concurrentMax: JOBS_AT_ONCE, handler: () => ({ job }) => handle(job) };
+  }
+
+  /** Moves the job with this id, if it is in the intake, behind the earlier ones of its key. */
+  async adopt(id: string): Promise<void> {
+    for (const row of await this.#rowsOf(id))
+      await (row.key === undefined ? this.#take([row]) : this.#adoptKey(row.key, row.id));
+  }
+
+  /** Moves all jobs, or those of one key. */
+  async adoptAll(key: string | undefined): Promise<void> {
+    const { store, request } = this.#target;
+    if (key !== undefined) return this.#adoptKey(key);
+    for (const state of UNFINISHED) {
+      let cursor: string | undefined;
+      do {
+        const page = await request(() => store.list(this.#name, state, ROWS_PER_READ, cursor));
+        await this.#take(page.jobs.filter((row) => row.key === undefined));
+        for (const each of new Set(page.jobs.flatMap((row) => row.key ?? []))) await this.#adoptKey(each);
+        cursor = page.next;
+      } while (cursor !== undefined);
+    }
+  }
+
+  /** @param lastId The row at which to stop. */
+  async #adoptKey(key: string, lastId?: string): Promise<void> {
+    const { store, request } = this.#target;
+    // Rejected rows stay in their line until a worker has made dead letters of them.
+    for (let seen = new Set<string>(), rejected = 0; !seen.has(lastId!); ) {
+      const ids = await request(() => store.jobsOfKey!(this.#name, key, rejected + ROWS_PER_READ));
+      const page = ids.filter((id) => !seen.has(id));
+      if (page.length === 0) return;
+      const some = page.slice(0, page.indexOf(lastId!) + 1 || undefined);
+      for (const id of some) seen.add(id);
+      rejected += await this.#take(await this.#read(some));
+    }
+  }
+
+  async #rowsOf(id: string): Promise<Row[]> {
+    const { name, store, request } = this.#target;
+    // Without an id of the caller's, the job has that of its row.
+    const prefixes = [storedIdOf(name, id).slice(0, INTAKE_ID_PREFIX_LENGTH), ...(/^[\da-f]{24}$/.test(id) ? [id] : [])];
+    const rows = await this.#read(await request(() => store.idsWithPrefix!(this.#name, prefixes)));
+    return rows.filter(({ data }) => (JSON.parse(data) as IntakeRequest).id === id);
+  }
+
+  /** Returns the unfinished rows, in the order of `ids`. */
+  async #read(ids: readonly string[]): Promise<Row[]> {
+    const { store, request } = this.#target;
+    const rows = ids.length === 0 ? [] : await request(() => store.get(this.#name, ids));
+    return rows.filter(({ state }) => UNFINISHED.includes(state)).sort((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id));
+  }
+
+  /** Moves rows without claiming them, and returns how many were rejected. A worker may only repeat these moves. */
+  async #take(rows: readonly Row[]): Promise<number> {
+    if (rows.length === 0) return 0;
+    const { name, store, request } = this.#target;
+    if (!this.#context.values.hasCodec && (await this.#context.state(CodecUse).isRecorded(REQUEST_TIMEOUT_MS))) {
+      const message = `queue ${name} has a job from SQL that no worker has encoded yet: start a worker, or use the application's codec`;
+      throw new EngineError('refused', message, { reason: 'unencodable', outcome: 'not-applied' });
+    }
+    const moves = await Promise.allSettled(rows.map((row) => this.#move(row)));
+    const ids = rows.filter((_, index) => moves[index]!.status === 'fulfilled').map(({ id }) => id);
+    await request(() => store.cancel(this.#name, ids));
+    await request(() => store.delete!(this.#name, ids));
+    for (const move of moves) if (move.status === 'rejected' && !isRejection(move.reason)) throw move.reason;
+    return rows.length - ids.length;
+  }
+
+  async #move(row: Row): Promise<void> {
+    const { env, values } = this.#context;
+    const { id, payload, runAtMs, whenUsed }: IntakeRequest = JSON.parse(row.data);
+    const options = { id, key: row.key, runAt: runAtMs === null ? undefined : new Date(runAtMs) };
+    const plain = newJob(env, values.encode('payload', payload, VALUE_MAX_BYTES), options, this.#target.name);
+    const job = id === row.id ? plain : withContent(values, plain, payload, { whenUsed });
+    return this.#moves.add({ row, job: { ...job, replacesCancelled: false } }, job.data.length);
+  }
+
+  /** Usually one request. If an id is in use, or the batch is refused, the jobs concerned are added one by one. */
+  async #addAll(moves: readonly Move[]): Promise<Promise<void>[]> {
+    const jobs = moves.map(({ job }) => job);
+    const isDistinct = new Set(jobs.map(({ id }) => id)).size === jobs.length;
+    const added = isDistinct ? await this.#target.add(jobs).catch((error: unknown) => (isRejection(error) ? [] : Promise.reject(error))) : [];
+    const results: Promise<void>[] = [];
+    for (const [index, move] of moves.entries()) {
+      results.push(added[index] === undefined ? this.#addOne(move, added.length > 0) : Promise.resolve());
+      await results[index]!.catch(() => {});
+    }
+    return results;
+  }
+
+  /**
+   * A job takes the place of one that was cancelled before the call in SQL. If it was cancelled later, this is a repeat,
+   * which must not bring it back. For a job that had started, the time of the request is not known.
+   */
+  async #addOne({ row, job }: Move, isRepeat: boolean): Promise<void> {
+    const { name, store, request, add } = this.#target;
+    const [existing] = await request(() => store.get(name, [job.id], 0));
+    if (isRepeat && existing?.state !== 'cancelled' && existing?.state !== 'running') return;
+    let replacesCancelled = existing?.startedAtMs !== undefined && row.attempt <= 1;
+    if (existing?.state === 'cancelled' && !replacesCancelled) {
+      const [stored] = await request(() => store.get(this.#name, [row.id], 0));
+      replacesCancelled = stored !== undefined && existing.finishedAtMs! <= stored.addedAtMs;
+    }
+    await add([{ ...job, replacesCancelled }]);
+  }
+
+  #failure({ id, attempt }: Row, error: unknown): QueueOutcome {
+    const { values, warnings } = this.#context;
+    const { name } = this.#target;
+    const text = values.encodeText(reasonOf(error));
+    if (error instanceof EngineError && error.reason === 'job-stopping') return { kind: 'release', delayMs: RETRY_MS };
+    if (isRejection(error)) {
+      const message = `queue ${name} has rejected a job from SQL, which is now dead letter ${id} of queue ${this.#name}: ${reasonOf(error)}`;
+      warnings.emit('QUORATE_QUEUE', message, error);
+      return { kind: 'fail', error: text };
+    }
     if (isCallbackFailure(error))
-      warnings.once('QUORATE_QUEUE', `queue ${queue} keeps retrying a job from SQL: ${reasonOf(error)}`, { error });
-    return { kind: 'retry', error: values.encodeText(reasonOf(error)), delayMs: RETRY_MS * Math.min(attempt, 60) };
-  };
-
-  const move = async ({ job: { id: ownId, data, key, attempt } }: HeldJob): Promise<QueueOutcome> => {
-    let job: NewQueueJob;
-    try {
-      const { id, payload, runAtMs, whenUsed }: IntakeRequest = JSON.parse(data);
-      const runAt = runAtMs === null ? undefined : new Date(runAtMs);
-      job = newJob(env, values.encode('payload', payload, VALUE_MAX_BYTES), { id, key, runAt }, queue);
-      if (id !== ownId) job = withContent(values, job, payload, { whenUsed });
-    } catch (error) {
-      return isCallbackFailure(error) ? retry(attempt, error) : reject(ownId, error);
-    }
-    try {
-      // A repeat must not bring back a job that has been cancelled meanwhile.
-      await add({ ...job, replacesCancelled: attempt === 1 });
-      return { kind: 'complete', result: undefined };
-    } catch (error) {
-      const isStopping = error instanceof EngineError && error.reason === 'job-stopping';
-      if (isStopping) return { kind: 'release', delayMs: RETRY_MS };
-      if (error instanceof EngineError && (error.code === 'mismatch' || error.reason === 'too-large'))
-        return reject(ownId, error);
-      return retry(attempt, error);
-    }
-  };
-
-  return { queue: intake, concurrentMax: JOBS_AT_ONCE, handler: () => move };
+      warnings.once('QUORATE_QUEUE', `queue ${name} keeps retrying a job from SQL: ${reasonOf(error)}`, { error });
+    return { kind: 'retry', error: text, delayMs: RETRY_MS * Math.min(attempt, 60) };
+  }
 }

@@ -4,7 +4,7 @@ import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
 import type { Companion } from './companions.ts';
-import { intakeCompanion } from './intake.ts';
+import type { Intake } from './intake.ts';
 import { newJob, VALUE_MAX_BYTES } from './new-jobs.ts';
 
 interface Owner {
@@ -24,10 +24,7 @@ export function scheduleTargetOf({ env, values }: Context<unknown>, queue: Owner
   };
 }
 
-export function companionsOf(context: Context<unknown>, queue: Owner): Companion[] {
-  const hasIntake = context.backend.queues?.hasIntake === true;
-  return [
-    ...(hasIntake ? [intakeCompanion(context, queue.name, (job) => queue.addJobs([job]))] : []),
-    scheduleCompanion(context, scheduleTargetOf(context, queue)),
-  ];
-}
+export const companionsOf = (context: Context<unknown>, queue: Owner, intake: Intake | undefined): Companion[] => [
+  ...(intake === undefined ? [] : [intake.companion]),
+  scheduleCompanion(context, scheduleTargetOf(context, queue)),
+];

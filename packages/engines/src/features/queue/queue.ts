@@ -10,7 +10,7 @@ import type {
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { expectUsable } from '../../runtime/durability.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
@@ -21,6 +21,7 @@ import { Schedules } from '../schedule/schedules.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
 import { BulkChange, type BulkTarget, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
 import { withCompanions } from './companions.ts';
+import { Intake } from './intake.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
 import { JOB_OPTIONS } from './job-options.ts';
@@ -62,6 +63,8 @@ import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 
 /** `delete()` delays its job for this long, to keep workers away. */
 const DELETION_MS = 60_000;
+/** The internal queues, to which SQL cannot add a job. */
+const WITHOUT_INTAKE = /^(workflow|workflow-signals|quorate\/(intake|schedules|deadlines|tickets))\//;
 
 const ADD_OPTIONS = { ...JOB_OPTIONS.add, tx: true } as const;
 const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;
@@ -85,6 +88,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** Whether a feature adds the jobs. The application may only inspect and manage such a queue. */
   readonly #isInternal: boolean;
   #schedules: Schedules<In, Tx> | undefined;
+  #ownIntake: Intake | undefined;
 
   /** @internal */
   constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}, isInternal: boolean = false) {
@@ -267,7 +271,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     };
     // A workflow declares its workers itself, and has their companions.
     const isOfWorkflow = handler.kind === 'outcome' || this.name.startsWith('workflow-signals/');
-    const beginAll = () => withCompanions(context, begin(), companionsOf(context, this), options);
+    const beginAll = () => withCompanions(context, begin(), companionsOf(context, this, this.#intake), options);
     const worker = isOfWorkflow ? begin() : context.declarations.start(declaration, beginAll);
     return stopOnAbort(context, options.signal, worker);
   }
@@ -275,7 +279,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** Returns a job, or undefined if it does not exist or is no longer kept. */
   async get(id: string): Promise<QueueJobInfo<In, R> | undefined> {
     const ids = storedIdsOf(this.name, id);
-    const [job] = await this.#request(() => this.#store.get(this.name, ids));
+    const read = async () => (await this.#request(() => this.#store.get(this.name, ids)))[0];
+    let job = await read();
+    if ((job === undefined || job.state === 'cancelled') && (await this.#adopt(id))) job = await read();
     return job && infoOf(this.#context.values, job);
   }
 
@@ -286,7 +292,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
     checkKnown('queue.result', options, { waitMaxMs: true, signal: true });
-    const result = await this.#context.state(Results).wait({
+    const wait = () => this.#context.state(Results).wait({
       queue: this.name,
       id,
       storedIds: storedIdsOf(this.name, id),
@@ -294,6 +300,10 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       isDefaultWait: options.waitMaxMs === undefined,
       signal: options.signal,
       read: (ids, valueMaxBytes) => this.#request(() => this.#store.get(this.name, ids, valueMaxBytes)),
+    });
+    const result = await wait().catch(async (error: EngineError) => {
+      if (['not-found', 'job-cancelled'].includes(error?.reason!) && (await this.#adopt(id))) return wait();
+      throw error;
     });
     return this.#context.values.decode(result) as R;
   }
@@ -316,7 +326,10 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   async cancelAll(options: QueueCancelAllOptions = {}): Promise<number> {
     checkKnown('queue.cancelAll', options, { ...BULK_OPTIONS, state: true, key: true });
     const states = options.state === undefined ? QUEUED : [checkState(options.state, QUEUED)];
-    return this.#inBulk(options).cancel(states, options.key === undefined ? undefined : checkName(options.key, 'key'));
+    const key = options.key === undefined ? undefined : checkName(options.key, 'key');
+    const bulk = this.#inBulk(options);
+    await this.#intake?.adoptAll(key);
+    return bulk.cancel(states, key);
   }
 
   /**
@@ -347,6 +360,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     if (this.#store.delete === undefined || this.#store.update === undefined)
       throw lacks(this.#context, 'deleting a job');
     const ids = storedIdsOf(this.name, id);
+    await this.#adopt(id);
     const [job] = await this.#request(() => this.#store.get(this.name, ids, 0));
     // Its id may have outlived it.
     if (job === undefined) return (await this.#request(() => this.#store.delete!(this.name, ids))) > 0;
@@ -370,6 +384,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const waitMaxMs = checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0);
     const bulk = this.#inBulk(options);
     await this.schedules.deleteAll(options.signal);
+    await this.#intake?.adoptAll(undefined);
     const count = await bulk.deleteAll(waitMaxMs);
     await this.#request(() => storeKeepMs(this.#context.backend.records, this.name, undefined));
     return count;
@@ -394,7 +409,20 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   async #changeOne(id: string, change: (ids: readonly string[]) => Promise<number>): Promise<boolean> {
     const ids = storedIdsOf(this.name, id);
-    return (await this.#request(() => change(ids))) > 0;
+    const isChanged = async (): Promise<boolean> => (await this.#request(() => change(ids))) > 0;
+    return (await isChanged()) || ((await this.#adopt(id)) && isChanged());
+  }
+
+  /** Moves a job from SQL into the queue. Returns whether to look again, because a worker may also just have moved it. */
+  async #adopt(id: string): Promise<boolean> {
+    await this.#intake?.adopt(id);
+    return this.#intake !== undefined;
+  }
+
+  get #intake(): Intake | undefined {
+    if (this.#store.hasIntake !== true || WITHOUT_INTAKE.test(this.name)) return undefined;
+    this.#ownIntake ??= new Intake(this.#context, { ...this.#target, add: (jobs) => this.addJobs(jobs) });
+    return this.#ownIntake;
   }
 
   #inBulk(options: QueueBulkOptions): BulkChange {

@@ -11,6 +11,7 @@ import { checkInteger, type QueueListOptions, type QueueResultOptions } from '..
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { startAnyVersion } from './any-version.ts';
+import { committedRun } from './committed-starts.ts';
 import { scheduleTargetOf } from './companions.ts';
 import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from './finding/bulk.ts';
 import { BulkRunStore } from './finding/bulk-store.ts';
@@ -183,7 +184,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return validated(schemaOf(this.#signals, name)!, storable(what, value), what, 'workflow');
   }
 
-  async #send(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>): Promise<void> {
+  async #send(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>, isFirst = true): Promise<void> {
     const { store } = this;
     const jobId = this.jobId(id);
     const message = { ...signal, atMs: await this.#serverTime() };
@@ -207,6 +208,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     if (result !== 'ended') return;
     const job = await this.#job(id);
     if (job === undefined) throw this.notFound(id);
+    if (isFirst && this.#mayBeFromSql) return this.#send(id, signal, options, false);
     const why =
       job.state === 'completed' || job.state === 'cancelled' ? `it is ${stateOf(job)}` : 'its function has ended';
     throw new EngineError('refused', `${this.#describe(id)} cannot receive a signal, because ${why}`, {
@@ -255,6 +257,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
       } catch (error) {
         if (!(error instanceof EngineError) || error === options.signal?.reason) throw error;
         if (error.code === 'timed-out') throw await this.#unfinished(id);
+        if (error.reason === 'not-found' && this.#mayBeFromSql && (await this.#job(id)) !== undefined) continue;
         if (error.reason === 'not-found') throw this.notFound(id);
         if (error.reason !== 'job-failed' && error.reason !== 'job-cancelled') throw error;
       }
@@ -371,7 +374,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   async cancel(id: string): Promise<boolean> {
     const { store } = this;
     const jobId = this.jobId(id);
-    const result = await this.#requestCancellation(store, id);
+    let result = await this.#requestCancellation(store, id);
+    if (result === 'ended' && this.#mayBeFromSql && (await this.#job(id)) !== undefined)
+      result = await this.#requestCancellation(store, id);
     if (result !== 'stuck') return result !== 'ended';
     await store.jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
     const job = await this.#job(id);
@@ -401,6 +406,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    */
   async terminate(id: string): Promise<boolean> {
     this.jobId(id);
+    if (this.#mayBeFromSql) await this.#job(id);
     return terminate(this.store, id);
   }
 
@@ -464,7 +470,12 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return `run ${id} of workflow ${this.name}`;
   }
 
+  /** Whether a run that a call has not found may exist once `#job()` has been called. */
+  get #mayBeFromSql(): boolean {
+    return this.store.port.hasIntake === true;
+  }
+
   #job(id: string): Promise<StoredQueueJob | undefined> {
-    return this.store.job(this.jobId(id));
+    return committedRun(this.store, this.jobId(id), this.#schema);
   }
 }

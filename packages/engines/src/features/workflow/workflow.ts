@@ -8,6 +8,7 @@ import { validated, validateSynchronously } from '../queue/schema.ts';
 import { declareShards } from '../queue/store.ts';
 import type { QueueWorker } from '../queue/worker.ts';
 import { newestVersion } from './any-version.ts';
+import { committedRun } from './committed-starts.ts';
 import { deadlineOf } from './deadline.ts';
 import { checkPromise } from './execution/call-promises.ts';
 import { startWorker } from './execution/worker.ts';
@@ -126,7 +127,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
    * Returns the journal of a run, for {@link Workflow.replay}. Rejects with the reason `not-found` if there is none.
    */
   async history(id: string): Promise<WorkflowHistory> {
-    const job = await this.store.job(this.jobId(id));
+    const job = await committedRun(this.store, this.jobId(id), this.#definition.schema);
     if (job === undefined) throw this.notFound(id);
     return this.#historyOf(job);
   }

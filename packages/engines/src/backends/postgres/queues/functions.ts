@@ -2,7 +2,7 @@
  * The SQL functions that add a job, start a run and send a signal. Each only inserts a job into an intake queue. A
  * worker does the rest through the ordinary calls, so it applies its schema, its codec and its version.
  */
-import { INTAKE_PREFIX } from '../../../ports/queue-intake.ts';
+import { INTAKE_ID_PREFIX_LENGTH, INTAKE_PREFIX } from '../../../ports/queue-intake.ts';
 import { NAME_MAX_BYTES } from '../../../runtime/validation/arguments.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
 import {
@@ -36,6 +36,8 @@ const optional = (parameter: string, statement: string): string =>
   `if ${parameter} is not null then ${statement} end if;`;
 
 const digest = (text: string): string => `encode(sha256(${utf8(text)}), 'hex')`;
+/** The digest from which the stored form of the parameter `id` is taken. */
+const storedId = (queue: string): string => digest(`${digest(queue)} || ',' || ${digest('id')}`);
 
 /**
  * The key is the id of the run's job, as for a signal from a transaction. So all requests for one run keep their order.
@@ -43,7 +45,7 @@ const digest = (text: string): string => `encode(sha256(${utf8(text)}), 'hex')`;
 const OF_RUN = `${check(`char_length(workflow) between 1 and 100 and strpos(workflow, '/') = 0`, 'workflow must have 1 to 100 characters and no "/"')}
 ${checkWhenUsed}
 intake := 'workflow-signals/' || workflow;
-line := left(${digest(`${digest(`'workflow/' || workflow`)} || ',' || ${digest('id')}`)}, 24);`;
+line := left(${storedId(`'workflow/' || workflow`)}, 24);`;
 
 const ROUTINES: readonly Routine[] = [
   {
@@ -59,7 +61,7 @@ const ROUTINES: readonly Routine[] = [
     returns: 'text',
     variables: VARIABLES,
     body: `${checkText('queue', NAME_MAX_BYTES - INTAKE_PREFIX.length)}
-${check(`queue !~ '^(workflow|workflow-signals|quorate/(intake|schedules|deadlines))/'`, 'queue is internal: use quorate_start_run() for a workflow')}
+${check(`queue !~ '^(workflow|workflow-signals|quorate/(intake|schedules|deadlines|tickets))/'`, 'queue is internal: use quorate_start_run() for a workflow')}
 ${checkJson('payload', PAYLOAD_MAX_BYTES)}
 ${optional('id', checkText('id', NAME_MAX_BYTES))}
 ${optional('key', checkText('key', NAME_MAX_BYTES))}
@@ -67,6 +69,7 @@ ${optional('run_at', check(`run_at >= 'epoch' and run_at < '9999-12-31'`, 'run_a
 ${checkWhenUsed}
 intake := '${INTAKE_PREFIX}' || queue;
 line := key;
+${optional('id', `job_id := left(${storedId('queue')}, ${INTAKE_ID_PREFIX_LENGTH}) || substr(job_id, ${INTAKE_ID_PREFIX_LENGTH + 1});`)}
 message := json_build_object('id', coalesce(id, job_id), 'payload', payload, 'runAtMs', ${epochMs('run_at')}, 'whenUsed', when_used);
 ${ENQUEUE}
 return coalesce(id, job_id);`,

@@ -217,6 +217,13 @@ select id, 'locked', false from ${queueJob} where ${ids} and id not in (select i
     return (await this.#queries.worker(statement, [queue, key, count])).map((row) => row['id'] as string);
   }
 
+  async idsWithPrefix(queue: string, prefixes: readonly string[]): Promise<string[]> {
+    // No hexadecimal digit follows "g".
+    const statement = `select id from json_array_elements_text($2::text::json) prefix, lateral (
+  select id, seq from ${this.#tables.queueJob} where id >= prefix and id < prefix || 'g' and ${IN_QUEUE} offset 0) jobs order by seq`;
+    return (await this.#queries.worker(statement, [queue, JSON.stringify(prefixes)])).map((row) => row['id'] as string);
+  }
+
   async payloadWithin(query: Query, queue: string, id: string): Promise<string | undefined> {
     // The prefix keeps an ORM from parsing the JSON.
     const statement = `select '=' || data::text as payload from ${this.#tables.queueJob} where id = $2 and ${IN_QUEUE}`;

@@ -251,6 +251,10 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return this.#journals.jobsOfKey(queue, key, limit);
   }
 
+  idsWithPrefix(queue: string, prefixes: readonly string[]): Promise<readonly string[]> {
+    return this.#journals.idsWithPrefix(queue, prefixes);
+  }
+
   payloadWithin(tx: PostgresClient, queue: string, id: string): Promise<string | undefined> {
     return this.#journals.payloadWithin(queryWithin(tx, this.#warnings), queue, id);
   }

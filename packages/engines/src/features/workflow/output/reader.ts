@@ -7,6 +7,7 @@ import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
+import { committedRun } from '../committed-starts.ts';
 import { jobIdOf } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { type OutputPlace, type OutputRecord, placeOf, placeText } from './format.ts';
@@ -193,7 +194,8 @@ class Reader<T> {
   }
 
   async #hasFinished(persists: boolean): Promise<boolean> {
-    const state = await this.#request(persists, () => this.#store.stateOf(this.#jobId));
+    const read = async () => (await this.#store.stateOf(this.#jobId)) ?? (await committedRun(this.#runs, this.#jobId))?.state;
+    const state = await this.#request(persists, read);
     if (state !== undefined) return state === 'completed' || state === 'cancelled';
     throw new EngineError('refused', `${this.#run} does not exist`, { reason: 'not-found' });
   }

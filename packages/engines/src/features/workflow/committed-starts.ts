@@ -1,0 +1,31 @@
+/** Makes a run exist whose `quorate_start_run()` has committed, without waiting for a worker. */
+import type { StoredQueueJob } from '../../ports/queue-store.ts';
+import { UNFINISHED } from '../queue/keyed-jobs.ts';
+import { type QueueSchema, validated } from '../queue/schema.ts';
+import { startAnyVersion } from './any-version.ts';
+import type { RunStore } from './storage/run-store.ts';
+import type { RelayedStart } from './storage/signal-relay.ts';
+
+/** Only signals to a run that does not exist can be ahead of its start. */
+const REQUESTS_MAX = 16;
+
+/** Reads the job of a run. It looks for a start from SQL only if there is none. */
+export async function committedRun(store: RunStore, jobId: string, schema?: QueueSchema): Promise<StoredQueueJob | undefined> {
+  const { port, signalQueue } = store;
+  const found = await store.job(jobId);
+  if (found !== undefined || port.hasIntake !== true) return found;
+  for (const id of await store.call(() => port.jobsOfKey!(signalQueue.name, jobId, REQUESTS_MAX))) {
+    const [job] = await store.call(() => port.get(signalQueue.name, [id]));
+    const request: Partial<RelayedStart> | undefined = job && JSON.parse(job.data);
+    if (request?.start === undefined || !UNFINISHED.includes(job!.state)) continue;
+    const { input } = request.start;
+    // A worker makes a dead letter of a start that the schema rejects.
+    if (schema !== undefined && !(await validated(schema, input, 'the input').then(() => true, () => false))) continue;
+    await startAnyVersion(store, request.id!, input);
+    // Otherwise it would start the run again after that has been deleted.
+    await store.call(() => port.cancel(signalQueue.name, [id]));
+    break;
+  }
+  // A worker may also just have started it.
+  return store.job(jobId);
+}
