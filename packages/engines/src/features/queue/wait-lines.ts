@@ -66,7 +66,7 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   readonly #options: WaitLinesOptions<Waiter, Stage>;
   /** The keys of the lines that had waiters when this process last looked. */
   readonly #busy = new LruMap<true>(BUSY_LINES_MAX);
-  readonly #adds: Batcher<NewQueueJob, undefined>;
+  readonly #adds: Batcher<NewQueueJob, boolean>;
   readonly #reads: Batcher<string, StoredQueueJob | undefined>;
   readonly #removals: Batcher<string, undefined>;
   #serving: { readonly standby: Standby; users: number } | undefined;
@@ -80,8 +80,9 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
       ...batch,
       isolates: (error) => !isTransient(error),
       send: async (jobs) => {
-        await this.#request(() => port.add(queue, [...new Map(jobs.map((job) => [job.id, job])).values()]));
-        return jobs.map(() => undefined);
+        const distinct = [...new Map(jobs.map((job) => [job.id, job])).values()];
+        const added = new Set(await this.#request(() => port.add(queue, distinct)));
+        return jobs.map(({ id }) => added.has(id));
       },
     });
     this.#removals = new Batcher({
@@ -134,14 +135,18 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     return count >= slots;
   }
 
-  /** Puts a waiter into the first of `lines`. It joins the others as its turns come. */
-  async join(waiter: Waiter, lines: readonly Line<Stage>[]): Promise<void> {
+  /**
+   * Puts a waiter into the first of `lines`. It joins the others as its turns come. Returns false if it may have been
+   * there already, as after a crash. Its turn may then have begun, so it must look at its place.
+   */
+  async join(waiter: Waiter, lines: readonly Line<Stage>[]): Promise<boolean> {
     const { stage, key, slots } = lines[0]!;
     const ticket: Ticket<Waiter, Stage> = { waiter, lines };
     const job = newJob(this.#context.env, JSON.stringify(ticket), { key, keyConcurrentMax: slots });
     for (const line of lines) this.#busy.set(line.key, true);
-    await this.#adds.add({ ...job, id: this.#idOf(waiter, stage), isNamed: true, replacesCancelled: true });
+    const isNew = await this.#adds.add({ ...job, id: this.#idOf(waiter, stage), isNamed: true, replacesCancelled: true });
     this.#context.state(Companions).wake(this.#options.queue);
+    return isNew;
   }
 
   /** Returns those of `lines` that a waiter is in, and whether it waits for its turn in the last of them. */
@@ -181,8 +186,9 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     await this.#context.serverClock.refresh();
     const nowMs = Math.floor(this.#context.serverClock.now());
     const { sinceMs = nowMs, isPassedOn: wasPassedOn = false }: Partial<Turn> = JSON.parse(job.options ?? '{}');
-    const isPassedOn =
-      wasPassedOn || (await (later.length > 0 ? this.join(waiter, later).then(() => true) : wake(waiter)));
+    const isJoined = wasPassedOn || (later.length > 0 && (await this.join(waiter, later)));
+    // A join must not be repeated, because the waiter may have left that line again.
+    const isPassedOn = isJoined || (await wake(waiter)) || later.length > 0;
     const isWoken = wasPassedOn && later.length === 0;
     if ((wasPassedOn || !isPassedOn) && !(await isWaiting(waiter, { sinceMs, isWoken }))) {
       await this.leave(waiter);

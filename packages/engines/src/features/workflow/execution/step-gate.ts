@@ -121,7 +121,7 @@ export class StepGate {
     // The name of a lease has no room for those of both a workflow and a step.
     const name = key === undefined ? `workflow-step/${fingerprintOf([workflow, call.name])}` : `workflow-key/${key}`;
     const [step, lines] = [this.#stepOf(call), linesOf(name, limits)];
-    const join = (rest: typeof lines): Promise<Refusal> => this.#lines.join(step, rest).then(() => 'in-line');
+    const join = (rest: typeof lines): Promise<Refusal> => this.#lines.join(step, rest).then((isNew) => (isNew ? 'in-line' : 1));
     let stages: readonly Stage[] = [];
     if (blockedAtMs === undefined) {
       for (const line of lines) if (line.stage !== 'share' && (await this.#lines.isBusy(line))) return join(lines);

@@ -42,21 +42,26 @@ export function linesOf(key: string, { rateLimit, concurrentMax }: WorkflowLimit
 export class StepLines extends WaitLines<WaitingStep, Stage> {
   constructor(context: Context<unknown>) {
     const stores = context.state(RunStores);
+    /** A run that is executing cannot be changed, and may be about to wait without having seen its turn. */
+    const wake = async ([workflow, jobId]: WaitingStep): Promise<boolean> => {
+      const store = stores.of(workflow);
+      const due = { delayMs: 0, runAtMs: undefined };
+      return (await store.request(async () => store.port.update?.(store.queue, [jobId], { due }))) !== 0;
+    };
     super(context, {
       queue: TICKET_QUEUE,
       stages: STAGES,
-      // A run that is executing cannot be changed, and may be about to wait without having seen its turn.
-      async wake([workflow, jobId]) {
-        const store = stores.of(workflow);
-        const due = { delayMs: 0, runAtMs: undefined };
-        return (await store.request(async () => store.port.update?.(store.queue, [jobId], { due }))) !== 0;
-      },
-      async isWaiting([workflow, jobId, callKey], { sinceMs, isWoken }) {
+      wake,
+      async isWaiting(step, { sinceMs, isWoken }) {
+        const [workflow, jobId, callKey] = step;
         const store = stores.of(workflow);
         const run = await store.job(jobId);
         if (run === undefined || !UNFINISHED.includes(run.state)) return false;
+        const isUnclaimed = isWoken && (run.startedAtMs ?? 0) < sinceMs;
         // No worker has been free for it. If the line waited for this run, the limit would stay unused.
-        if (isWoken && run.state === 'waiting' && (run.startedAtMs ?? 0) < sinceMs) return false;
+        if (isUnclaimed && run.state === 'waiting') return false;
+        // A failover may have lost its wake-up.
+        if (isUnclaimed && run.state === 'delayed') await wake(step);
         if (context.serverClock.now() - sinceMs < WOKEN_CHECK_MS) return true;
         let kind = run.state === 'running' ? 'waiting' : undefined;
         for await (const item of store.items(jobId, 'journal', listStartsOf(run).journal))
