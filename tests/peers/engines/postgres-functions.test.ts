@@ -176,11 +176,19 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
 
   test('a committed run exists without a worker, and gets the signals from SQL first', async () => {
     const { shared, pool } = await open('starts');
-    const orders = shared.workflow('orders', async (wf, input) => [input, await wf.receive('s'), await wf.receive('s')]);
+    const orders = shared.workflow('orders', async (wf, input) => [
+      input,
+      await wf.receive('s'),
+      await wf.receive('s'),
+    ]);
     await pool.query(`select quorate_start_run('orders', id, '7') from unnest(array['a', 'b', 'c', 'd', 'e', 'f']) id;
       select quorate_signal('orders', 'a', 's', '1')`);
     await orders.signal('a', 's', 2);
-    expect([await orders.cancel('b'), await orders.terminate('c'), await orders.cancel('other')]).toEqual([true, true, false]);
+    expect([await orders.cancel('b'), await orders.terminate('c'), await orders.cancel('other')]).toEqual([
+      true,
+      true,
+      false,
+    ]);
     expect(await orders.get('d')).toMatchObject({ state: 'queued', input: 7 });
     await expect(orders.result('e', { waitMaxMs: 0 })).rejects.toMatchObject({ code: 'timed-out' });
     expect(await Array.fromAsync(orders.output('f', { follow: false }))).toEqual([]);
@@ -194,6 +202,7 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     const { pool } = await open('plain');
     await pool.query(`select quorate_add_job('q', '"secret"', 'a')`);
     const { shared } = await open('plain', false);
+    await shared.backend.records.put('values/codec', new TextEncoder().encode('{"format":1}'), 0n);
     await expect(shared.queue('q').get('a')).rejects.toMatchObject({ code: 'refused', reason: 'unencodable' });
   });
 

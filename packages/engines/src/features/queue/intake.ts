@@ -9,9 +9,7 @@ import type { AddedIds, ClaimedQueueJob, QueueOutcome, QueueStore } from '../../
 import type { Context } from '../../runtime/context.ts';
 import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
-import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { type Companion, companionQueueOf } from './companions.ts';
 import { storedIdOf } from './job-ids.ts';
 import { UNFINISHED } from './keyed-jobs.ts';
@@ -23,6 +21,8 @@ const BATCH_MAX_LENGTH = 4 * 2 ** 20;
 /** Each may have 1 MiB. */
 const ROWS_PER_READ = 50;
 const RETRY_MS = 1000;
+/** Exists if the application has a codec. */
+const CODEC_RECORD = 'values/codec';
 
 export interface IntakeTarget {
   readonly name: string;
@@ -62,8 +62,19 @@ export class Intake {
 
   get companion(): Companion {
     const done: QueueOutcome = { kind: 'complete', result: undefined };
-    const handle = (row: Row) => this.#move(row).then(() => done, (error: unknown) => this.#failure(row, error));
-    return { queue: this.#name, concurrentMax: JOBS_AT_ONCE, handler: () => ({ job }) => handle(job) };
+    const handle = (row: Row) =>
+      this.#move(row).then(
+        () => done,
+        (error: unknown) => this.#failure(row, error),
+      );
+    return {
+      queue: this.#name,
+      concurrentMax: JOBS_AT_ONCE,
+      handler:
+        () =>
+        ({ job }) =>
+          handle(job),
+    };
   }
 
   /** Moves the job with this id, if it is in the intake, behind the earlier ones of its key. */
@@ -91,7 +102,7 @@ export class Intake {
   async #adoptKey(key: string, lastId?: string): Promise<void> {
     const { store, request } = this.#target;
     // Rejected rows stay in their line until a worker has made dead letters of them.
-    for (let seen = new Set<string>(), rejected = 0; !seen.has(lastId!); ) {
+    for (let seen = new Set<string>(), rejected = 0; !seen.has(lastId!);) {
       const ids = await request(() => store.jobsOfKey!(this.#name, key, rejected + ROWS_PER_READ));
       const page = ids.filter((id) => !seen.has(id));
       if (page.length === 0) return;
@@ -104,7 +115,10 @@ export class Intake {
   async #rowsOf(id: string): Promise<Row[]> {
     const { name, store, request } = this.#target;
     // Without an id of the caller's, the job has that of its row.
-    const prefixes = [storedIdOf(name, id).slice(0, INTAKE_ID_PREFIX_LENGTH), ...(/^[\da-f]{24}$/.test(id) ? [id] : [])];
+    const prefixes = [
+      storedIdOf(name, id).slice(0, INTAKE_ID_PREFIX_LENGTH),
+      ...(/^[\da-f]{24}$/.test(id) ? [id] : []),
+    ];
     const rows = await this.#read(await request(() => store.idsWithPrefix!(this.#name, prefixes)));
     return rows.filter(({ data }) => (JSON.parse(data) as IntakeRequest).id === id);
   }
@@ -120,7 +134,8 @@ export class Intake {
   async #take(rows: readonly Row[]): Promise<number> {
     if (rows.length === 0) return 0;
     const { name, store, request } = this.#target;
-    if (!this.#context.values.hasCodec && (await this.#context.state(CodecUse).isRecorded(REQUEST_TIMEOUT_MS))) {
+    const { values, backend } = this.#context;
+    if (!values.hasCodec && (await request(() => backend.records.get(CODEC_RECORD))) !== undefined) {
       const message = `queue ${name} has a job from SQL that no worker has encoded yet: start a worker, or use the application's codec`;
       throw new EngineError('refused', message, { reason: 'unencodable', outcome: 'not-applied' });
     }
@@ -145,7 +160,9 @@ export class Intake {
   async #addAll(moves: readonly Move[]): Promise<Promise<void>[]> {
     const jobs = moves.map(({ job }) => job);
     const isDistinct = new Set(jobs.map(({ id }) => id)).size === jobs.length;
-    const added = isDistinct ? await this.#target.add(jobs).catch((error: unknown) => (isRejection(error) ? [] : Promise.reject(error))) : [];
+    const added = isDistinct
+      ? await this.#target.add(jobs).catch((error: unknown) => (isRejection(error) ? [] : Promise.reject(error)))
+      : [];
     const results: Promise<void>[] = [];
     for (const [index, move] of moves.entries()) {
       results.push(added[index] === undefined ? this.#addOne(move, added.length > 0) : Promise.resolve());

@@ -63,8 +63,6 @@ import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 
 /** `delete()` delays its job for this long, to keep workers away. */
 const DELETION_MS = 60_000;
-/** The internal queues, to which SQL cannot add a job. */
-const WITHOUT_INTAKE = /^(workflow|workflow-signals|quorate\/(intake|schedules|deadlines|tickets))\//;
 
 const ADD_OPTIONS = { ...JOB_OPTIONS.add, tx: true } as const;
 const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;
@@ -292,17 +290,18 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
     checkKnown('queue.result', options, { waitMaxMs: true, signal: true });
-    const wait = () => this.#context.state(Results).wait({
-      queue: this.name,
-      id,
-      storedIds: storedIdsOf(this.name, id),
-      waitMaxMs: checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0),
-      isDefaultWait: options.waitMaxMs === undefined,
-      signal: options.signal,
-      read: (ids, valueMaxBytes) => this.#request(() => this.#store.get(this.name, ids, valueMaxBytes)),
-    });
+    const wait = () =>
+      this.#context.state(Results).wait({
+        queue: this.name,
+        id,
+        storedIds: storedIdsOf(this.name, id),
+        waitMaxMs: checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0),
+        isDefaultWait: options.waitMaxMs === undefined,
+        signal: options.signal,
+        read: (ids, valueMaxBytes) => this.#request(() => this.#store.get(this.name, ids, valueMaxBytes)),
+      });
     const result = await wait().catch(async (error: EngineError) => {
-      if (['not-found', 'job-cancelled'].includes(error?.reason!) && (await this.#adopt(id))) return wait();
+      if (['not-found', 'job-cancelled'].includes(String(error?.reason)) && (await this.#adopt(id))) return wait();
       throw error;
     });
     return this.#context.values.decode(result) as R;
@@ -420,7 +419,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   get #intake(): Intake | undefined {
-    if (this.#store.hasIntake !== true || WITHOUT_INTAKE.test(this.name)) return undefined;
+    if (this.#store.hasIntake !== true || this.#isInternal) return undefined;
     this.#ownIntake ??= new Intake(this.#context, { ...this.#target, add: (jobs) => this.addJobs(jobs) });
     return this.#ownIntake;
   }

@@ -144,7 +144,12 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     const ticket: Ticket<Waiter, Stage> = { waiter, lines };
     const job = newJob(this.#context.env, JSON.stringify(ticket), { key, keyConcurrentMax: slots });
     for (const line of lines) this.#busy.set(line.key, true);
-    const isNew = await this.#adds.add({ ...job, id: this.#idOf(waiter, stage), isNamed: true, replacesCancelled: true });
+    const isNew = await this.#adds.add({
+      ...job,
+      id: this.#idOf(waiter, stage),
+      isNamed: true,
+      replacesCancelled: true,
+    });
     this.#context.state(Companions).wake(this.#options.queue);
     return isNew;
   }

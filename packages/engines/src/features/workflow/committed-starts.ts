@@ -10,7 +10,11 @@ import type { RelayedStart } from './storage/signal-relay.ts';
 const REQUESTS_MAX = 16;
 
 /** Reads the job of a run. It looks for a start from SQL only if there is none. */
-export async function committedRun(store: RunStore, jobId: string, schema?: QueueSchema): Promise<StoredQueueJob | undefined> {
+export async function committedRun(
+  store: RunStore,
+  jobId: string,
+  schema?: QueueSchema,
+): Promise<StoredQueueJob | undefined> {
   const { port, signalQueue } = store;
   const found = await store.job(jobId);
   if (found !== undefined || port.hasIntake !== true) return found;
@@ -20,7 +24,14 @@ export async function committedRun(store: RunStore, jobId: string, schema?: Queu
     if (request?.start === undefined || !UNFINISHED.includes(job!.state)) continue;
     const { input } = request.start;
     // A worker makes a dead letter of a start that the schema rejects.
-    if (schema !== undefined && !(await validated(schema, input, 'the input').then(() => true, () => false))) continue;
+    if (
+      schema !== undefined &&
+      !(await validated(schema, input, 'the input').then(
+        () => true,
+        () => false,
+      ))
+    )
+      continue;
     await startAnyVersion(store, request.id!, input);
     // Otherwise it would start the run again after that has been deleted.
     await store.call(() => port.cancel(signalQueue.name, [id]));

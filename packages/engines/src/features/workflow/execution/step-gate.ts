@@ -121,7 +121,8 @@ export class StepGate {
     // The name of a lease has no room for those of both a workflow and a step.
     const name = key === undefined ? `workflow-step/${fingerprintOf([workflow, call.name])}` : `workflow-key/${key}`;
     const [step, lines] = [this.#stepOf(call), linesOf(name, limits)];
-    const join = (rest: typeof lines): Promise<Refusal> => this.#lines.join(step, rest).then((isNew) => (isNew ? 'in-line' : 1));
+    const join = (rest: typeof lines): Promise<Refusal> =>
+      this.#lines.join(step, rest).then((isNew) => (isNew ? 'in-line' : 1));
     let stages: readonly Stage[] = [];
     if (blockedAtMs === undefined) {
       for (const line of lines) if (line.stage !== 'share' && (await this.#lines.isBusy(line))) return join(lines);
@@ -193,12 +194,16 @@ export class StepGate {
     if (this.#isClosed || this.#checks > 0 || !this.#hasStepsInLine) return;
     const quietMs = this.#nowMs - (this.#endedAtMs ?? this.#openedAtMs);
     const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = after(this.#run.definition.context.env, clamp(quietMs / 2, WATCH_MIN_MS, WATCH_MAX_MS), () => {
-      this.#hasStepsInLine = false;
-      this.#run.kernel.unblock();
-      this.#track(promise);
-      resolve();
-    });
+    const timer = after(
+      this.#run.definition.context.env,
+      clamp(Math.ceil(quietMs / 2), WATCH_MIN_MS, WATCH_MAX_MS),
+      () => {
+        this.#hasStepsInLine = false;
+        this.#run.kernel.unblock();
+        this.#track(promise);
+        resolve();
+      },
+    );
     this.#stopWatching = () => resolve(timer[Symbol.dispose]());
     // The step that follows an attempt of this run is probably its own, and a release would only delay it.
     if (this.#endedAtMs !== undefined && quietMs < LINGER_MS) this.#track(promise);

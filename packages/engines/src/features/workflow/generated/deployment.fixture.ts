@@ -11,6 +11,7 @@ import type { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { queueOf, type RunData } from '../storage/format.ts';
 import { ForgetfulQueues } from './forgetful-queues.fixture.ts';
 import { define, type GeneratedWorkflow } from './interpreter.fixture.ts';
+import { QUOTA } from './model-limits.fixture.ts';
 import { type Choice, generationId, ROOT_ID, RunLog, WORKFLOW } from './observation.fixture.ts';
 import type { Block, Program } from './program.fixture.ts';
 
@@ -174,6 +175,7 @@ export class Deployment {
     return define(shared, {
       env,
       worker: worker?.number ?? 0,
+      quota: shared.limit('quota', QUOTA),
       bodies: this.#bodies,
       logOf: (runId) => this.logOf(runId),
       isRepaired: () => this.#isRedriven,
@@ -182,7 +184,7 @@ export class Deployment {
   }
 
   #connect(env: Env, worker: Worker | undefined): Coordinator {
-    const { name, guarantees, leases, records, logs } = this.#backend;
+    const { name, guarantees, leases, records, logs, meters } = this.#backend;
     const queues = new Proxy(this.store, {
       get: (store, method) => {
         const member = Reflect.get(store, method) as unknown;
@@ -192,7 +194,7 @@ export class Deployment {
           this.#request(env, { method: String(method), parameters, worker }, () => member.apply(store, parameters));
       },
     });
-    const backend = { name, guarantees, leases, records, logs, queues };
+    const backend = { name, guarantees, leases, records, logs, meters, queues };
     return new Coordinator<never>(backend, env, undefined, { onWarning() {} });
   }
 

@@ -7,6 +7,7 @@ import { ModelQueues } from '../../../backends/queue-model/model-queues.ts';
 import { QueueModel } from '../../../backends/queue-model/queue-model.ts';
 import type { ClaimedLists, ListEnd } from '../../../ports/journal-store.ts';
 import type { QueueClaimRequest, QueueExchange, QueueSettlement } from '../../../ports/queue-store.ts';
+import { TICKET_QUEUE } from '../storage/format.ts';
 
 interface Change {
   readonly id: string;
@@ -43,6 +44,8 @@ export class ForgetfulQueues extends ModelQueues {
   readonly #clock: Clock;
   readonly #queue: string;
   readonly #table = new UndoTable();
+  /** A failover leaves them as they are, as if they were on another server. */
+  readonly #tickets = new MemoryJobTable();
   readonly #writes: Change[][] = [];
 
   constructor(clock: Clock, queue: string) {
@@ -102,6 +105,7 @@ export class ForgetfulQueues extends ModelQueues {
 
   protected transact<T>(queue: string, _access: 'read' | 'write', work: (model: QueueModel) => T): T {
     const nowMs = Math.floor(this.#clock.wall());
+    if (queue === TICKET_QUEUE) return work(new QueueModel(this.#tickets, nowMs));
     // A worker also polls for schedules, and there are none.
     if (queue !== this.#queue) return work(new QueueModel(new MemoryJobTable(), nowMs));
     const table = this.#table;

@@ -16,6 +16,7 @@ import type {
   Step,
 } from './program.fixture.ts';
 
+const LIMITS: readonly Step['limits'][] = [['permit'], ['quota'], ['permit', 'quota'], ['permit', 'quota'], undefined];
 const SIGNALS = ['a', 'a', 'b'];
 const INPUTS_WITHIN_MS = 4000;
 
@@ -42,8 +43,10 @@ class Generator {
   #calls = 0;
   /** A caller stops waiting when the run fails, so a program that is redriven gets no requests. */
   readonly #theme: 'plain' | 'requests' | 'redrive';
+  readonly #hasLimits: boolean;
 
   constructor(seed: number) {
+    this.#hasLimits = seed % 7 === 3;
     this.#dice = new SeededStream(parseSeed(BigInt(seed)), 'program');
     this.#raceDice = new SeededStream(parseSeed(BigInt(seed)), 'races');
     this.#callsMax = this.#dice.between(3, 10);
@@ -188,7 +191,7 @@ class Generator {
 
   #step(place: Place): Step {
     const dice = this.#dice;
-    return {
+    const step: Step = {
       kind: 'step',
       ...this.#base('step', place),
       durationMs: this.#ms(dice.chance(0.1) ? 2500 : 700),
@@ -199,6 +202,7 @@ class Generator {
       ignoresAbort: dice.chance(0.4),
       compensates: dice.chance(0.6),
     };
+    return this.#hasLimits ? { ...step, limits: LIMITS[(step.durationMs + this.#calls) % LIMITS.length] } : step;
   }
 
   #sleep(place: Place): Sleep {

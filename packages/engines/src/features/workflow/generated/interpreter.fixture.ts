@@ -3,6 +3,7 @@ import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import type { Coordinator } from '../../../coordinator.ts';
 import { sleep, sleepUnlessAborted } from '../../../runtime/async/time.ts';
+import type { RateLimiter } from '../../rate-limit/rate-limiter.ts';
 import type { WorkflowAttempt, WorkflowRequest, WorkflowScope, WorkflowUndo } from '../scope.ts';
 import type { Workflow } from '../workflow.ts';
 import {
@@ -27,6 +28,7 @@ export type GeneratedWorkflow = Workflow<string, string>;
 export interface Host {
   readonly env: Env;
   readonly worker: number;
+  readonly quota: RateLimiter;
   /** The bodies of the runs that have been started, by name. */
   readonly bodies: Map<string, Block>;
   logOf(runId: string): RunLog;
@@ -168,7 +170,11 @@ class Interpreter {
     switch (node.kind) {
       case 'step': {
         const options = { cleanup, compensate, attemptsMax: node.attemptsMax, retryDelayMs: () => node.retryDelayMs };
-        return wf.step(name, (attempt) => this.#execute(id, node, attempt), options);
+        const limits = {
+          ...(node.limits?.includes('permit') && { concurrencyKey: 'tenant' }),
+          ...(node.limits?.includes('quota') && { rateLimit: this.#host.quota }),
+        };
+        return wf.step(name, (attempt) => this.#execute(id, node, attempt), { ...options, ...limits });
       }
       case 'sleep':
         return wf.sleep(name, node.ms, { cleanup });
@@ -185,7 +191,7 @@ class Interpreter {
     const earlier = this.#log.executions.get(id) ?? [];
     const isRepaired = this.#host.isRepaired();
     const token = `${id}.${isRepaired ? 'r' : ''}${earlier.length + 1}`;
-    const execution: Execution = { token, key, attempt, worker, startMs: nowMs() };
+    const execution: Execution = { token, key, attempt, worker, limits: step.limits, startMs: nowMs() };
     this.#log.executions.set(id, [...earlier, execution]);
     await sleepUnlessAborted(env, step.durationMs, step.ignoresAbort ? undefined : signal);
     const isAborted = signal.aborted && !step.ignoresAbort;

@@ -167,6 +167,9 @@ function stepEndings(call: ModelCall, step: Step, situation: Situation, immediat
   // If its worker has crashed or lost the run, the step ends only when another one continues.
   if (allowances.repeats && executions.length > 0)
     endings.push({ fromMs: cancelledAt.fromMs, untilMs: Number.POSITIVE_INFINITY, outcome: REJECTION });
+  // Its limits may be being checked just then.
+  else if (step.limits !== undefined)
+    endings.push({ ...cancelledAt, untilMs: cancelledAt.untilMs + allowances.lagMs, outcome: REJECTION });
   // That it does not reject while its callback is running is checked with the executions.
   const rejections = endings.map((ending, index) => ({ ...ending, isOptional: index < endings.length - 1 }));
   return orOnTie(call, failure, situation, rejections);

@@ -1,5 +1,6 @@
 /** Compares what a run has done outside its function with a model. */
 import { isFinal, type ModelCall } from './model-calls.fixture.ts';
+import { latestStartMs } from './model-limits.fixture.ts';
 import type { ModelRun } from './model-run.fixture.ts';
 import { childId, childOf, Disagreement, type ObservedRun, recordedToken } from './observation.fixture.ts';
 import type { Step } from './program.fixture.ts';
@@ -29,7 +30,7 @@ export function checkEffects(model: ModelRun, runs: Runs, restarts: boolean): vo
 /** Checks a call as soon as it ends, which spares the search all orders that begin with a wrong one. */
 export function checkCall(model: ModelRun, call: ModelCall, runs: Runs): void {
   const { run } = model;
-  if (call.node.kind === 'step') checkStep(model, call, call.node);
+  if (call.node.kind === 'step') checkStep(model, call, call.node, runs);
   else if (call.node.kind === 'child') checkChild(model, call, childOf(runs, run, call.id));
   else checkTimer(model, call);
   if (run.earlier !== undefined) checkRedrivenCall(run, call, run.earlier, runs);
@@ -79,11 +80,19 @@ function checkTimer({ run, allowances }: ModelRun, { id, calledAt }: ModelCall):
   ensure(isTimely, `${id} was called at ${calledAt.fromMs} ms, but its timer has started at ${startMs} ms`);
 }
 
-function checkStep({ run, allowances }: ModelRun, { id, calledAt, cancelledAt }: ModelCall, step: Step): void {
+function checkStep(
+  { run, allowances }: ModelRun,
+  { id, calledAt, cancelledAt }: ModelCall,
+  step: Step,
+  runs: Runs,
+): void {
   const { tieMs, lagMs, repeats, lostHistory } = allowances;
   const executions = run.log.executions.get(id) ?? [];
   ensure(new Set(executions.map(({ key }) => key)).size <= 1, `the executions of ${id} have different keys`);
   if (lostHistory) return;
+  const latestMs = (dueMs: number): number => latestStartMs(step, dueMs, run, runs, allowances) + lagMs + tieMs;
+  if (step.limits !== undefined && executions.length === 0 && cancelledAt !== undefined && run.earlier === undefined)
+    ensure(cancelledAt.fromMs <= latestMs(calledAt.untilMs), `${id} has waited although its limits were free`);
   const lines = run.log.traces.flatMap(({ worker, lines }) => lines.map((line) => ({ ...line, worker })));
   const settled = id === step.name ? run.trace.findIndex(({ text }) => text.startsWith(`${id} `)) : -1;
   const isOnly = !run.trace.some(({ text }) => text === `calls ${id}~2`);
@@ -96,7 +105,7 @@ function checkStep({ run, allowances }: ModelRun, { id, calledAt, cancelledAt }:
       .sort((a, b) => a.endMs! - b.endMs!)[0];
     const dueMs = attempt === 1 ? calledAt.fromMs : (failure?.endMs ?? Number.NaN) + step.retryDelayMs;
     ensure(attempt <= step.attemptsMax && startMs >= dueMs - tieMs, `${token} is attempt ${attempt}, which is not due`);
-    ensure(startMs <= Math.max(dueMs, calledAt.untilMs) + lagMs + tieMs, `${token} has begun late`);
+    ensure(startMs <= latestMs(Math.max(dueMs, calledAt.untilMs)), `${token} has begun late`);
     ensure(attempt >= (before?.attempt ?? 1), `${token} repeats an attempt whose failure was recorded`);
     ensure(
       repeats || before === undefined || (attempt > before.attempt && !isFinal(before, step)),

@@ -8,6 +8,7 @@
 import type { ChildEnd, ModelCall } from './model-calls.fixture.ts';
 import { checkCall, checkEffects } from './model-effects.fixture.ts';
 import { deadlineOf } from './model-function.fixture.ts';
+import { checkLimitsHold } from './model-limits.fixture.ts';
 import { expectRedrive } from './model-redrive.fixture.ts';
 import { ModelRun } from './model-run.fixture.ts';
 import {
@@ -109,6 +110,7 @@ export function judge(program: Program, { runs, replies, redrive }: Life, allowa
     const run = runs.get(generationId(generation));
     if (run !== undefined) judge.explain(run, body, generation < program.restarts.length);
   }
+  checkLimitsHold(runs, allowances);
   const models = [...judge.models.values()];
   const called = models.flatMap(({ run, calls }) => calls.map(({ id }) => childOf(runs, run, id)?.id));
   const orphan = [...runs.keys()].find((id) => id.includes('/') && !called.includes(id));

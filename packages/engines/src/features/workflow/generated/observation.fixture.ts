@@ -1,6 +1,6 @@
 /** What is seen of a program on the engine. Times are milliseconds since the start of the simulation. */
 import type { WorkflowRunState } from '../run-info.ts';
-import type { Input } from './program.fixture.ts';
+import type { Input, Step } from './program.fixture.ts';
 
 export type Outcome = { readonly value: unknown } | { readonly error: string };
 
@@ -17,6 +17,7 @@ export interface Execution {
   readonly key: string;
   readonly attempt: number;
   readonly worker: number;
+  readonly limits: Step['limits'];
   readonly startMs: number;
   /** Both are missing if its worker has crashed meanwhile. */
   endMs?: number;

@@ -35,7 +35,11 @@ function expression(node: Expression | AsyncFunction): string {
     case 'function':
       return `async () => ${block(node.body)}`;
     case 'step':
-      return call(node, [work(node)], [`attemptsMax: ${node.attemptsMax}`, node.compensates && 'compensate']);
+      return call(
+        node,
+        [work(node)],
+        [`attemptsMax: ${node.attemptsMax}`, node.compensates && 'compensate', ...(node.limits ?? [])],
+      );
     case 'sleep':
       return call(node, [String(node.ms)], []);
     case 'receive':

@@ -16,6 +16,8 @@ export interface Step extends CallBase {
   readonly attemptsMax: number;
   readonly retryDelayMs: number;
   readonly ignoresAbort: boolean;
+  /** The limits that it shares with the other steps of the program. */
+  readonly limits?: readonly ('permit' | 'quota')[] | undefined;
   readonly compensates: boolean;
 }
 

@@ -39,6 +39,7 @@ test.each<[string, number, WayName]>([
   ['a parent frees its slot for an orphaned child that must end first', 7914, 'failover'],
   ['a step that a stopping worker has not begun is cancelled without delay', 8717, 'interrupted'],
   ['a lost claim that replays after the end of its run changes nothing', 18_417, 'failover'],
+  ['a step is woken although a lost history has left its ticket in the line', 822, 'failover'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });

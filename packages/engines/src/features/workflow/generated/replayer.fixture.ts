@@ -6,6 +6,7 @@ import type { RunData } from '../storage/format.ts';
 import { runTrial } from './check.fixture.ts';
 import { generate } from './generate.fixture.ts';
 import { define, type Host } from './interpreter.fixture.ts';
+import { QUOTA } from './model-limits.fixture.ts';
 import { generationId, RunLog } from './observation.fixture.ts';
 import type { Block } from './program.fixture.ts';
 
@@ -45,6 +46,7 @@ export async function recordAll(count: number): Promise<Recording[]> {
 export async function replayAll(recordings: readonly Recording[]): Promise<Replayed[]> {
   await using shared = memory();
   const env = processEnv() as Host['env'];
+  const quota = shared.limit('quota', QUOTA);
   const replayed: Replayed[] = [];
   for (const { seed, histories } of recordings) {
     const program = generate(seed);
@@ -52,7 +54,7 @@ export async function replayAll(recordings: readonly Recording[]): Promise<Repla
     const bodies = new Map([...generations, ...childrenIn(program)]);
     for (const history of histories) {
       const log = new RunLog();
-      const host = { env, worker: 0, bodies, logOf: () => log, isRepaired: () => false, nowMs: () => 0 };
+      const host = { env, worker: 0, quota, bodies, logOf: () => log, isRepaired: () => false, nowMs: () => 0 };
       const { mismatches } = await define(shared, host).replay([history]);
       const trace = log.traces.flatMap(({ lines }) => lines.map(({ text }) => text));
       replayed.push({ seed, id: history.id, mismatch: mismatches[0]?.error ?? null, trace });

@@ -194,7 +194,8 @@ class Reader<T> {
   }
 
   async #hasFinished(persists: boolean): Promise<boolean> {
-    const read = async () => (await this.#store.stateOf(this.#jobId)) ?? (await committedRun(this.#runs, this.#jobId))?.state;
+    const read = async () =>
+      (await this.#store.stateOf(this.#jobId)) ?? (await committedRun(this.#runs, this.#jobId))?.state;
     const state = await this.#request(persists, read);
     if (state !== undefined) return state === 'completed' || state === 'cancelled';
     throw new EngineError('refused', `${this.#run} does not exist`, { reason: 'not-found' });

@@ -121,7 +121,7 @@ export class RunStore {
     this.timeoutMs = timeoutMs;
     this.port = portOf(context);
     this.queue = queueOf(workflow);
-    this.jobQueue = new Queue(context, this.queue, { timeoutMs });
+    this.jobQueue = new Queue(context, this.queue, { timeoutMs }, true);
     this.signalQueue = new Queue(context, signalQueueOf(workflow), { timeoutMs }, true);
     this.timers = new DeadlineTimers(this);
     this.replyHints = new Announcements(context, {
