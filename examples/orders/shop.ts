@@ -83,7 +83,8 @@ export async function startShop<Tx>(shared: Coordinator<Tx>, providers: Provider
   await shared.cron('sales-report', { cron: '0 6 * * *', timeZone: 'UTC' }, async ({ scheduledAt }) => {
     const totals = await actors.sales('shop').totals();
     const subject = `Sales so far: ${totals.orders} shipped, ${totals.cents} cents`;
-    await emails.add({ to: 'owner', subject }, { id: `report-${scheduledAt.getTime()}` });
+    // A repeated run may see newer totals.
+    await emails.add({ to: 'owner', subject }, { id: `report-${scheduledAt.getTime()}`, whenUsed: 'ignore' });
   });
 
   return { actors, orders };

@@ -25,7 +25,7 @@ export const queues = scene({
   open: (shared) => ({ mail: shared.queue<string>('mail', PATIENT) }),
   async fill({ shared, mail, env, size }) {
     await mail.add('good', { id: 'done' });
-    await mail.addMany(['dead-1', 'dead-2'].map((id) => ({ id, data: 'bad' })));
+    await mail.addMany(['dead-1', 'dead-2', 'dead-3'].map((id) => ({ id, key: id, data: 'bad' })));
     await mail.addMany(times(size, (n) => ({ data: n % 2 ? 'good' : 'bad' })));
     const worker = mail.work(({ data }) => data === 'good' || refuse(), {
       attemptsMax: 1,
@@ -34,7 +34,7 @@ export const queues = scene({
     });
     await until(env, async () => {
       const { completed, dead } = await mail.counts();
-      return completed + dead === size + 3;
+      return completed + dead === size + 4;
     });
     await worker.stop();
     await mail.add('rare', { id: 'rare', key: 'rare' });
@@ -45,7 +45,7 @@ export const queues = scene({
     // Some backends admit the jobs with keys during maintenance, some hundred at a time.
     await repeat(size / 100, () => shared.backend.queues!.maintain('mail', KEEP), 1);
     // The first listing of a key may look for jobs of earlier releases.
-    await mail.list('waiting', { key: 'rare' });
+    for (const state of ['waiting', 'dead'] as const) await mail.list(state, { key: 'rare' });
   },
   operations: {
     'queue.get': flat(({ mail }) => mail.get('rare')),
@@ -66,6 +66,8 @@ export const queues = scene({
     'queue.cancel': flat(({ mail }) => mail.cancel('unwanted')),
     'queue.delete': flat(({ mail }) => mail.delete('dead-1')),
     'queue.redrive': flat(({ mail }) => mail.redrive('dead-2')),
+    'queue.list of the dead letters of a key': flat(({ mail }) => mail.list('dead', { key: 'dead-3' })),
+    'queue.redriveAll of a key': flat(({ mail }) => expectCount(mail.redriveAll({ key: 'dead-3' }), 1)),
     'queue.pause': flat(({ mail }) => mail.pause()),
     'queue.resume': flat(({ mail }) => mail.resume()),
     'queue.cancelAll of a key': flat(({ mail }) => mail.cancelAll({ key: 'rare' })),

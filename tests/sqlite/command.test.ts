@@ -36,6 +36,23 @@ describe('SQLite by URL', () => {
     await running;
   });
 
+  test('the command line refuses a used id, and lists and redrives dead letters by key', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url, { onWarning() {} });
+    const run = (...args: string[]): Promise<string> => quorate('queues', ...args, '--engine', url);
+    const queue = shared.queue('hooks');
+    await queue.addMany(['a', 'b'].map((key) => ({ data: 1, id: `to ${key}`, key })));
+    await queue.work(() => Promise.reject(new Error('down')), { attemptsMax: 1 }).stopWhenEmpty();
+    const [listed] = await Promise.all([
+      run('hooks', '--key', 'a', '--json'),
+      expect(run('add', 'hooks', '2', '--id', 'to a')).rejects.toThrow('other content'),
+      run('add', 'hooks', '2', '--id', 'to a', '--when-used', 'ignore'),
+    ]);
+    expect(JSON.parse(listed)).toMatchObject({ id: 'to a', state: 'dead', holdsKey: true });
+    expect(await run('redrive', 'hooks', '--all', '--key', 'a')).toContain('requeued 1 dead letter');
+    expect((await queue.list('dead')).jobs).toMatchObject([{ id: 'to b' }]);
+  });
+
   test('the command line adds jobs, starts runs and manages schedules, but stores no plain text beside a codec', async () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { codec: { encode: btoa, decode: atob } });

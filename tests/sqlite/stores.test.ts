@@ -4,6 +4,7 @@ import { defineActor, startActors } from 'quorate/actors';
 import { describe, expect, test } from 'vitest';
 import {
   compareWithModel,
+  expectEarlierDeadLetters,
   expectSampleRuns,
   expectWakeUps,
   testQueueStore,
@@ -96,6 +97,15 @@ test('a SQLite file of schema version 1 opens whole', async () => {
     items: await actors.cart('ann').items(),
   }).toMatchObject({ result: 'placed', value: 'hello', outboxes: [{ name: 'events', waiting: 1 }], items: ['tea'] });
   await expectSampleRuns(async () => shared);
+});
+
+test('the migration to version 4 indexes dead letters by key', async () => {
+  const path = newPath();
+  const open = async () => (await openApplication(path)).shared;
+  const { db } = await openApplication(path);
+  await expectEarlierDeadLetters(open, 'a', () =>
+    db.exec('update quorate_job set dedupe = null; update quorate_migration set version = 3'),
+  );
 });
 
 test('the migration to version 2 indexes the delayed jobs of unordered keys', async () => {

@@ -24,6 +24,18 @@ export const QUEUES: Scenarios = {
     expect(await queue.counts()).toMatchObject({ waiting: 3 });
   },
 
+  async 'a job behind a dead letter names it, and its key can be redriven'({ shared, operator, name, expect }) {
+    const queue = shared.queue(name);
+    await queue.addMany(['a1', 'a2', 'b1'].map((id) => ({ id, data: id, key: id[0] })));
+    await queue.work(fail).stopWhenEmpty();
+    expect((await operator.open('queues', { queue: name, job: 'a2' })).text).toContain('Dead letter a1');
+    const holder = await operator.open('queues', { queue: name, job: 'a1' });
+    expect(await holder.button('Redrive its key').click()).toMatchObject({
+      message: expect.stringContaining('due again'),
+    });
+    expect((await queue.list('dead')).jobs).toMatchObject([{ id: 'b1' }]);
+  },
+
   async 'an action on all dead letters leaves those that have failed since'({ shared, operator, name, expect }) {
     const queue = shared.queue(name);
     await addDeadLetters(queue, ['seen']);

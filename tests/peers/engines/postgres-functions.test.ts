@@ -102,6 +102,17 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     expect([...new Set(uniqueIds)]).toEqual(Array(6).fill(expect.stringMatching(/^[\da-f]{24}$/)));
   });
 
+  test('the migration frees a key that a dead letter of an intake has held', async () => {
+    const { shared, pool } = await open('held');
+    await pool.query(`select quorate_add_job('q', n::text::jsonb, key => 'k') from generate_series(1, 2) n;
+      update quorate_queue_job set state = 'dead', keeps_slot = true where data ->> 'payload' = '1';
+      delete from quorate_queue_hint; delete from quorate_migration where version >= 12`);
+    await pool.query(shared.migration);
+    const seen: unknown[] = [];
+    shared.queue('q').work(({ data }) => void seen.push(data), QUICK);
+    await expect.poll(() => seen, SOON).toEqual([2]);
+  });
+
   test('a function that gets a new parameter keeps its grants', async () => {
     const { shared, pool } = await open('regranted');
     await pool.query(`create role billing; grant usage on schema regranted to billing; drop function quorate_add_job;

@@ -103,7 +103,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     await queue.addMany(['kept', 'cancelled'].map((id) => ({ id, data: 1 })));
     const tx = await begin();
     await tx.query('set transaction isolation level repeatable read');
-    await queue.add(2, { id: 'kept', tx });
+    await queue.add(1, { id: 'kept', tx });
     await queue.cancel('cancelled');
     await expect(queue.add(2, { id: 'cancelled', tx })).rejects.toMatchObject({ reason: 'serialization-failure' });
   });

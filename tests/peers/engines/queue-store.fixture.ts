@@ -253,3 +253,15 @@ export async function expectSampleRuns(open: Open): Promise<void> {
   await expectCounts(queue, { completed: 2, delayed: 1 });
   expect(ran).toEqual([1, 2]);
 }
+
+/** @param unindex Changes the queue into one of an earlier release, which did not index dead letters by key. */
+export async function expectEarlierDeadLetters(open: Open, name: string, unindex: () => unknown): Promise<void> {
+  const openQueue = async (): Promise<Queue> => (await open()).queue(name) as unknown as Queue;
+  const queue = await openQueue();
+  await queue.addMany(['é', 'b', 'é'].map((key, data) => ({ data, key })));
+  await queue.work(() => Promise.reject(new Error('no')), { attemptsMax: 1, whenPoisoned: 'skip' }).stopWhenEmpty();
+  await unindex();
+  const upgraded = await openQueue();
+  expect((await upgraded.list('dead', { key: 'é' })).jobs.map(({ data }) => data)).toEqual([2, 0]);
+  expect([await upgraded.redriveAll({ key: 'é' }), await upgraded.redriveAll({ key: 'é' })]).toEqual([2, 0]);
+}

@@ -10,7 +10,16 @@ import { WallTime } from '@quorate/patterns/base';
 import { Redis } from 'ioredis';
 import { startNode, txn } from 'quorate';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { expectSampleRuns, expectWakeUps, HOUR_MS, idOf, KEEP, testQueueStore, WAIT } from './queue-store.fixture.ts';
+import {
+  expectEarlierDeadLetters,
+  expectSampleRuns,
+  expectWakeUps,
+  HOUR_MS,
+  idOf,
+  KEEP,
+  testQueueStore,
+  WAIT,
+} from './queue-store.fixture.ts';
 import { type Intercept, testBundles } from './quorate-bundles.fixture.ts';
 
 const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, index) => from + index);
@@ -96,6 +105,12 @@ export function testQueues(connect: () => Promise<Client>): void {
       expect(await client.delete({ prefix: 'queues/queue/1/unindexed/idle/' })).toMatchObject({ deleted: 1 });
       expect(await queue.cancelAll({ key: 'k' })).toBe(1);
     });
+
+    test('the dead letters of an earlier release are listed by key', () =>
+      expectEarlierDeadLetters(open, 'earlier', async () => {
+        await using client = await connect();
+        expect(await client.delete({ prefix: 'queues/queue/1/earlier/dead/' })).toMatchObject({ deleted: 3 });
+      }));
 
     test('an idle worker is woken by a watch', () => expectWakeUps(open));
 

@@ -4,6 +4,7 @@ import { defineActor, inspectActors, startActors } from 'quorate/actors';
 import { afterEach, expect, test } from 'vitest';
 import {
   expectCounts,
+  expectEarlierDeadLetters,
   expectSampleRuns,
   expectWakeUps,
   HOUR_MS,
@@ -64,6 +65,14 @@ export function testQueueStorage(program: string): void {
     return { client, open: async () => shared };
   }
   const key = (suffix: string): string => `{quorate/queue/sample}:${suffix}`;
+
+  test('the dead letters of an earlier release are listed by key', async () => {
+    const { client, open } = await start();
+    await expectEarlierDeadLetters(open, 'sample', async () => {
+      expect(await client.del(key('lines'))).toBe(1);
+      await client.hset(key('meta'), { listed: 1 });
+    });
+  });
 
   test('a sample of format 1 of a queue runs, and a later format is refused', async () => {
     const { client, open } = await start();

@@ -87,11 +87,41 @@ describe.skipIf(program === undefined)('with shards', () => {
     const keyOf = (sender: number, id: number) => (sender === id % 5 ? undefined : `${sender} ${id}`);
     await Promise.all(
       queues.flatMap((queue, sender) =>
-        numbers(40).map((id) => queue.add(id, { id: `${id}`, key: keyOf(sender, id) })),
+        numbers(40).map((id) => queue.add(id, { id: `${id}`, key: keyOf(sender, id), whenUsed: 'ignore' })),
       ),
     );
     expect(await queues[0]!.counts()).toMatchObject({ waiting: 40 });
     for (const id of numbers(40)) expect(await queues[1]!.get(`${id}`)).toMatchObject({ data: id });
+  });
+
+  test('an id that is used in another shard is refused, before any shard stores a job of the batch', async () => {
+    const queue = open().queue('jobs', SHARDS);
+    const keyOf = (n: number) => (n % 3 === 0 ? undefined : `key ${n}`);
+    const others = numbers(12).map((n) => ({ data: n, id: `other ${n}`, key: keyOf(n) }));
+    for (const n of numbers(9)) {
+      await queue.add('first', { id: `${n}`, key: keyOf(n) });
+      const repeat = { data: 'second', id: `${n}`, key: keyOf(Math.floor(n / 3)) };
+      for (const jobs of [[repeat], [...others, repeat]])
+        await expect(queue.addMany(jobs)).rejects.toMatchObject({ code: 'mismatch', outcome: 'not-applied' });
+    }
+    expect(await queue.counts()).toMatchObject({ waiting: 9 });
+    await queue.addMany(others.map((job) => ({ ...job, key: 'another' })));
+    expect(await queue.counts()).toMatchObject({ waiting: 21 });
+  });
+
+  test('the jobs of a debounce run in order, and need no forwarding record', async () => {
+    const queue = open().queue('jobs', SHARDS);
+    const store = open().backend.queues!;
+    const addAll = (data: string) =>
+      queue.addMany(numbers(12).map((n) => ({ data, dedupeKey: `${n}`, debounce: true })));
+    const claim = async (claimId: string) =>
+      (await store.exchange('jobs', [], { claimId, isRepeat: false, limit: 100, ttlMs: 60_000, acceptsSuspect: true }))
+        .jobs;
+    await addAll('old');
+    let claimed = 0;
+    for (const digit of '0123456789ab') claimed += (await claim(digit.repeat(24))).length;
+    await addAll('new');
+    expect([claimed, await claim('f'.repeat(24)), await admin.keys('*:forwards')]).toEqual([12, [], []]);
   });
 
   test('cancelling or deleting a job frees its id for another key', async () => {
@@ -135,7 +165,7 @@ describe.skipIf(program === undefined)('with shards', () => {
     await queue.addMany(numbers(10).map((data) => ({ data, id: `${data}`, key: `${data}` })));
     await admin.del(await admin.keys('*:forward*'));
     for (const data of numbers(10)) expect(await queue.get(`${data}`)).toMatchObject({ data });
-    await queue.addMany(numbers(10).map((data) => ({ data, id: `${data}` })));
+    await queue.addMany(numbers(10).map((data) => ({ data, id: `${data}`, whenUsed: 'ignore' as const })));
     expect(await queue.counts()).toMatchObject({ waiting: 10 });
   });
 

@@ -22,7 +22,7 @@ export function testQueueTransactions<Tx>({ open, begin, run, jobTable }: SqlQue
     const [first, second] = [await begin(), await begin()];
     for (const tx of [first, second, undefined]) {
       expect(await queue.add(2, { tx, dedupeKey: 'd' })).toBe(id);
-      expect(await queue.add(2, { tx, id: named })).toBe(named);
+      expect(await queue.add(2, { tx, id: named, whenUsed: 'ignore' })).toBe(named);
     }
     expect(await queue.add(5, { tx: first, dedupeKey: 'e', debounce: true })).toBe(debounced);
     expect(await queue.add(6, { dedupeKey: 'e' })).toBe(debounced);

@@ -7,7 +7,7 @@ import type { EngineCase } from './subject.ts';
 const ONCE = { pollMs: 50, attemptsMax: 1 };
 
 export const queueOrderCases: readonly EngineCase[] = [
-  queueCase('a dead letter holds its ordered key until it is redriven or deleted', async ({ queue }) => {
+  queueCase('a dead letter holds its ordered key until it is redriven or deleted', async ({ queue, client }) => {
     const broken = new Set(['a1', 'b1', 'c1']);
     const done: string[] = [];
     const handle = ({ data }: { readonly data: string }): void => {
@@ -18,15 +18,22 @@ export const queueOrderCases: readonly EngineCase[] = [
       await queue.work(handle, ONCE).stopWhenEmpty({ includeDelayed: true });
       return done.splice(0);
     };
+    const { listDeadOfKey } = client.shared.backend.queues!;
+    const deadOf = async (key: string): Promise<readonly string[]> =>
+      listDeadOfKey === undefined
+        ? (await queue.list('dead', { key })).jobs.map(({ id }) => id)
+        : (await client.shared.backend.queues!.listDeadOfKey!(queue.name, key, 10)).ids;
     const [a1, , b1] = await queue.addMany([...keyed('a1 a2 b1 b2'), ...keyed('c1 c2', 2)]);
     expectEqual(await drain(), ['c2'], 'the jobs beside the dead letters');
     const dead = (await queue.list('dead')).jobs.map(({ data, holdsKey }) => `${data} ${holdsKey}`);
     expectEqual(dead.sort(), ['a1 true', 'b1 true', 'c1 undefined'], 'the dead letters');
+    expectEqual(await deadOf('a'), [a1], 'the dead letters of a key');
     broken.clear();
     await queue.redrive(a1!);
     expectEqual(await drain(), ['a1', 'a2'], 'the jobs after a redrive');
     await queue.delete(b1!);
     expectEqual(await drain(), ['b2'], 'the jobs after a deletion');
+    expectEqual([await deadOf('a'), await deadOf('b')], [[], []], 'the dead letters of the keys afterwards');
   }),
 
   queueCase(

@@ -288,9 +288,9 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly index?: JobIndexEntry | undefined;
 }
 
-/** The result of {@link QueueStore.listKey}. */
+/** The result of {@link QueueStore.listKey} and {@link QueueStore.listDeadOfKey}. */
 export interface KeyedJobs {
-  /** The ids of the jobs. Some may have finished. */
+  /** The ids of the jobs. Some may have changed their state. */
   readonly ids: readonly string[];
   /** The cursor of the next page, if there may be one. */
   readonly next: string | undefined;
@@ -399,6 +399,8 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    * its state appears on at least one page. Without this method, the jobs of all keys are listed.
    */
   listKey?(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
+  /** Like `listKey`, for the dead letters of a key. The job that was added last comes first. */
+  listDeadOfKey?(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
   /** Counts the jobs in each state, stopping at `limit`. */
   counts(queue: string, limit: number): Promise<QueueCounts>;
   /** Returns for how many milliseconds the longest-waiting job has been due, or 0 if no job is waiting. */

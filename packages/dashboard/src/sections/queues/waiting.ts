@@ -3,12 +3,9 @@ import type { Queue, QueueJobInfo } from '@quorate/engines';
 /** How many jobs of the key are read in each state. */
 const SEARCHED_JOBS = 100;
 
-/** No index has the keys of dead letters, so only the latest are searched. */
-const SEARCHED_DEAD_LETTERS = 1000;
-
 async function holderOf(queue: Queue, key: string): Promise<QueueJobInfo | undefined> {
-  const { jobs } = await queue.list('dead', { limit: SEARCHED_DEAD_LETTERS, valueMaxBytes: 0 });
-  return jobs.find((job) => job.holdsKey === true && job.key === key);
+  const { jobs } = await queue.list('dead', { key, limit: SEARCHED_JOBS, valueMaxBytes: 0 });
+  return jobs.find(({ holdsKey }) => holdsKey);
 }
 
 /** Explains what keeps a job that is due from starting. Returns undefined if nothing is known to. */

@@ -54,8 +54,10 @@ export interface JobValues {
 
 export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${turn}/${encodeURIComponent(key)}/`;
 /** The key is in hexadecimal digits, which the migration of SQLite can produce. */
-export const idlePrefix = (key: string): string =>
-  `idle/${Array.from(new TextEncoder().encode(key), (byte) => hex(byte, 2)).join('')}/`;
+const keyDigits = (key: string): string => Array.from(new TextEncoder().encode(key), (byte) => hex(byte, 2)).join('');
+export const idlePrefix = (key: string): string => `idle/${keyDigits(key)}/`;
+/** A dead letter has no dedupe key, so that index lists it under its key. No {@link dedupePrefix} starts like this. */
+export const deadPrefix = (key: string): string => `#${keyDigits(key)}/`;
 export const dedupePrefix = (key: string): string => `${encodeURIComponent(key)}/`;
 
 /** The position of a job within its stage. */
@@ -71,7 +73,12 @@ export function indexKeys(job: Job): Record<JobIndex, string | undefined> {
   return {
     stage: `${stage}/${stageOrder(job)}`,
     turn: isIdle(job) ? idlePrefix(key!) + job.seq : turn && turnPrefix(turn, key!) + lineOrder(job),
-    dedupe: dedupe === undefined ? undefined : dedupePrefix(dedupe),
+    dedupe:
+      stage === 'dead' && key !== undefined
+        ? deadPrefix(key) + job.seq
+        : dedupe === undefined
+          ? undefined
+          : dedupePrefix(dedupe),
   };
 }
 

@@ -122,6 +122,10 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.transact(queue, 'read', (model) => model.listKey(key, limit, cursor));
   }
 
+  async listDeadOfKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return this.transact(queue, 'read', (model) => model.listDeadOfKey(key, limit, cursor));
+  }
+
   async counts(queue: string, limit: number): Promise<QueueCounts> {
     return this.transact(queue, 'read', (model) => model.counts(limit));
   }

@@ -1,10 +1,19 @@
 /** The queries of the queue model. They change nothing. */
 import type { DueQuery } from '../../ports/due-work.ts';
 import type { KeyedJobs, QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
-import { CLAIM_MAX_BYTES, invalidCursor } from '../support/queue-limits.ts';
+import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../support/queue-limits.ts';
 import { ENDED_STATES, isFinished, type JobStage, retentionOf, WAITING_STAGES } from '../support/queue-stages.ts';
 import { beyondRank, byUrgency, exceeds, type Job, storedOf, timeKey, versionSpans, weightOf } from './job.ts';
-import { idlePrefix, indexKeys, type JobRange, type JobTable, rangeOf, stageOrder, turnPrefix } from './job-table.ts';
+import {
+  deadPrefix,
+  idlePrefix,
+  indexKeys,
+  type JobRange,
+  type JobTable,
+  rangeOf,
+  stageOrder,
+  turnPrefix,
+} from './job-table.ts';
 
 const CURSOR = /^([a-z]+)\/(v?[\da-f]+)$/;
 
@@ -116,6 +125,15 @@ export class QueueReader {
       if (ids.length === limit) return { ids, next: `${part}/${indexKeys(jobs.at(-1)!).turn!.slice(prefix.length)}` };
     }
     return { ids, next: undefined };
+  }
+
+  listDeadOfKey(key: string, limit: number, cursor?: string): KeyedJobs {
+    const jobs = this.table.scan(
+      rangeOf('dedupe', deadPrefix(key), '', checkCursor(cursor, /^[\da-f]+$/)),
+      limit,
+      true,
+    );
+    return { ids: jobs.map(({ id }) => id), next: jobs[limit - 1]?.seq };
   }
 
   counts(limit: number): QueueCounts {

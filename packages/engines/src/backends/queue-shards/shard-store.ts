@@ -55,7 +55,7 @@ export interface FinishedPosition {
 /** The store of the shards themselves. It takes names from {@link shardName} too. */
 export type ShardQueues = QueueStore &
   JournalStore &
-  Required<Pick<QueueStore, 'update' | 'delete' | 'waitingMs' | 'listKey'>>;
+  Required<Pick<QueueStore, 'update' | 'delete' | 'waitingMs' | 'listKey' | 'listDeadOfKey'>>;
 
 /** In each method, `home` and `shard` are the name of a shard. */
 export interface ShardStore {

@@ -71,6 +71,7 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
         ? listFinished(shards, { state, limit, cursor, valueMaxBytes })
         : listUnfinished(shards, { state, limit, cursor, valueMaxBytes }),
     listKey: (key, ...rest) => queues.listKey(shards.names[shards.ofKey(key)]!, key, ...rest),
+    listDeadOfKey: (key, ...rest) => queues.listDeadOfKey(shards.names[shards.ofKey(key)]!, key, ...rest),
     counts: async (limit) => totalOf(await shards.toAll((name) => queues.counts(name, limit)), limit),
     waitingMs: async () => Math.max(...(await shards.toAll((name) => queues.waitingMs(name)))),
 

@@ -123,6 +123,10 @@ const RECORD_VERSION = [
 const INDEX_IDLE_JOBS = `update quorate_job set turn = 'idle/' || lower(hex(json_extract(record, '$[15]'))) || '/' || json_extract(record, '$[1]')
   where turn is null and stage glob 'delayed/*' and case when json_valid(record) then json_extract(record, '$[15]') end is not null`;
 
+/** Before version 4, dead letters were not indexed by key. */
+const INDEX_DEAD_JOBS = `update quorate_job set dedupe = '#' || lower(hex(json_extract(record, '$[15]'))) || '/' || json_extract(record, '$[1]')
+  where dedupe is null and stage glob 'dead/*' and json_extract(record, '$[15]') is not null`;
+
 /** Lets the streams of an earlier release expire even if nobody uses them. */
 const REMIND_OF_STREAMS =
   'insert or ignore into quorate_stream_reminder (at, stream) select 0, name from quorate_stream';
@@ -139,6 +143,7 @@ const STEPS = creatingSteps([VERSIONS, ...MIGRATIONS]);
 export const MIGRATION_SCRIPT: string = [
   ...STEPS.map(({ sql }) => sql),
   INDEX_IDLE_JOBS,
+  INDEX_DEAD_JOBS,
   REMIND_OF_STREAMS,
   ...INDEX_STREAM_KEYS,
   ...RECORD_VERSION,
@@ -161,6 +166,7 @@ export function migrate(sql: Sql): void {
   const version = existing.has('quorate_migration') ? checkedVersion(sql) : 0;
   for (const step of STEPS) if (!existing.has(step.creates)) sql.run(step.sql);
   if (version < 2) sql.run(INDEX_IDLE_JOBS);
+  if (version < 4) sql.run(INDEX_DEAD_JOBS);
   if (!existing.has('quorate_stream_reminder')) sql.run(REMIND_OF_STREAMS);
   if (!existing.has('quorate_stream_key')) for (const statement of INDEX_STREAM_KEYS) sql.run(statement);
   if (version < MIGRATIONS.length) for (const statement of RECORD_VERSION) sql.run(statement);

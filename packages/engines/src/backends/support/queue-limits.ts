@@ -22,3 +22,8 @@ export const jobStopping = (): EngineError =>
 
 export const invalidCursor = (cursor: string | undefined): EngineError =>
   invalid(`cursor must be the "next" value that list() returned, not ${shown(cursor)}`);
+
+export function checkCursor(cursor: string | undefined, form: RegExp): string | undefined {
+  if (cursor === undefined || form.test(cursor)) return cursor;
+  throw invalidCursor(cursor);
+}

@@ -56,6 +56,18 @@ test('dead letters and stuck runs are reported with their latest error', async (
   ]);
 });
 
+test('a key that a dead letter holds is reported until that is deleted', async () => {
+  const plans = shared.queue('plans');
+  plans.work(fail);
+  const [id] = await passing(plans.addMany([{ data: 1, key: 'ann' }, { data: 2 }]), 1000);
+  expect((await problems()).sort()).toEqual([
+    'error plans: 1 key held by a dead letter',
+    'error plans: 2 dead letters',
+  ]);
+  await passing(plans.delete(id!));
+  expect(await problems()).toEqual(['error plans: 1 dead letter']);
+});
+
 test('work in a paused queue or workflow is a warning, and a paused queue without work is none', async () => {
   await shared.workflow('orders', async () => {}).start('7');
   await shared.queue('emails').add(1);

@@ -4,7 +4,7 @@ import type { FinishedJobState, QueueCounts, QueueJobState } from '../../ports/q
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { boundOption, checkFunction } from '../../runtime/validation/arguments.ts';
-import { deadLettersOf, keyedPage, readKeyed, type Target } from './keyed-jobs.ts';
+import { keyedIds, readKeyed, type Target } from './keyed-jobs.ts';
 import { FOREVER_MS, type QueueBulkOptions } from './options.ts';
 
 /** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
@@ -95,7 +95,8 @@ export class BulkChange {
 
   async #redriveKey(key: string): Promise<number> {
     const { name, store } = this.#target;
-    const left = await deadLettersOf({ name, store, request: (send) => this.#request(send) }, key);
+    const target: Target = { name, store, request: (send) => this.#request(send) };
+    const left = (await keyedIds(target, { key, isDead: true })).reverse();
     this.#total = left.length;
     let redriven = 0;
     while (left.length > 0) {
@@ -110,16 +111,10 @@ export class BulkChange {
   async #cancelKey(states: readonly QueueJobState[], key: string): Promise<number> {
     const { name, store } = this.#target;
     const target = { name, store, request: <T>(send: () => Promise<T>): Promise<T> => this.#request(send) };
-    const found = new Set<string>();
-    let cursor: string | undefined;
-    do {
-      const page = await keyedPage(target, key, PAGE_MAX, cursor);
-      for (const id of page.ids) found.add(id);
-      cursor = page.next;
-    } while (cursor !== undefined);
-    this.#total = found.size;
+    const left = await keyedIds(target, { key, isDead: false });
+    this.#total = left.length;
     let cancelled = 0;
-    for (const left = [...found]; left.length > 0;) {
+    while (left.length > 0) {
       const page = left.splice(0, PAGE_MAX);
       const ids = (await readKeyed(target, { key, states }, page, 0)).map(({ id }) => id);
       if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids));

@@ -17,21 +17,33 @@ export interface Target {
   request<T>(send: () => Promise<T>): Promise<T>;
 }
 
-/** Returns a page of the ids of the key's unfinished jobs. */
-export async function keyedPage(
+/** Returns a page of the ids of the key's dead letters, or else of its unfinished jobs. */
+async function keyedPage(
   { name, store, request }: Target,
-  key: string,
+  { key, isDead }: { readonly key: string; readonly isDead: boolean },
   limit: number,
   cursor: string | undefined,
 ): Promise<KeyedJobs> {
-  if (store.listKey !== undefined) return request(() => store.listKey!(name, key, limit, cursor));
+  const method = isDead ? 'listDeadOfKey' : 'listKey';
+  if (store[method] !== undefined) return request(() => store[method]!(name, key, limit, cursor));
   // A store without that index is read state by state.
+  const states = isDead ? (['dead'] as const) : UNFINISHED;
   const part = Number(cursor?.[0] ?? 0);
-  const { jobs, next } = await request(() =>
-    store.list(name, UNFINISHED[part]!, limit, cursor?.slice(1) || undefined, 0),
-  );
-  const following = part + 1 < UNFINISHED.length ? `${part + 1}` : undefined;
+  const { jobs, next } = await request(() => store.list(name, states[part]!, limit, cursor?.slice(1) || undefined, 0));
+  const following = part + 1 < states.length ? `${part + 1}` : undefined;
   return { ids: jobs.filter((job) => job.key === key).map(({ id }) => id), next: next ? part + next : following };
+}
+
+/** Returns the ids on all pages of `keyedPage`, each once. */
+export async function keyedIds(target: Target, filter: Parameters<typeof keyedPage>[1]): Promise<string[]> {
+  const found = new Set<string>();
+  let cursor: string | undefined;
+  do {
+    const page = await keyedPage(target, filter, SCAN_PAGE, cursor);
+    for (const id of page.ids) found.add(id);
+    cursor = page.next;
+  } while (cursor !== undefined);
+  return [...found];
 }
 
 /** Yields the jobs of a state in pages, without their values. */
@@ -45,31 +57,6 @@ async function* pagesOf(
     yield page.jobs;
     cursor = page.next;
   } while (cursor !== undefined);
-}
-
-/** Returns the ids of the key's dead letters, oldest first. No index has their keys, so it reads all of the queue's. */
-export async function deadLettersOf(target: Target, key: string): Promise<string[]> {
-  const ids = new Set<string>();
-  for await (const jobs of pagesOf(target, 'dead')) for (const job of jobs) if (job.key === key) ids.add(job.id);
-  return [...ids].reverse();
-}
-
-/**
- * Like `keyedPage`, for dead letters. A cursor can only follow a page of the store, so a page with too many matches is
- * read again, up to the last one that fits.
- */
-async function deadPage(
-  { name, store, request }: Target,
-  key: string,
-  limit: number,
-  cursor: string | undefined,
-): Promise<KeyedJobs> {
-  for (let length = SCAN_PAGE; ;) {
-    const { jobs, next } = await request(() => store.list(name, 'dead', length, cursor, 0));
-    const matches = jobs.filter((job) => job.key === key);
-    if (matches.length <= limit) return { ids: matches.map(({ id }) => id), next };
-    length = jobs.indexOf(matches[limit]!);
-  }
 }
 
 /** Whether a job is running, or will start without an operator. */
@@ -112,9 +99,8 @@ export async function listKeyed(
   const { key, state } = filter;
   const { valueMaxBytes } = page;
   const limit = (valueMaxBytes ?? Infinity) > 65_536 ? Math.min(page.limit, LARGE_JOBS_MAX) : page.limit;
-  const pageOf = state === 'dead' ? deadPage : keyedPage;
   for (let { cursor } = page; ;) {
-    const { ids, next } = await pageOf(target, key, limit, cursor);
+    const { ids, next } = await keyedPage(target, { key, isDead: state === 'dead' }, limit, cursor);
     const jobs = await readKeyed(target, { key, states: [state] }, ids, valueMaxBytes);
     if (jobs.length > 0 || next === undefined) return { jobs, next };
     cursor = next;

@@ -49,7 +49,7 @@ import * as journals from './journals.ts';
 import { deleteFinished, maintain, purge } from './maintenance.ts';
 import { appendOutput } from './outputs.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
-import { countJobs, getJobs, listJobs, listKey, waitingMs } from './reading.ts';
+import { countJobs, getJobs, listDeadOfKey, listJobs, listKey, waitingMs } from './reading.ts';
 import { CANCELLED, CANCELLED_UNCLAIMED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
 
 export interface MysqlQueueOptions extends ProducerOptions {
@@ -253,6 +253,10 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
 
   listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
     return listKey(this.#table(queue), key, limit, cursor);
+  }
+
+  listDeadOfKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return listDeadOfKey(this.#table(queue), key, limit, cursor);
   }
 
   counts(queue: string, limit: number): Promise<QueueCounts> {

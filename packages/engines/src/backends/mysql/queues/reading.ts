@@ -10,7 +10,7 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import { entryOf } from '../../support/job-index.ts';
-import { CLAIM_MAX_BYTES, invalidCursor } from '../../support/queue-limits.ts';
+import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../../support/queue-limits.ts';
 import { hasEnded, isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { ALL, bytes, NOW, SELECT_BY_KEYS } from '../expressions.ts';
@@ -143,6 +143,20 @@ order by turn, seq limit ${limit})`,
     ids: rows.filter(({ stage }) => !hasEnded(String(stage))).map(({ id }) => String(id)),
     next: last && `${last['part']} ${last['seq']}`,
   };
+}
+
+/** It passes over the other finished jobs of the key, which the index has among those without a turn. */
+export async function listDeadOfKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+  const before = checkCursor(cursor, /^\d{1,18}$/) ?? Number.MAX_SAFE_INTEGER;
+  const parts = ['null', HAS_SLOT].map(
+    (turn) => `(select id, seq from ${table.tables.queueJob} force index (by_key)
+where queue = ? and job_key = ? and turn <=> ${turn} and seq < ${before} and stage = 'dead' order by turn desc, seq desc limit ${limit})`,
+  );
+  const { rows } = await table.query(
+    `select * from (${parts.join(' union all ')}) found order by seq desc limit ${limit}`,
+    parts.flatMap(() => [table.queue, bytes(key)]),
+  );
+  return { ids: rows.map(({ id }) => String(id)), next: rows[limit - 1]?.['seq']?.toString() };
 }
 
 /** The server jumps through the index from one version or priority to the next. */

@@ -5,7 +5,13 @@ import { actorSchema } from '../actors.ts';
 import { kvSchema } from '../kv/tables.ts';
 import { batchedJobsFunction, batchSchema } from '../queues/batches.ts';
 import { intakeFunctions } from '../queues/functions.ts';
-import { queueListTable, queuePriorityIndex, queueSchema, queueVersionSchema } from '../queues/tables.ts';
+import {
+  queueDeadLetterSchema,
+  queueListTable,
+  queuePriorityIndex,
+  queueSchema,
+  queueVersionSchema,
+} from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { canonicalFunction } from '../streams/fingerprint.ts';
 import { streamFunctions } from '../streams/functions.ts';
@@ -116,7 +122,13 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 9, steps: streamSchema(tables) },
   { version: 10, steps: [...queueVersionSchema(tables), ...batchSchema(tables), ...streamPlaceSchema(tables)] },
   { version: 11, guard: [guardOfVersion11(tables)], steps: [columns(tables.migration, ['oldest_writer int'])] },
-  { version: 12, steps: [tables.queueJob, tables.streamId].map((name) => columns(name, ['fingerprint text'])) },
+  {
+    version: 12,
+    steps: [
+      ...[tables.queueJob, tables.streamId].map((name) => columns(name, ['fingerprint text'])),
+      ...queueDeadLetterSchema(tables),
+    ],
+  },
 ];
 
 /**

@@ -38,7 +38,7 @@ import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs
 import { termPrefixOf } from '../../sql/job-index.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import { invalidCursor, jobStopping } from '../../support/queue-limits.ts';
+import { checkCursor, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { type BatchQuery, batchQuery } from '../driver/automatic-prepares.ts';
@@ -56,7 +56,7 @@ import { PostgresJobIndex } from './job-index.ts';
 import { OUTPUTS, PostgresJournals } from './journals.ts';
 import { pinExpiry } from './pins.ts';
 import { ReadingStatements, STORED_STATES } from './reading.ts';
-import { byId, listIn, rowOfJob, type StoredRow, storedOf } from './rows.ts';
+import { byId, keyedIn, listIn, rowOfJob, type StoredRow, storedOf } from './rows.ts';
 import { QueueStatements } from './statements.ts';
 
 export interface PostgresQueueOptions {
@@ -347,7 +347,12 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const [, part, turn, seq] = KEY_CURSOR.exec(cursor ?? 'line -infinity 0') ?? [];
     if (part === undefined) throw invalidCursor(cursor);
     const rows = await this.#query(this.#reading.listKey(), [queue, key, limit, turn, seq, part === 'slot' ? seq : 0]);
-    return { ids: rows.map(({ id }) => id as string), next: rows[limit - 1]?.['cursor'] as string | undefined };
+    return keyedIn(rows, limit);
+  }
+
+  async listDeadOfKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    const before = checkCursor(cursor, /^\d{1,18}$/) ?? null;
+    return keyedIn(await this.#query(this.#reading.listDeadOfKey(), [queue, key, limit, before]), limit);
   }
 
   async waitingMs(queue: string): Promise<number> {

@@ -102,6 +102,12 @@ export class ReadingStatements {
 ) found order by part, turn, seq ${limit('$3')}`;
   }
 
+  /** `$2` is the key, `$3` the limit, and `$4` the `seq` before which to start, or null. */
+  listDeadOfKey(): string {
+    return `select id, seq::text as cursor from ${this.#tables.queueJob} where key = $2 and ${IN_QUEUE} and state = 'dead'
+  and seq < coalesce($4::bigint, ${Number.MAX_SAFE_INTEGER}) order by seq desc ${limit('$3')}`;
+  }
+
   /** Jumps through the index from one version or priority to the next. */
   waitingMs(): string {
     const job = this.#tables.queueJob;

@@ -3,6 +3,7 @@ import type { JobPhase } from '../../../ports/job-index.ts';
 import type { JobRestart } from '../../../ports/journal-store.ts';
 import type {
   ClaimedQueueJob,
+  KeyedJobs,
   NewQueueJob,
   QueueClaim,
   QueueJobState,
@@ -91,6 +92,11 @@ export const storedOf = (row: StoredRow): StoredQueueJob => ({
   ...(row.abridged && { isAbridged: true }),
   ...(row.keeps_slot && { holdsKey: true }),
   ...(row.entry !== null && { index: entryOf(...row.entry) }),
+});
+
+export const keyedIn = (rows: readonly Readonly<Record<string, unknown>>[], limit: number): KeyedJobs => ({
+  ids: rows.map(({ id }) => id as string),
+  next: rows[limit - 1]?.['cursor'] as string | undefined,
 });
 
 const fieldsOf = (restart: JobRestart | undefined): object | undefined =>

@@ -11,6 +11,7 @@
  *
  * `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
  */
+import { INTAKE_PREFIX } from '../../../ports/queue-intake.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
 import { VERSION_STEP } from '../../support/queue-stages.ts';
 import { columns, droppedForeignKeys, droppedIndex, identitySequence, index, table } from '../migrations/steps.ts';
@@ -140,6 +141,18 @@ export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): 
   index('quorate_queue_list_term', queueList, `(${TERM_KEY}) where list = 'term'`),
   // A foreign key would run a query for each deleted job and for each inserted record. A trigger replaces it.
   droppedForeignKeys(queueList),
+];
+
+/** Finds dead letters by key. Those of an intake used to hold their key, which only those of the application now do. */
+export const queueDeadLetterSchema = ({ queueJob, queueHint }: Tables): MigrationStep[] => [
+  index('quorate_queue_job_dead', queueJob, `(key, ${QUEUE_NAME}, seq) where state = 'dead' and key is not null`),
+  {
+    name: 'release of the keys in intakes',
+    sql: `with freed as (
+    update ${queueJob} set keeps_slot = false
+    where key is not null and state = 'dead' and keeps_slot and starts_with(queue, '${INTAKE_PREFIX}') returning queue, key
+  ) insert into ${queueHint} (queue, key, due_at) select queue, key, now() from freed;`,
+  },
 ];
 
 /** The journals, inboxes, outputs and terms of jobs. See `journals.ts`. */

@@ -1,35 +1,61 @@
-/** Lists the unfinished jobs of a key. */
+/** Lists the unfinished jobs and the dead letters of a key. */
 import type { KeyedJobs } from '../../../ports/queue-store.ts';
-import { isIdle } from '../../queue-model/job.ts';
-import { invalidCursor } from '../../support/queue-limits.ts';
+import { isIdle, type Job } from '../../queue-model/job.ts';
+import { checkCursor, invalidCursor } from '../../support/queue-limits.ts';
 import { change, inRequests } from './directory.ts';
 import type { JobTable } from './job-table.ts';
-import { IDLE_INDEXED, idIn, idlePrefix, linePrefix, slotPrefix, stagePrefix } from './layout.ts';
+import {
+  DEAD_INDEXED,
+  deadPrefix,
+  IDLE_INDEXED,
+  idIn,
+  idlePrefix,
+  linePrefix,
+  slotPrefix,
+  stagePrefix,
+} from './layout.ts';
 
 const CURSOR = /^([0-2])\/([\da-f]+)$/;
 const PAGE = 1000;
 
-/** Earlier releases did not index the delayed jobs of unordered keys. */
-async function indexIdleJobs(table: JobTable): Promise<void> {
+/** The jobs that earlier releases did not index by key: the delayed ones of unordered keys, and dead letters. */
+const LATE_INDEXES = {
+  delayed: { marker: IDLE_INDEXED, keyOf: (job: Job) => isIdle(job) && idlePrefix(job.key!) + job.id },
+  dead: {
+    marker: DEAD_INDEXED,
+    keyOf: ({ stage, key, seq, id }: Job) => stage === 'dead' && key !== undefined && deadPrefix(key) + seq + id,
+  },
+} as const;
+
+async function indexEarlierJobs(table: JobTable, stage: keyof typeof LATE_INDEXES): Promise<void> {
   const { directory } = table;
-  if ((await directory.get(IDLE_INDEXED)) !== undefined) return;
-  const prefix = stagePrefix('delayed');
+  const { marker, keyOf } = LATE_INDEXES[stage];
+  if ((await directory.get(marker)) !== undefined) return;
+  const prefix = stagePrefix(stage);
   for (let from: string | undefined = ''; from !== undefined;) {
     const { entries, count } = await directory.scan(prefix, { limit: PAGE, from });
-    const idle = (await table.load(entries.map(({ key }) => idIn(key)))).filter(({ job }) => isIdle(job));
-    const changes = idle.map(({ job, revision }) =>
-      change([directory.isAt(`job/${job.id}`, revision)], [directory.put(idlePrefix(job.key!) + job.id, '')]),
-    );
+    const changes = (await table.load(entries.map(({ key }) => idIn(key)))).flatMap(({ job, revision }) => {
+      const key = keyOf(job);
+      return key === false ? [] : change([directory.isAt(`job/${job.id}`, revision)], [directory.put(key, '')]);
+    });
     for (const request of inRequests(changes)) await directory.commit([], request);
     from = count > entries.length ? `${entries.at(-1)!.key.slice(prefix.length)}\0` : undefined;
   }
-  await directory.commit([], [], [directory.put(IDLE_INDEXED, '')]);
+  await directory.commit([], [], [directory.put(marker, '')]);
+}
+
+export async function listDeadOfKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+  const to = checkCursor(cursor, /^[\da-f]+$/);
+  if (to === undefined) await indexEarlierJobs(table, 'dead');
+  const prefix = deadPrefix(key);
+  const { entries } = await table.directory.scan(prefix, { limit, to, isReversed: true });
+  return { ids: entries.map((entry) => idIn(entry.key)), next: entries[limit - 1]?.key.slice(prefix.length) };
 }
 
 export async function listKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const [, first, after] = cursor === undefined ? ['', '0'] : (CURSOR.exec(cursor) ?? []);
   if (first === undefined) throw invalidCursor(cursor);
-  if (cursor === undefined) await indexIdleJobs(table);
+  if (cursor === undefined) await indexEarlierJobs(table, 'delayed');
   const prefixes = [idlePrefix(key), linePrefix(key), slotPrefix(key)];
   const ids: string[] = [];
   for (let part = Number(first); part < prefixes.length; part++) {

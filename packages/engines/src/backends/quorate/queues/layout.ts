@@ -79,6 +79,10 @@ export const slotPrefix = (key: string): string => `slot/${encodeURIComponent(ke
 export const idlePrefix = (key: string): string => `idle/${encodeURIComponent(key)}/`;
 /** Exists once the idle jobs from earlier releases have such keys too. */
 export const IDLE_INDEXED = 'idle';
+/** The dead letters of a key. */
+export const deadPrefix = (key: string): string => `dead/${encodeURIComponent(key)}/`;
+/** Exists once the dead letters from earlier releases have such keys too. */
+export const DEAD_INDEXED = 'dead';
 export const dedupeKey = (key: string): string => `dedupe/${encodeURIComponent(key)}`;
 
 function orderOf(job: Job): string {
@@ -91,7 +95,7 @@ function orderOf(job: Job): string {
 export const stageKey = (job: Job): string => stagePrefix(job.stage) + orderOf(job) + job.id;
 
 /** Whether {@link stageKey} is the job's only index key, apart from those of its terms. */
-export const hasOneIndexKey = (job: Job): boolean => job.turn === undefined && job.dedupe === undefined && !isIdle(job);
+export const hasOneIndexKey = (job: Job): boolean => job.key === undefined && job.dedupe === undefined;
 
 /** Returns the index keys of a job, with their values. */
 export function indexOf(job: Job, withTerms: boolean = true): Map<string, string> {
@@ -101,6 +105,7 @@ export function indexOf(job: Job, withTerms: boolean = true): Map<string, string
   if (turn === 'line' && job.limit > 1) index.set(rankPrefix(key!) + rankKey(job.priority) + job.seq + id, '');
   if (turn === 'slot') index.set(slotPrefix(key!) + id, '');
   if (isIdle(job)) index.set(idlePrefix(key!) + id, '');
+  if (key !== undefined && job.stage === 'dead') index.set(deadPrefix(key) + job.seq + id, '');
   if (dedupe !== undefined) index.set(dedupeKey(dedupe), id);
   if (withTerms) for (const term of termKeys(job)) index.set(TERMS + term, '');
   return index;

@@ -46,7 +46,7 @@ import { Directory, type Entry } from './directory.ts';
 import * as index from './job-index.ts';
 import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
-import { listKey } from './keys.ts';
+import { listDeadOfKey, listKey } from './keys.ts';
 import { idIn, LAYOUT } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
@@ -171,6 +171,10 @@ export class QuorateQueues implements QueueStore {
 
   listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
     return listKey(this.#table(queue), key, limit, cursor);
+  }
+
+  listDeadOfKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return listDeadOfKey(this.#table(queue), key, limit, cursor);
   }
 
   counts(queue: string, limit: number): Promise<QueueCounts> {

@@ -16,7 +16,8 @@ export const SHARDED_FORMAT = 1000;
 
 /**
  * - `meta`: the `format`, the last `position` issued, and `paused`. It exists while the queue has jobs or is paused.
- *   `listed` says that `lines` lists all jobs with a key. Until then, `listing` is the cursor of the scan that adds them.
+ *   `listed` is 1 once `lines` lists all unfinished jobs with a key, and 2 once it also lists the dead letters. Until
+ *   then, `listing` is the cursor of the scan that adds them.
  * - `jobs`, `data`, `results`: by job id, its {@link JobRecord}, its payload and its result.
  * - `dedupe`: by dedupe key, the id of the job that has not started yet.
  * - `slots`: by key, the number of slots in use.
@@ -29,7 +30,7 @@ export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'li
  * Sorted sets that are searched by prefix.
  *
  * - `lines`: the jobs that may get a slot of their key, as `<length of key>:<key><ref><number of slots>`. It also
- *   lists every unfinished job with a key, as `!<length of key>:<key><ref>`.
+ *   lists every unfinished job with a key, as `!<length of key>:<key><ref>`, and every such dead letter with `?`.
  * - `ranks`: those of unordered keys again, as `<length of key>:<key><rank of priority><ref>`. Earlier releases do not
  *   maintain it, so a job may lack its member, and a member may outlive its job's place in the line.
  * - `offers`: the jobs of the stage `versioned`, as `<r or s for a suspect><version><rank of priority><position><ref>`.

@@ -289,20 +289,23 @@ local function dropRecords(job, list, before)
   if before > first then job[list .. 'From'] = before end
 end
 
+-- Converting the length to text takes longer than looking it up.
+local lines = {}
+local function lineOf(key)
+  lines[key] = lines[key] or #key .. ':' .. key
+  return lines[key]
+end
+
+local function listAsDead(job, isDead) write(LINES, '?' .. lineOf(job.key) .. job.ref, isDead and '0') end
+
 local function move(job, stage, score)
+  if job.key and (stage == 'dead' or job.stage == 'dead') then listAsDead(job, stage == 'dead') end
   if job.stage == 'running' then leftClaims[job.claim] = (leftClaims[job.claim] or 0) + 1 end
   if job.offer then write(OFFERS, job.offer, false); job.offer = nil end
   if job.stage and job.stage ~= stage then leaveStage(job.stage, job.ref) end
   enterStage(stage, job.ref, score)
   job.stage = stage
   changed[job] = true
-end
-
--- Converting the length to text takes longer than looking it up.
-local lines = {}
-local function lineOf(key)
-  lines[key] = lines[key] or #key .. ':' .. key
-  return lines[key]
 end
 
 local function setListed(job, isListed)

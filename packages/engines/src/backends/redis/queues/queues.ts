@@ -36,7 +36,7 @@ import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
 import { isCancelled, keyRangeOf, positionIn, termsText } from '../../support/job-index.ts';
 import { pageOf } from '../../support/journal-pages.ts';
-import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
+import { CLAIM_MAX, checkCursor, invalidCursor } from '../../support/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { isFinished, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
@@ -255,10 +255,18 @@ export class RedisQueues implements QueueStore {
     return { jobs: storedOf(reply), next: reply.next };
   }
 
-  async listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
-    if (cursor !== undefined && !/^[\da-f]{36}$/.test(cursor)) throw invalidCursor(cursor);
+  listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return this.#listKey(queue, key, false, limit, cursor);
+  }
+
+  listDeadOfKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
+    return this.#listKey(queue, key, true, limit, cursor);
+  }
+
+  async #listKey(queue: string, key: string, isDead: boolean, limit: number, cursor?: string): Promise<KeyedJobs> {
+    const after = checkCursor(cursor, /^[\da-f]{36}$/);
     for (;;) {
-      const refs = await this.#call<string[] | null>(LIST_KEY, queue, { key, limit, after: cursor ?? '' });
+      const refs = await this.#call<string[] | null>(LIST_KEY, queue, { key, isDead, limit, after });
       if (refs !== null) return { ids: refs.map((ref) => ref.slice(SEQ_DIGITS)), next: refs[limit - 1] };
     }
   }

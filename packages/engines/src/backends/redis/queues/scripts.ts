@@ -34,6 +34,7 @@ local function delete(stage, refs, keepsIds)
         setTerms(job, nil)
       end
       setTurn(job, nil)
+      if job.key and stage == 'dead' then listAsDead(job, false) end
     end
     if job and job.named and keepsIds then
       move({ref = job.ref, added = job.added, due = job.due, size = 0, fingerprint = job.fingerprint}, 'expired', job.due)
@@ -67,7 +68,7 @@ end
 
 local function create()
   markFormat()
-  write(META, 'listed', '1')
+  write(META, 'listed', '2')
 end
 
 local function commitAndDeleteIfUnused()
@@ -166,7 +167,7 @@ redis.call('hset', META, 'position', place)
 redis.call('zadd', READY, place, ref)
 if redis.call('zcard', READY) == 1 then announce(ARGV[1]) end
 if format then return 0 end
-redis.call('hset', META, 'listed', '1')
+redis.call('hset', META, 'listed', '2')
 return 1`);
 
 /** Input: the retention. Returns whether old jobs remain, and whether the queue exists. */
