@@ -104,7 +104,9 @@ test('the migration to version 4 indexes dead letters by key', async () => {
   const open = async () => (await openApplication(path)).shared;
   const { db } = await openApplication(path);
   await expectEarlierDeadLetters(open, 'a', () =>
-    db.exec('update quorate_job set dedupe = null; update quorate_migration set version = 3'),
+    db.exec(
+      'update quorate_job set dedupe = null, record = substr(record, 3); update quorate_migration set version = 2',
+    ),
   );
 });
 

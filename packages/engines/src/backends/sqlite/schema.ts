@@ -125,7 +125,7 @@ const INDEX_IDLE_JOBS = `update quorate_job set turn = 'idle/' || lower(hex(json
 
 /** Before version 4, dead letters were not indexed by key. */
 const INDEX_DEAD_JOBS = `update quorate_job set dedupe = '#' || lower(hex(json_extract(record, '$[15]'))) || '/' || json_extract(record, '$[1]')
-  where dedupe is null and stage glob 'dead/*' and json_extract(record, '$[15]') is not null`;
+  where dedupe is null and stage glob 'dead/*' and case when json_valid(record) then json_extract(record, '$[15]') end is not null`;
 
 /** Lets the streams of an earlier release expire even if nobody uses them. */
 const REMIND_OF_STREAMS =
