@@ -10,11 +10,11 @@ import { mysql } from '@quorate/engines/mysql';
 import { postgres } from '@quorate/engines/postgres';
 import { quorate } from '@quorate/engines/quorate';
 import { redis } from '@quorate/engines/redis';
+import { createNodeEnv } from '@quorate/env/node';
 import { Redis } from 'ioredis';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { defineActor, startActors } from 'quorate/actors';
-import { realEnv } from '../../contract/trial.fixture.ts';
 import { StallingProxy, type StallKind } from './stalling-proxy.fixture.ts';
 
 const ttlMs = 1000;
@@ -49,14 +49,15 @@ export const openRedis = (port: number): Process => {
 };
 
 export async function openCluster(port: number): Promise<Process> {
+  const env = createNodeEnv({ log: { level: 'silent' } });
   const endpoint = { host: '127.0.0.1', port };
   // The client would otherwise discover the node's address, and bypass the proxy.
   const client = await connect({
-    env: realEnv,
+    env,
     endpoints: [endpoint],
-    dial: (_to, on) => realEnv.net.connect(endpoint, on),
+    dial: (_to, on) => env.net.connect(endpoint, on),
   });
-  return { shared: quorate(client, QUIET), close: () => client.close() };
+  return { shared: quorate(client, QUIET), close: () => client.close().finally(() => env[Symbol.dispose]()) };
 }
 
 interface Run {

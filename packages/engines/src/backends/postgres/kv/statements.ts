@@ -94,26 +94,17 @@ export function conflictStatement({ kv, kvHistory }: Tables, modes: readonly Sca
   return `select distinct i from ${SPANS} cross join lateral (${changes.join(' union all ')} limit 1) change`;
 }
 
-/**
- * Applies changes with a version. A change without a value is a deletion. `changes` is JSON text with only numbers and
- * hexadecimal digits as values.
- *
- * The statement has no parameters, because the idle timeout does not apply while the server waits for the rest of one.
- */
-export const writeStatement = (
-  { kv, kvHistory }: Tables,
-  changes: string,
-  version: bigint,
-): string => `with change as materialized (
+/** Applies the changes in `$1` with the version `$2`. A change without a value is a deletion. */
+export const writeStatement = ({ kv, kvHistory }: Tables): string => `with change as materialized (
   select decode(key, 'hex') as key, place, encoding, decode(value, 'hex') as value, expires
-  from json_to_recordset('${changes}'::json) as given (key text, place int, encoding int, value text, expires bigint)
+  from json_to_recordset($1::text::json) as given (key text, place int, encoding int, value text, expires bigint)
 ), archived as (
   insert into ${kvHistory} (${ENTRY_COLUMNS}, ended)
-  select ${ENTRY_COLUMNS}, ${version} from ${kv} where key = any (array(select key from change))
+  select ${ENTRY_COLUMNS}, $2::bigint from ${kv} where key = any (array(select key from change))
 ), deleted as (
   delete from ${kv} where key = any (array(select key from change where value is null))
 )
-insert into ${kv} (${ENTRY_COLUMNS}) select key, ${version}, place, encoding, value, expires from change where value is not null
+insert into ${kv} (${ENTRY_COLUMNS}) select key, $2::bigint, place, encoding, value, expires from change where value is not null
 on conflict (key) do update set version = excluded.version, place = excluded.place, encoding = excluded.encoding,
   value = excluded.value, expire_at_ms = excluded.expire_at_ms`;
 

@@ -11,7 +11,7 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { snapshotExpired } from '../../support/kv-errors.ts';
 import type { Query } from '../client.ts';
 import { bytesOf, hexOf } from '../driver/rows.ts';
-import type { Tables } from '../schema.ts';
+import { quoteLiteral, type Tables } from '../schema.ts';
 import { modesOf, runScans, spanParameter } from './scans.ts';
 import {
   beginTurnStatement,
@@ -31,11 +31,21 @@ export interface CommitRequest {
 /** By key, as a binary string: the new entry, or undefined for a deletion. */
 type Changes = Map<string, KvStoredEntry | undefined>;
 
+/**
+ * Sends each statement as one message, because the idle timeout does not apply between the messages of a statement with
+ * parameters. Those of a turn have no backslash: their keys and values are hexadecimal.
+ */
+const inOneMessage =
+  (query: Query): Query =>
+  (text, parameters = []) =>
+    query(text.replace(/\$(\d)::/g, (_, n: string) => `${quoteLiteral(String(parameters[Number(n) - 1]))}::`));
+
 export async function runTurn(
-  query: Query,
+  within: Query,
   tables: Tables,
   requests: readonly CommitRequest[],
 ): Promise<(KvCommitResult | KvError)[]> {
+  const query = inOneMessage(within);
   await query(CONFIGURE_TURN);
   const [turn] = await query(beginTurnStatement(tables));
   const [version, horizon] = [turn!['version'] as string, BigInt(turn!['horizon'] as string)];
@@ -60,7 +70,7 @@ export async function runTurn(
     }
   });
   if (changes.size > 0)
-    await query(writeStatement(tables, JSON.stringify(Array.from(changes, changeParameter)), BigInt(version)));
+    await query(writeStatement(tables), [JSON.stringify(Array.from(changes, changeParameter)), version]);
   return results;
 }
 
