@@ -90,13 +90,17 @@ function queuePath(job: (n: number) => object, count: number, options: QueueWork
   };
 }
 
-const longName = (n: number): string => `${n}`.padEnd(200, '-');
-
 export const PATHS: Readonly<Record<string, Path>> = {
   'plain jobs': queuePath(() => ({ data: large(15) }), 50),
   'jobs with keys': queuePath((n) => ({ data: large(40), key: `${n % 15}` }), 20),
   'jobs with a limit for their queue': queuePath(() => ({ data: large(40) }), 20, { queueConcurrentMax: 100 }),
-  'jobs with dedupe keys': queuePath((n) => ({ dedupeKey: longName(n) }), 1500),
+  'adding jobs with dedupe keys': {
+    capability: 'queues',
+    async run({ shared, name, until }) {
+      const jobs = Array.from({ length: 1200 }, (_, n) => ({ data: n, dedupeKey: `${n}`.padEnd(200, '-') }));
+      await until(() => done(shared.queue(name).addMany(jobs)));
+    },
+  },
   workflows: {
     capability: 'workflows',
     async run({ shared, name, until }) {

@@ -123,6 +123,15 @@ export const queueStoreCases: readonly EngineCase[] = [
     expectEqual([(await queue.get(id))?.state, await queue.cancel(id)], ['cancelled', false], 'the cancelled job');
   }),
 
+  storeCase('cancelling only queued jobs leaves the running ones alone', async (worker, { queue }) => {
+    // A store may claim this many jobs without changing their rows.
+    const ids = await queue.addMany(Array.from({ length: 42 }, () => ({ data: 'x' })));
+    const jobs = await worker.expect(Array(40).fill('x').join(' '), 'the claim', { limit: 40 });
+    expectEqual(await worker.store.cancel(queue.name, ids, 'queued'), 2, 'the number of cancelled jobs');
+    const claims = jobs.map(({ id, claimId }) => ({ id, claimId }));
+    expectEqual(await worker.store.extend(queue.name, claims, HOUR_MS), { lost: [], cancelled: [] }, 'the renewal');
+  }),
+
   storeCase('jobs are listed in pages, purged, and deleted after their retention', async (worker, { queue }) => {
     await queue.addMany([...'abcde'].map((data) => ({ data })));
     const pages = async (state: 'waiting' | 'completed', cursor?: string): Promise<string> => {

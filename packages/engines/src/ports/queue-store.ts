@@ -250,6 +250,9 @@ export interface UnclaimedCancellation {
   readonly result: string;
 }
 
+/** The jobs that {@link QueueStore.cancel} may change. `queued` means those that are waiting or delayed. */
+export type CancelledJobs = 'queued' | UnclaimedCancellation;
+
 /** The terms of {@link QueueStore.pin}. Times are in milliseconds. */
 export interface QueuePin {
   /** The claim expires after this time, unless it is extended. */
@@ -358,7 +361,7 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    * Cancels unfinished jobs, and returns their number. A running job is only marked, and keeps its key's slot until its
    * claim ends.
    */
-  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number>;
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number>;
   /**
    * Makes dead letters wait again, with no attempts or crashes, and returns their number. In an ordered key they go
    * ahead of later jobs that do not have the slot yet.

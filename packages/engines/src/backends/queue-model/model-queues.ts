@@ -10,6 +10,7 @@ import type {
 } from '../../ports/journal-store.ts';
 import type {
   AddedIds,
+  CancelledJobs,
   EndedJobState,
   FinishedJobState,
   KeyedJobs,
@@ -25,7 +26,6 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
-  UnclaimedCancellation,
 } from '../../ports/queue-store.ts';
 import { Notifier } from '../../runtime/async/notifier.ts';
 import * as index from './job-index.ts';
@@ -80,8 +80,8 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.write(queue, (model) => model.maintain(retention));
   }
 
-  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
-    return this.write(queue, (model) => model.cancel(ids, unclaimed));
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
+    return this.write(queue, (model) => model.cancel(ids, only));
   }
 
   redrive(queue: string, which: readonly string[] | number): Promise<number> {

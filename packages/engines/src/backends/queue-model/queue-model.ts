@@ -7,6 +7,7 @@
 
 import type {
   AddedIds,
+  CancelledJobs,
   EndedJobState,
   FinishedJobState,
   NewQueueJob,
@@ -17,7 +18,6 @@ import type {
   QueueJobChange,
   QueueRetention,
   QueueSettlement,
-  UnclaimedCancellation,
 } from '../../ports/queue-store.ts';
 import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queue-limits.ts';
 import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queue-stages.ts';
@@ -90,9 +90,11 @@ export class QueueModel extends QueueReader {
     return ENDED_STATES.map((state) => this.#deleteOld(state, retention)).includes(MAINTAIN_MAX);
   }
 
-  cancel(ids: readonly string[], unclaimed?: UnclaimedCancellation): number {
-    if (unclaimed === undefined) return this.change(this.load(ids), transitions.cancelled).length;
-    const { result } = unclaimed;
+  cancel(ids: readonly string[], only?: CancelledJobs): number {
+    if (typeof only !== 'object')
+      return this.change(this.load(ids), only === 'queued' ? transitions.cancelledQueued : transitions.cancelled)
+        .length;
+    const { result } = only;
     const jobs = this.change(this.load(ids), (job, at) => transitions.cancelledUnclaimed(job, result, at));
     for (const job of jobs) this.table.put(job, { result });
     return jobs.length;

@@ -212,6 +212,9 @@ export function cancelled(job: Job, at: Moment): Job | undefined {
   return job.stage === 'running' ? { ...job, cancelling: true } : finished(job, 'cancelled', at);
 }
 
+export const cancelledQueued = (job: Job, at: Moment): Job | undefined =>
+  isQueued(job) ? cancelled(job, at) : undefined;
+
 export const cancelledUnclaimed = (job: Job, result: string, at: Moment): Job | undefined =>
   isQueued(job) && job.started === undefined
     ? finished({ ...job, resultSize: result.length, ending: 'cancelled' }, 'cancelled', at)

@@ -117,7 +117,7 @@ export class BulkChange {
     while (left.length > 0) {
       const page = left.splice(0, PAGE_MAX);
       const ids = (await readKeyed(target, { key, states }, page, 0)).map(({ id }) => id);
-      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids));
+      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids, 'queued'));
       this.#report(page.length);
     }
     return cancelled;
@@ -131,7 +131,9 @@ export class BulkChange {
     while (left > 0) {
       const { jobs, next } = await this.#request(() => store.list(name, state, PAGE_MAX, cursor, 0));
       const ids = jobs.map(({ id }) => id);
-      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids));
+      // A job that has started since it was listed may complete, so it must not count.
+      const only = state === 'running' ? undefined : 'queued';
+      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids, only));
       onPage?.(jobs.length);
       left = next === undefined ? 0 : left - jobs.length;
       cursor = next;

@@ -316,8 +316,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Cancels the waiting and delayed jobs, and returns their number. One that starts during the call may be asked to
-   * stop.
+   * Cancels the waiting and delayed jobs, and returns their number. One that starts during the call is left running.
    *
    * @example
    * await emails.cancelAll({ key: 'acme' });

@@ -119,23 +119,32 @@ export async function settle(
   }
   for (const rows of inStatements(small, bytesIn))
     count += await table.update(selection(rows), { ...SETTLED, ...reports, ...reported(settlements, ['result']) });
-  await restoreDedupeKeys(table, settlements);
+  const deduplicated = settlements.flatMap((each) =>
+    each.kind === 'release' && each.dedupeKey !== undefined ? { id: each.id, dedupeKey: each.dedupeKey } : [],
+  );
+  await restoreDedupeKeys(table, deduplicated);
   if (count === settlements.length) return [];
   const applied = count === 0 ? [] : await selectClaims(table, 'id', settlements, 'settled_by = ?', [bytes(request)]);
   const ids = new Set(applied.map(({ id }) => String(id)));
   return settlements.map(({ id }) => id).filter((id) => !ids.has(id));
 }
 
-/** A job stays without its key if another job has it, or if an open transaction is adding one. */
-async function restoreDedupeKeys(table: JobTable, settlements: readonly QueueSettlement[]): Promise<void> {
-  for (const each of settlements) {
-    if (each.kind !== 'release' || each.dedupeKey === undefined) continue;
-    if ((await lockTwins(table, [each.dedupeKey])) !== 0) continue;
-    const selection = { given: byId([each.id]), where: `${IS_QUEUED} and attempt = 0`, skipsLocked: true };
-    await table.update(selection, { dedupe_open: '1' }).catch((error: unknown) => {
-      if (!isDuplicateKey(error)) throw error;
-    });
+/**
+ * A job stays without its key if another job has it, or if an open transaction is adding one. Such conflicts are rare,
+ * so all keys are restored together, and the list is halved after a conflict.
+ */
+async function restoreDedupeKeys(table: JobTable, jobs: readonly { id: string; dedupeKey: string }[]): Promise<void> {
+  if (jobs.length === 0) return;
+  const [ids, keys] = [jobs.map(({ id }) => id), jobs.map(({ dedupeKey }) => dedupeKey)];
+  try {
+    const selection = { given: byId(ids), where: `${IS_QUEUED} and attempt = 0`, skipsLocked: true };
+    if ((await lockTwins(table, keys)) === 0) return void (await table.update(selection, { dedupe_open: '1' }));
+  } catch (error) {
+    if (!isDuplicateKey(error)) throw error;
   }
+  if (jobs.length === 1) return;
+  await restoreDedupeKeys(table, jobs.slice(0, jobs.length >> 1));
+  await restoreDedupeKeys(table, jobs.slice(jobs.length >> 1));
 }
 
 /** Skips locked rows, so that one handler's open transaction cannot block the renewal of the other jobs. */

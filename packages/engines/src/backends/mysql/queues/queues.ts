@@ -15,6 +15,7 @@ import type {
 } from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
+  CancelledJobs,
   EndedJobState,
   FinishedJobState,
   KeyedJobs,
@@ -30,7 +31,6 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
-  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
@@ -184,14 +184,15 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return maintain(this.#table(queue, this.#workerQuery), retention);
   }
 
-  async cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+  async cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
     const table = this.#table(queue);
     const given = byId(ids);
-    const count = await (unclaimed === undefined
-      ? table.update({ given, where: `(${IS_QUEUED} or stage = 'running')` }, CANCELLED)
-      : table.update({ given, where: IS_UNCLAIMED }, CANCELLED_UNCLAIMED, {
-          result: unclaimed.result,
-        }));
+    const count = await (typeof only === 'object'
+      ? table.update({ given, where: IS_UNCLAIMED }, CANCELLED_UNCLAIMED, { result: only.result })
+      : table.update(
+          { given, where: only === 'queued' ? IS_QUEUED : `(${IS_QUEUED} or stage = 'running')` },
+          CANCELLED,
+        ));
     this.#local.notify(queue);
     return count;
   }

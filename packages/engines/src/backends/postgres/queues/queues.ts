@@ -12,6 +12,7 @@ import type {
 } from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
+  CancelledJobs,
   EndedJobState,
   FinishedJobState,
   KeyedJobs,
@@ -28,7 +29,6 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
-  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import { MERGED_COUNT_MAX } from '../../../ports/queue-store.ts';
 import { UsedIdsError } from '../../../ports/used-ids.ts';
@@ -72,6 +72,8 @@ export interface PostgresQueueOptions {
 /** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
+/** The ids of more duplicates may not fit into a socket's buffer. See `locked-response.ts`. */
+const TWINS_IN_BUFFER_MAX = 1500;
 
 const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
@@ -144,12 +146,12 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     if (!isNull(row?.['used'])) throw new UsedIdsError(new Map(listIn<[string, string]>(row?.['used'])));
     if (tx === undefined) this.#wakeups.notify(queue);
     else this.#wakeups.notifyAfterTransaction(queue);
-    const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
-    const ids = new Map<string | undefined, string>(kept.map((each) => [each.dedupe_key, each.id]));
-    const named = new Set(listIn<string>(row?.['named']));
-    return jobs.map(({ id, dedupeKey, isNamed }) =>
-      isNamed && !named.has(id) ? undefined : (ids.get(dedupeKey) ?? id),
-    );
+    if (!jobs.some(mayCollide)) return jobs.map(({ id }) => id);
+    // The response names jobs by their positions in the request, counted from 1.
+    const sent = inLockOrder(jobs);
+    const twins = new Map(listIn<[number, string]>(row?.['twins']).map(([n, id]) => [sent[n - 1]!.job, id]));
+    const named = new Set(listIn<number>(row?.['named']).map((n) => sent[n - 1]!.job));
+    return jobs.map((job) => (job.isNamed && !named.has(job) ? undefined : (twins.get(job) ?? job.id)));
   }
 
   #insert(jobs: readonly NewQueueJob[], insertion: Parameters<Query>): ReturnType<Query> {
@@ -174,6 +176,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       hasFingerprints: jobs.some((job) => job.fingerprint !== undefined),
       lockTimeoutMs: isWithin ? undefined : timeoutMs,
       isIndexed,
+      mayStall: !isWithin && jobs.length > TWINS_IN_BUFFER_MAX && jobs.some(mayCollide),
     });
     const payloads = `[${sorted.map(({ job }) => job.data)}]`;
     return [statement, [queue, JSON.stringify(rows), payloads, ...(isIndexed ? [termPrefixOf(queue)] : [])]];
@@ -268,9 +271,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return row?.['more'] === true;
   }
 
-  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
-    if (unclaimed === undefined) return this.#cancel(this.#sql.cancel(), queue, ids);
-    const ends = ids.map((id) => ({ id, ...unclaimed }));
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
+    if (typeof only !== 'object') return this.#cancel(this.#sql.cancel(only === 'queued'), queue, ids);
+    const ends = ids.map((id) => ({ id, ...only }));
     return this.cancelEach(queue, ends);
   }
 

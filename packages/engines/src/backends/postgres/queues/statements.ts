@@ -15,7 +15,6 @@ import { batchExpiry, firstExpiry, heldJobs, keptRunning, lockedJobs } from './b
 import type { Floors } from './floors.ts';
 import {
   after,
-  asJson,
   CHANGED,
   dueAt,
   epochMs,
@@ -42,6 +41,15 @@ const PROBED_MAX = 1000;
 
 const IS_STOPPING = `exists (select from former where state = 'running')`;
 
+/** The position in an `add` of the job that has the same value in this column. A join could take quadratic time. */
+const positionBy = (column: string): string =>
+  `((select jsonb_object_agg(${column}, n) from given where ${column} is not null) -> ${column})`;
+
+/** For each duplicate of an `add`, its position and the id of the job that it has joined. */
+const TWIN_IDS = `to_json(array(select json_build_array(${positionBy('dedupe_key')}, id)
+    from (select dedupe_key, id from added where dedupe_key is not null union all table twins) kept
+    where ${positionBy('id')} is null))::text`;
+
 const IS_UNBATCHED = idIn('locked where id not in (table batched)');
 
 const REDRIVEN = `state = case when key is null or keeps_slot then 'waiting' else 'waiting-key' end, keeps_slot = false,
@@ -62,6 +70,8 @@ export interface AddShape {
   readonly lockTimeoutMs: number | undefined;
   /** Whether a job has terms. `$4` is then their prefix. */
   readonly isIndexed: boolean;
+  /** Whether the response can be so large that the server must give up on a client that does not read it. */
+  readonly mayStall: boolean;
 }
 
 export class QueueStatements {
@@ -85,7 +95,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. The lock of a plain
    * duplicate is shared, and blocks no other `add`.
    */
-  add({ mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed }: AddShape): string {
+  add({ mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed, mayStall }: AddShape): string {
     const job = this.#tables.queueJob;
     const ifReplaced = (column: string, value: string): string =>
       `${column} = case when excluded.id in (select id from given where replaces) then ${value} else twin.${column} end`;
@@ -120,8 +130,9 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
   from given ${onConflict}
   ${CHANGED}, dedupe_key, named, seq, added_at, terms
 ), ${isIndexed ? `indexed as (${termInsertion(this.#tables, '$4::text', 'added')}),` : ''} ${hintsFor(this.#tables, 'added')}
-select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept,
-  ${mayCollide ? '(select json_agg(id) from added where named)::text' : 'null'} as named,
+select ${mayCollide ? TWIN_IDS : 'null'} as twins,
+  ${mayCollide ? `to_json(array(select ${positionBy('id')} from added where named and ${positionBy('id')} is not null))::text` : 'null'} as named,
+  ${mayStall ? `set_config('tcp_user_timeout', '10s', true) as timeout,` : ''}
   ${replacesCancelled ? IS_STOPPING : 'false'} as stopping,
   ${hasFingerprints ? '(select json_agg(array[id, fingerprint]) from used)::text' : 'null'} as used`;
   }
@@ -305,14 +316,14 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
 )`;
   }
 
-  cancel(): string {
+  cancel(isQueuedOnly: boolean): string {
     const unlessRunning = (column: string, value: string): string =>
       `${column} = case when state = 'running' or id in (table batched) then ${column} else ${value} end`;
     return this.#counting(
       `update ${this.#tables.queueJob}
   set cancelling = true, dedupe_key = null, ${unlessRunning('state', `'cancelled'`)}, ${unlessRunning('due_at', NOW)}
-  where ${idIn('locked')}`,
-      `${IDS} and state >= 'running'`,
+  where ${isQueuedOnly ? IS_UNBATCHED : idIn('locked')}`,
+      `${IDS} and state >= '${isQueuedOnly ? 'waiting' : 'running'}'`,
     );
   }
 

@@ -1,6 +1,7 @@
 /** The functions of event streams. Unlike statements, they keep their plans, also behind a pooler. */
 import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES } from '../../../ports/stream-store.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
+import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import { internalFunction } from '../migrations/functions.ts';
 import { type Tables, tablesIn } from '../schema.ts';
 import { eventsIn, NOW_MS, runsIn } from './statements.ts';
@@ -258,7 +259,7 @@ const EXCHANGE = `  declare
   begin
     if header_version = coalesce((select version from quorate_stream_record where stream = stream_name and name = '${STREAM_HEADER}' and slot = 0), 0) then
       for applied_at, ranges in select * from quorate_stream_write(stream_name, writes) loop
-        result := case when ranges is not null and size < ${STREAM_READ_MAX_BYTES} then quorate_stream_read(stream_name, ranges, ${STREAM_READ_MAX_BYTES}) end;
+        result := case when ranges is not null and size <= ${LOCKED_RESPONSE_MAX_BYTES} then quorate_stream_read(stream_name, ranges, ${STREAM_READ_MAX_BYTES}) end;
         size := size + coalesce(octet_length(result), 0);
         return next;
       end loop;

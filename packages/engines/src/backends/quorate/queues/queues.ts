@@ -17,6 +17,7 @@ import type {
 } from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
+  CancelledJobs,
   EndedJobState,
   FinishedJobState,
   KeyedJobs,
@@ -32,11 +33,17 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
-  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Job } from '../../queue-model/job.ts';
-import { cancelled, cancelledUnclaimed, redriven, renewed, updated } from '../../queue-model/transitions.ts';
+import {
+  cancelled,
+  cancelledQueued,
+  cancelledUnclaimed,
+  redriven,
+  renewed,
+  updated,
+} from '../../queue-model/transitions.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { ENDED_STATES } from '../../support/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
@@ -120,10 +127,11 @@ export class QuorateQueues implements QueueStore {
     return maintain(this.#table(queue), retention);
   }
 
-  async cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+  async cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
     const table = this.#table(queue);
-    if (unclaimed === undefined) return (await table.update(ids, cancelled, { wakes: true })).length;
-    const { result } = unclaimed;
+    if (typeof only !== 'object')
+      return (await table.update(ids, only === 'queued' ? cancelledQueued : cancelled, { wakes: true })).length;
+    const { result } = only;
     const jobs = await table.update(ids, (job, at) => cancelledUnclaimed(job, result, at), {
       wakes: true,
       also: ({ id }) => [table.directory.put(`result/${id}`, result)],

@@ -12,6 +12,7 @@ import type {
 } from '../../../ports/journal-store.ts';
 import type {
   AddedIds,
+  CancelledJobs,
   EndedJobState,
   FinishedJobState,
   KeyedJobs,
@@ -27,7 +28,6 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
-  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
@@ -202,8 +202,11 @@ export class RedisQueues implements QueueStore {
     return hasMore;
   }
 
-  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
-    return this.#change(scripts.CANCEL, queue, { ids: [...new Set(ids)], result: unclaimed?.result });
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
+    return this.#change(scripts.CANCEL, queue, {
+      ids: [...new Set(ids)],
+      ...(only === 'queued' ? { isQueuedOnly: true } : only),
+    });
   }
 
   redrive(queue: string, which: readonly string[] | number): Promise<number> {

@@ -242,12 +242,12 @@ write(META, 'paused', paused and '1')
 commitAndDeleteIfUnused()
 return 0`);
 
-/** Input: `ids`, and a `result` if only jobs that have never been claimed are cancelled. */
+/** Input: `ids`, and either `isQueuedOnly` or a `result`, with which only jobs that were never claimed are cancelled. */
 export const CANCEL: Script = queueScript(`
 allowWhenFull()
 local count = 0
 for _, job in ipairs(load(input.ids)) do
-  if job and not hasEnded(job) and not (input.result and job.started) then
+  if job and not hasEnded(job) and not (input.result and job.started) and not (input.isQueuedOnly and job.stage == 'running') then
     count = count + 1
     if input.result then write(RESULTS, idOf(job.ref), input.result) end
     if job.stage == 'running' then job.cancelling, changed[job] = true, true
