@@ -1,5 +1,5 @@
 /** The instances of an application that one check of the contract runs, and the faults that it can inject. */
-import { type Backend, type Capability, Coordinator, EngineError } from '@quorate/engines';
+import { type Backend, type Capability, type Codec, Coordinator, EngineError } from '@quorate/engines';
 import { processEnv } from '@quorate/engines/internal';
 import { MemoryBackend } from '@quorate/engines/memory';
 import type { Env } from '@quorate/env';
@@ -13,9 +13,10 @@ import type { Feature, Handler, Started } from './features.fixture.ts';
  * - `virtual-time`: minutes pass at no cost.
  * - `event-loop`: the real one, shared with no other test.
  * - `fake-timers`: a backend in this process that follows them.
+ * - `synchronous-transactions`: `shared.within()`.
  * - `pool`: a connection pool that the application shares with Quorate.
  */
-export type Facility = 'virtual-time' | 'event-loop' | 'fake-timers' | 'pool';
+export type Facility = 'virtual-time' | 'event-loop' | 'fake-timers' | 'pool' | 'synchronous-transactions';
 
 /** One instance's connection to the backend. */
 export interface Connection {
@@ -75,6 +76,8 @@ export interface Instance {
   link: 'open' | 'cut' | 'blocked';
   /** Their methods. */
   readonly blockedRequests: string[];
+  /** Stands between an open link and the backend. */
+  gate?: ((send: () => unknown, method: string, parameters: readonly unknown[]) => unknown) | undefined;
 }
 
 interface InstanceOptions {
@@ -83,6 +86,7 @@ interface InstanceOptions {
   /** Makes the backend report a pool of this size. */
   readonly poolSize?: number;
   readonly hotReload?: boolean;
+  readonly codec?: Codec;
 }
 
 const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'queues', 'streams', 'outboxes', 'actors'];
@@ -120,11 +124,11 @@ export class Trial {
     this.#sabotage = sabotage;
   }
 
-  instance({ env = this.env, poolSize, hotReload }: InstanceOptions = {}): Instance {
+  instance({ env = this.env, poolSize, hotReload, codec }: InstanceOptions = {}): Instance {
     const connection = this.#site.connect(env);
-    const state = { connection, link: 'open' as Instance['link'], blockedRequests: [] as string[] };
-    const send = async (method: string, request: () => unknown): Promise<unknown> => {
-      if (state.link === 'open') return request();
+    const state: Omit<Instance, 'shared'> = { connection, link: 'open', blockedRequests: [] };
+    const send = async (method: string, call: (...args: unknown[]) => unknown, args: unknown[]): Promise<unknown> => {
+      if (state.link === 'open') return state.gate ? state.gate(() => call(...args), method, args) : call(...args);
       if (state.link === 'blocked') {
         state.blockedRequests.push(method);
         await this.hang();
@@ -136,15 +140,20 @@ export class Trial {
       if (name === 'meters' && pool !== undefined)
         return view(member as object, (field, value) => (field === 'pool' ? pool : value));
       if (name === 'due' && typeof member === 'function')
-        return (...args: unknown[]) => send(name, () => member(...args));
+        return (...args: unknown[]) => send(name, member as never, args);
       if (!PORTS.includes(name) || member === undefined) return member;
       return view(member as object, (method, call) =>
         typeof call === 'function' && !UNLINKED.includes(method)
-          ? (...args: unknown[]) => send(String(method), () => call(...args))
+          ? (...args: unknown[]) => send(String(method), call as never, args)
           : call,
       );
     });
-    const shared = new Coordinator(backend, env, undefined, { onWarning: () => {}, handleSignals: false, hotReload });
+    const shared = new Coordinator(backend, env, undefined, {
+      onWarning: () => {},
+      handleSignals: false,
+      hotReload,
+      codec,
+    });
     this.#sabotage?.(shared);
     const instance = Object.assign(state, { shared });
     this.#instances.push(instance);
@@ -174,15 +183,17 @@ export class Trial {
     return this.#whenEnded;
   }
 
+  /** Closes an instance and its connection before the trial ends. */
+  async close(instance: Instance): Promise<void> {
+    this.#instances.splice(this.#instances.indexOf(instance), 1);
+    await instance.shared.close({ timeoutMs: 1000 });
+    await instance.connection.close?.();
+  }
+
   async end(): Promise<void> {
     this.#ended.abort();
     for (const instance of this.#instances) instance.link = 'open';
-    await Promise.all(
-      this.#instances.map(async ({ shared, connection }) => {
-        await shared.close({ timeoutMs: 1000 });
-        await connection.close?.();
-      }),
-    );
+    await Promise.all([...this.#instances].map((instance) => this.close(instance)));
   }
 }
 

@@ -2,7 +2,7 @@ import { ANY, rejects, shownValue, throws } from '@quorate/patterns/base';
 import { decodeKey, type KvKey, packKey } from '../encoding/keys.ts';
 import { decodeValue } from '../encoding/values.ts';
 import { checkLimit, denoOptions, invalid, unlessAborted } from '../errors.ts';
-import { checkCalls, DENO } from '../signatures.ts';
+import { checkCalls, DENO, RANGE } from '../signatures.ts';
 import { KV_LIMITS, type KvStoredEntry } from '../store.ts';
 import type { KvEntry, KvEntryMaybe, KvListOptions, KvReadOptions } from '../types.ts';
 import { type KvListIterator, ListIterator } from './list-iterator.ts';
@@ -18,7 +18,7 @@ export class KvReader {
       getMany: rejects(ANY, DENO),
       list: throws(ANY, DENO),
       keys: throws(ANY, DENO),
-      count: rejects(ANY, { consistency: true, signal: true }),
+      count: rejects(RANGE, { consistency: true, signal: true }),
     });
   }
 

@@ -1,0 +1,36 @@
+/** Checks that the matrix is complete. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { FEATURES } from '../features.fixture.ts';
+import { CARRIERS } from '../values.fixture.ts';
+import { type Reference, RULES } from './cells.fixture.ts';
+import { MATRIX, testsIn } from './matrix.fixture.ts';
+import { type PublicMethod, publicMethods, ROOT } from './public-methods.fixture.ts';
+
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
+const withoutRow = (methods: readonly PublicMethod[]): string[] =>
+  methods.map(({ id }) => id).filter((id) => !(id in MATRIX));
+
+test('every public method has a row, and every row has a method', () => {
+  const methods = publicMethods();
+  expect(withoutRow(methods)).toEqual([]);
+  expect(Object.keys(MATRIX).filter((row) => !methods.some(({ id }) => id === row))).toEqual([]);
+});
+
+test('a new method without a row is reported', () => {
+  const withMethod = (path: string): string =>
+    read(path).replace(/^export declare class Queue<.*\{$/m, '$&\n  archive(id: string): Promise<void>;');
+  expect(withoutRow(publicMethods(withMethod))).toEqual(['Queue.archive']);
+});
+
+function exists(reference: Reference): boolean {
+  if ('file' in reference) return read(reference.file).includes(reference.title);
+  if ('carrier' in reference) return CARRIERS.some(({ name }) => name === reference.carrier);
+  return FEATURES.some(({ name, except }) => name === reference.feature && except[reference.check] === undefined);
+}
+
+test('every test that a cell refers to exists', () => {
+  const cells = Object.values(MATRIX).flatMap((row) => RULES.flatMap((rule) => testsIn(row, rule)));
+  expect([...new Set(cells)].filter((each) => !('run' in each) && !exists(each))).toEqual([]);
+});
