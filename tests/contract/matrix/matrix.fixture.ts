@@ -45,7 +45,9 @@ export function describeMatrix(backend: ContractBackend): void {
       }))
       .filter(({ checks }) => checks.length > 0);
     if (cells.length === 0) continue;
-    describe(`the rule for ${rule}, on ${backend.name}`, { concurrent: !backend.offers.includes('virtual-time') }, () => {
+    describe(`the rule for ${rule}, on ${backend.name}`, {
+      concurrent: !backend.offers.includes('virtual-time'),
+    }, () => {
       for (const { id, checks } of cells)
         test(id, async () => {
           for (const check of checks) await verifyCheck(backend, check);

@@ -14,7 +14,7 @@ import {
 } from './work-checks.fixture.ts';
 
 const CONFORMANCE = 'packages/engines/src/conformance';
-export const SMALL_HEAP = testedIn('tests/sqlite/small-heap.test.ts', 'pending calls stay within a heap');
+export const SMALL_HEAP: Cell = 'Untested: no bound by the heap exists.';
 const DEBOUNCE = { dedupeKey: 'product', debounce: true };
 
 /** The row of a method that runs the application's handler in the background. */
