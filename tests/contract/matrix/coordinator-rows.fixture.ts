@@ -72,7 +72,10 @@ const COORDINATOR: Rows = {
   },
   'Coordinator.transaction': {
     ...LOCAL,
-    outcomes: testedIn('tests/sqlite/transactions.test.ts', "outcome: 'unknown'"),
+    outcomes: testedIn(
+      'tests/sqlite/transactions.test.ts',
+      'a callback that is asynchronous, or ends its transaction, is refused',
+    ),
   },
   'Coordinator.workflow': { ...LOCAL, declarations: 'Only work() declares the function.' },
   'Coordinator.sagas': { ...LOCAL, declarations: declares('sagas') },
@@ -218,10 +221,10 @@ const FUNCTIONS: Rows = {
   sqlite: taking((options) => sqlite('unused.db', options), { namespaces: ONE_DATABASE }),
   mysql: taking((options) => mysql({ query: async () => [[], []] }, options), { namespaces: ONE_DATABASE }),
   postgres: taking((options) => postgres({ query: async () => ({ rows: [], rowCount: 0 }) }, options), {
-    namespaces: testedIn(`${PEERS}/postgres-unsafe-clients.test.ts`, 'search_path'),
+    namespaces: testedIn(`${PEERS}/postgres-unsafe-clients.test.ts`, 'whose search_path leads to a tenant'),
   }),
   redis: taking((options) => redis({ call: async () => undefined }, options), {
-    namespaces: testedIn(`${PEERS}/redis-namespaces.test.ts`, 'database'),
+    namespaces: testedIn(`${PEERS}/redis-namespaces.test.ts`, 'calls are refused while ioredis is in another database'),
   }),
   etcd: taking((options) => etcd(options), {
     namespaces: testedIn(`${PEERS}/etcd.test.ts`, 'endpoints of two clusters are refused'),
@@ -233,7 +236,10 @@ const FUNCTIONS: Rows = {
     namespaces: 'A session exists in one ensemble, and the servers of another refuse it.',
   }),
   quorate: taking((options) => quorate({} as never, options), {
-    namespaces: testedIn('packages/cluster/src/client/foreign-cluster.test.ts', 'cluster'),
+    namespaces: testedIn(
+      'packages/cluster/src/client/foreign-cluster.test.ts',
+      'connects only to the configured cluster id',
+    ),
   }),
   openBackend: taking((options) => openBackend('sqlite:unused.db', options), {
     namespaces: testedIn(`${PEERS}/postgres-unsafe-clients.test.ts`, 'the schema in a URL separates applications'),
@@ -243,7 +249,7 @@ const FUNCTIONS: Rows = {
   limitRequests: taking((options, { limit }) => limitRequests(limit, options)),
   gracefulShutdown: taking((options, { shared }) => gracefulShutdown(shared, options)),
   idempotency: taking((options, { shared }) => idempotency(shared, options), {
-    identity: testedIn(`${CONFORMANCE}/once.ts`, 'mismatch'),
+    identity: testedIn(`${CONFORMANCE}/once.ts`, 'with mismatch if its body differs'),
     values: testedIn('tests/contract/plain-text.fixture.ts', 'respondOnce'),
     callbacks: inContract('the idempotency middleware', 'context'),
   }),
@@ -254,7 +260,10 @@ const FUNCTIONS: Rows = {
   webhookTarget: taking(
     (options: object) => webhookTarget({ url: 'https://example.com', secret: 'whsec_', ...options }),
     {
-      identity: testedIn('packages/engines/src/integrations/webhooks/webhook-target.test.ts', 'webhook-id'),
+      identity: testedIn(
+        'packages/engines/src/features/stream/stream.test.ts',
+        'the Kafka and webhook targets are handlers',
+      ),
     },
   ),
   traceOperations: taking((options) => traceOperations(options)),

@@ -1,5 +1,6 @@
 /** The rows of actors, CRDT stores, the key-value store, the cluster's client and services. */
 import { connect, get, put, remove } from '@quorate/cluster/client';
+import { Kv, KvError, type KvStore } from '@quorate/cluster/kv';
 import { listServices, services } from '@quorate/services';
 import {
   cell,
@@ -42,7 +43,10 @@ const OF_HANDLER: Row = {
   ...LOCAL,
   outcomes: "It takes effect with the handler's commit, whose outcome the caller gets.",
 };
-const COMMAND: Row = { ...LOCAL, outcomes: testedIn('packages/actors/src/admin/admin.test.ts', 'outcome') };
+const COMMAND: Row = {
+  ...LOCAL,
+  outcomes: testedIn('packages/actors/src/admin/admin.test.ts', 'does not execute in time has an unknown outcome'),
+};
 
 const ACTORS: Rows = {
   'actors:defineActor': taking((options: object) => defineActor('a', { state: () => 0, calls: {}, ...options })),
@@ -88,7 +92,10 @@ const STORES: Rows = {
   'RedisCoordinator.close': ENDS,
   ...each('SharedStore', 'get getMany scan keys', READS),
   'SharedStore.describe': LOCAL,
-  'WatchableStore.changes': { ...LOCAL, memory: testedIn('packages/patterns/src/channels/feed.test.ts', 'test(') },
+  'WatchableStore.changes': {
+    ...LOCAL,
+    memory: testedIn('packages/patterns/src/channels/feed.test.ts', 'the buffer is limited by bytes'),
+  },
   ...each('SharedStore', 'delete deleteMany', CRDT),
   'SharedRegister.getAll': READS,
   ...each('SharedRegister', 'set setMany', CRDT),
@@ -114,13 +121,31 @@ const asInDeno = (row: Row): Row => ({
   arguments: { instead: testedIn('packages/cluster/src/kv/kv.test.ts', 'the options of a library') },
 });
 
+/** The second page of a range fails after the first has been deleted. */
+const interruptedDeletion: Check = {
+  capability: 'kv',
+  async run(trial) {
+    const kv = trial.instance().shared.kv();
+    await Promise.all(Array.from({ length: 600 }, (_, index) => kv.set([trial.name, index], 1)));
+    let commits = 0;
+    const commit: KvStore['commit'] = (...given) =>
+      commits++ === 0
+        ? kv.store.commit(...given)
+        : Promise.reject(new KvError('unavailable', 'cut', { outcome: 'not-applied' }));
+    const store = { commit, read: kv.store.read.bind(kv.store) } as KvStore;
+    await expect(new Kv(store, trial.env).deleteRange({ prefix: [trial.name] })).rejects.toMatchObject({
+      outcome: 'unknown',
+    });
+  },
+};
+
 const KV_ROWS: Rows = {
   ...each('kv:Kv', 'set delete', asInDeno(KV_WRITE)),
   'kv:Kv.watch': asInDeno(KV),
   'kv:Kv.deleteRange': {
     ...KV,
     arguments: { selects: true },
-    outcomes: testedIn('packages/cluster/src/kv/kv.test.ts', 'deleteRange'),
+    outcomes: interruptedDeletion,
   },
   'kv:Kv.transaction': KV_WRITE,
   ...each('kv:Kv', 'atomic commitVersionstamp snapshot close', KV),
@@ -137,7 +162,7 @@ const CLIENT_READ: Row = { ...READS, values: BYTES };
 const CLIENT_WRITE: Row = {
   ...LOCAL,
   values: BYTES,
-  outcomes: testedIn('packages/cluster/src/client/session.test.ts', 'outcome'),
+  outcomes: testedIn('packages/cluster/src/client/client.integration.test.ts', "outcome: 'unknown'"),
 };
 const ITERATES: Row = {
   ...LOCAL,
@@ -149,7 +174,10 @@ const CLIENT: Rows = {
     (options: object, { shared }) =>
       connect({ env: shared.context.env as never, endpoints: '127.0.0.1:1', ...options }),
     {
-      namespaces: testedIn('packages/cluster/src/client/foreign-cluster.test.ts', 'cluster'),
+      namespaces: testedIn(
+        'packages/cluster/src/client/foreign-cluster.test.ts',
+        'connects only to the configured cluster id',
+      ),
     },
   ),
   'client:put': taking((options) => put('k', 'v', options)),
@@ -170,7 +198,7 @@ const CLIENT: Rows = {
   },
   'client:Client.settings': {
     ...LOCAL,
-    callbacks: testedIn('packages/cluster/src/client/recipes/settings.test.ts', 'onChange'),
+    callbacks: 'It calls onChange through the function that guards the listeners of shared.settings().',
   },
   'client:Client.close': ENDS,
   ...each('client:ClusterAdministration', 'status health stopAdvice members leases leaseStatus snapshot backup', LOCAL),
@@ -209,7 +237,8 @@ const FROM_CALLBACK: Row = {
   ...LOCAL,
   arguments: { instead: 'It passes its one argument on to a method that has a row.' },
 };
-const SQL = { query: async () => ({ rows: [] }), getConnection() {}, escapeId() {} } as never;
+const MYSQL = { query() {}, getConnection() {}, escapeId() {} } as never;
+const POSTGRES = { query() {}, connect() {} } as never;
 
 const SERVICES: Rows = {
   'services:services': taking((options, { shared }) => services(shared, options)),
@@ -217,8 +246,8 @@ const SERVICES: Rows = {
   'services:cell': taking((options) => cell(memoryCellStore(), options), { callbacks: inContract('cells', 'context') }),
   'services:cellControl': taking((options, { shared }) => cellControl(shared, options)),
   'services:cellRouter': taking((options, { shared }) => cellRouter(shared, options)),
-  'services:mysqlCellStore': taking((options) => mysqlCellStore(SQL, options)),
-  'services:postgresCellStore': taking((options) => postgresCellStore(SQL, options)),
+  'services:mysqlCellStore': taking((options) => mysqlCellStore(MYSQL, options)),
+  'services:postgresCellStore': taking((options) => postgresCellStore(POSTGRES, options)),
   'services:memoryCellStore': CONVERTS,
   ...each('services:Mesh', 'list instances', READS),
   ...each('services:Mesh', 'agent route proxy metrics', LOCAL),

@@ -89,7 +89,10 @@ const QUEUES: Rows = {
   'QueueJob.transaction': {
     ...LOCAL,
     values: carriedBy('job results'),
-    outcomes: testedIn('tests/sqlite/transactions.test.ts', "outcome: 'unknown'"),
+    outcomes: testedIn(
+      'tests/sqlite/transactions.test.ts',
+      'a callback that is asynchronous, or ends its transaction, is refused',
+    ),
   },
   'QueueJob.complete': { ...LOCAL, arguments: RESULT, values: carriedBy('job results'), outcomes: IN_TRANSACTION },
   ...each('QueueBatchJob', 'postpone fail', OF_ATTEMPT),
@@ -108,7 +111,10 @@ const SCHEDULES: Rows = {
   'Schedules.delete': writes(QUEUE, ({ schedules }) => schedules.delete('yearly')),
 };
 
-const STREAM_ORDER = testedIn(`${CONFORMANCE}/streams.ts`, 'blocked');
+const STREAM_ORDER = testedIn(
+  `${CONFORMANCE}/stream-life-cycle.ts`,
+  'a blocked event is shown, and skipped only while it blocks',
+);
 
 const STREAMS: Rows = {
   'Stream.append': {
@@ -146,7 +152,7 @@ const STREAMS: Rows = {
   ...each('StreamBatch', 'transaction complete', { ...LOCAL, outcomes: IN_TRANSACTION }),
 };
 
-const OUTBOX_ORDER = testedIn(`${CONFORMANCE}/outboxes.ts`, 'holdsKey');
+const OUTBOX_ORDER = testedIn(`${CONFORMANCE}/outboxes.ts`, 'a dead letter blocks only its own key');
 
 const OUTBOXES: Rows = {
   'Outbox.send': {

@@ -71,7 +71,7 @@ export function onMysql(program: MysqlProgram): ContractBackend {
     await pool.query('create database contract').finally(() => pool.end());
     return server;
   };
-  return onServer({ name: program.name, offers: ['pool'] }, start, ({ host, port }) => {
+  return onServer({ name: program.name, offers: ['pool'], lacks: ['kv'] }, start, ({ host, port }) => {
     const pool = createPool({ host, port, user: 'root', database: 'contract', connectionLimit: POOL_SIZE });
     return {
       backend: backendOf(mysql(pool, QUIET)),
@@ -83,7 +83,7 @@ export function onMysql(program: MysqlProgram): ContractBackend {
 
 export function onRedis(program: string): ContractBackend {
   return onServer(
-    { name: 'Redis', offers: [], lacks: ['outboxes'] },
+    { name: 'Redis', offers: [], lacks: ['outboxes', 'kv'] },
     () => RedisServer.start(program),
     ({ host, port }) => {
       const client = new Redis({ host, port });
