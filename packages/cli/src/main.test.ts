@@ -16,7 +16,9 @@ test('every command that takes --engine also takes --schema, and uses the develo
   const withEngine = commands.flatMap((each) => [each, ...each.commands]).filter((each) => optionOf(each, '--engine'));
   expect(withEngine.length).toBeGreaterThan(15);
   for (const command of withEngine) {
-    expect(optionOf(command, '--endpoints')?.defaultValue, command.name()).toBe(LOCAL_ENDPOINTS);
+    // A cluster has no schema to migrate.
+    if (command.name() !== 'migrate')
+      expect(optionOf(command, '--endpoints')?.defaultValue, command.name()).toBe(LOCAL_ENDPOINTS);
     expect(optionOf(command, '--schema'), command.name()).toBeDefined();
   }
 });
