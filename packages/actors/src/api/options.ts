@@ -42,7 +42,10 @@ export interface ActorsOptions extends StopOptions {
   readonly idleMs?: number | undefined;
   /** The maximum number of actors in the memory of this process. Default 100,000. */
   readonly activeMax?: number | undefined;
-  /** Idle actors leave memory while the stored size of those in memory exceeds this. Default 256 MiB. */
+  /**
+   * Idle actors leave memory while the stored size of those in memory exceeds this. By default it is 256 MiB, and they
+   * also leave while actors and caches together use more than a quarter of the heap.
+   */
   readonly memoryBytesMax?: number | undefined;
   /** The maximum number of unanswered calls to one actor, up to 10,000. Default 1,000. */
   readonly mailboxMax?: number | undefined;
@@ -104,6 +107,7 @@ export function settingsOf(given: ActorsOptions): Settings {
     activeMax: checkInteger('activeMax', options.activeMax ?? 100_000, 1, 10_000_000),
     memoryBytesMax: checkAbove('memoryBytesMax', options.memoryBytesMax ?? 256 * KIB * KIB, 0),
     mailboxMax: checkInteger('mailboxMax', options.mailboxMax ?? 1000, 1, 10_000),
+    sharesMemory: options.memoryBytesMax === undefined,
     valueBytesMax: checkInteger('valueBytesMax', options.valueBytesMax ?? 256 * KIB, 1, 4 * KIB * KIB),
     deferAfterFailures:
       deferAfterFailures === Number.POSITIVE_INFINITY

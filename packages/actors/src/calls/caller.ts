@@ -103,6 +103,7 @@ export class Caller {
         const message = `${PENDING_MAX} actor calls of this process are already pending`;
         throw new EngineError('unavailable', message, { reason: 'overloaded', outcome: 'not-applied' });
       }
+      this.#scope.pendingCalls.enter(lengthOf(request));
       const call: Call = {
         request,
         sequence: ++this.#sequence,
@@ -288,9 +289,13 @@ export class Caller {
       if (request.kind === 'call') this.#queues.delete(request.actor);
     }
     this.#pending.delete(call);
+    this.#scope.pendingCalls.leave(lengthOf(request));
     return true;
   }
 }
+
+/** The messages of a delivery are in the outbox of their sender anyway. */
+const lengthOf = (request: Outgoing): number => (request.kind === 'deliver' ? 0 : request.args.length);
 
 const describe = ({ request }: Call): string =>
   request.kind === 'deliver' ? request.actor : `${request.method}() of ${request.actor}`;

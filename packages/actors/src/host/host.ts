@@ -5,7 +5,7 @@
 
 import { type ActorWrite, EngineError } from '@quorate/engines';
 import { isTransient } from '@quorate/engines/internal';
-import { KernelDriver } from '@quorate/env/async';
+import { KernelDriver, nextMicrotask } from '@quorate/env/async';
 import {
   ActorHost,
   type DeactivationReason,
@@ -14,6 +14,7 @@ import {
   type HostRejection,
 } from '@quorate/patterns/actors';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
+import type { MemoryAccount } from '@quorate/patterns/resilience';
 import { type ActorType, unknownType } from '../api/definition.ts';
 import type { Load } from '../directory/process-lease.ts';
 import { actorOfRow, typeOf } from '../runtime/keys.ts';
@@ -66,6 +67,9 @@ const WHY: Readonly<Record<HostRejection, string>> = {
   expired: 'it was not loaded in time',
 };
 
+/** What an actor occupies beyond its row. */
+const ACTIVATION_BYTES = 1500;
+
 const LOST = retryLater('its owner has lost its shard', true);
 
 export class Host {
@@ -82,6 +86,10 @@ export class Host {
   readonly #activations = new Map<string, Activation>();
   /** The size of the rows of active actors. */
   #sizeBytes = 0;
+  /** Their part of the process's budget. Undefined if the application has set a limit of its own. */
+  readonly #account: MemoryAccount | undefined;
+  /** The size to which the budget has asked them to shrink, until they have. */
+  #shareBytes = Number.POSITIVE_INFINITY;
   /** The response to requests for an actor whose load has just failed. */
   #loadFailure: Response | undefined;
 
@@ -90,6 +98,7 @@ export class Host {
     const kernel = new ActorHost<Message>({ partitions, leaseMs, renewMs: leaseMs / 5, idleMs, actorsMax });
     this.#scope = scope;
     this.#owner = owner;
+    this.#account = scope.settings.sharesMemory ? scope.memory.copies.open(this) : undefined;
     this.#kernel = new KernelDriver(scope.env, kernel, (effect) => this.#execute(effect));
     this.#counts = new CallCounts(scope.env.clock);
     this.#loader = new Loader(scope);
@@ -167,6 +176,17 @@ export class Host {
     return { ...this.#counts.take(this.#activations), subscriptions: this.#subscribers.size };
   }
 
+  /** Called by the budget, possibly while this host is changing an actor. */
+  shrink(shareBytes: number): void {
+    if (this.#shareBytes === Number.POSITIVE_INFINITY) nextMicrotask(() => this.#evictIfFull());
+    this.#shareBytes = shareBytes;
+  }
+
+  #resize(bytes: number, actors: number): void {
+    this.#sizeBytes += bytes;
+    this.#account?.add(bytes + actors * ACTIVATION_BYTES);
+  }
+
   #route(request: Request, deadline: Instant | undefined, respond: Respond): void {
     const name = typeOf(request.actor);
     const needsCode = request.kind !== 'command' && request.kind !== 'wake';
@@ -210,7 +230,7 @@ export class Host {
     const loaded = (row: string | undefined): void => {
       if (activation.phase !== 'loading') return;
       activation.loaded(row);
-      this.#sizeBytes += activation.sizeBytes;
+      this.#resize(activation.sizeBytes, 1);
       this.#scheduler.spawn(activation);
       this.#kernel.feed({ kind: 'activated', actor, activation: number });
     };
@@ -247,7 +267,7 @@ export class Host {
   #committed(activation: Activation, writes: readonly ActorWrite[]): void {
     const { sizeBytes: previousBytes, committedState: previousState } = activation;
     const waiters = activation.committed();
-    if (activation.phase === 'active') this.#sizeBytes += activation.sizeBytes - previousBytes;
+    if (activation.phase === 'active') this.#resize(activation.sizeBytes - previousBytes, 0);
     for (const { key, dueAt, previousDueAt } of writes)
       if ((dueAt ?? previousDueAt) !== undefined) this.#waker.schedule(key, dueAt);
     if (activation.committedOutbox.length > 0) this.#courier.dispatch(activation.key);
@@ -267,7 +287,7 @@ export class Host {
     if (activation.phase === 'loading' || !activation.shard.isWritable) return this.#end(activation, LOST);
     if (activation.phase !== 'active') return;
     activation.phase = 'stopping';
-    this.#sizeBytes -= activation.sizeBytes;
+    this.#resize(-activation.sizeBytes, -1);
     this.#scheduler.retire(activation, () => activation.whenDurable(() => this.#end(activation, LOST)));
     this.#evictIfFull();
   }
@@ -276,7 +296,7 @@ export class Host {
   #end(activation: Activation, failure: Response, as: 'deactivated' | 'activation-failed' = 'deactivated'): void {
     const { key: actor, number, phase, shard } = activation;
     if (phase === 'ended') return;
-    if (phase === 'active') this.#sizeBytes -= activation.sizeBytes;
+    if (phase === 'active') this.#resize(-activation.sizeBytes, -1);
     this.#activations.delete(actor);
     shard.activations.delete(actor);
     activation.end(failure);
@@ -285,6 +305,8 @@ export class Host {
   }
 
   #evictIfFull(): void {
-    if (this.#sizeBytes > this.#scope.settings.memoryBytesMax) this.#kernel.feed({ kind: 'evict' });
+    const isOverShare = (this.#account?.sizeBytes ?? 0) > this.#shareBytes;
+    if (!isOverShare) this.#shareBytes = Number.POSITIVE_INFINITY;
+    if (isOverShare || this.#sizeBytes > this.#scope.settings.memoryBytesMax) this.#kernel.feed({ kind: 'evict' });
   }
 }

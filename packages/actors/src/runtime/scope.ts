@@ -25,6 +25,8 @@ export interface Settings {
   readonly limitsShutdown: boolean;
   readonly activeMax: number;
   readonly memoryBytesMax: number;
+  /** Whether the actors count towards the budget of the process. */
+  readonly sharesMemory: boolean;
   readonly mailboxMax: number;
   readonly valueBytesMax: number;
   readonly deferAfterFailures: number;
@@ -41,6 +43,8 @@ export interface Scope {
   readonly records: RecordStore;
   readonly waitLoop: WaitLoop;
   readonly values: Values;
+  readonly memory: Context<never>['memory'];
+  readonly pendingCalls: Context<never>['pendingCalls'];
   /** Whether the backend lives in this process. */
   readonly isInProcess: boolean;
   /** Set in a test's sandbox, where `settings.leaseMs` is longer than the `ttlMs` that the application has set. */
@@ -102,6 +106,8 @@ export function createScope(context: Context<unknown>, given: Settings, stopped:
     now: () => Math.floor(serverClock.now()),
     waitLoop: context.waitLoop,
     values: context.values,
+    memory: context.memory,
+    pendingCalls: context.pendingCalls,
     isInProcess: backend.isInProcess === true,
     afterCrash:
       crashDetector && ((expire) => crashDetector.expireAfterCrash(given.leaseMs, ({ records }) => expire(records))),

@@ -1,6 +1,13 @@
 /** Parses the JSON files that people write, which may have comments and trailing commas. */
 import { checkDecoded } from '@quorate/env/node';
-import { getNodeValue, type Node, type ParseError, parseTree, printParseErrorCode } from 'jsonc-parser';
+import {
+  getNodeValue,
+  type Node,
+  type ParseError,
+  type ParseOptions,
+  parseTree,
+  printParseErrorCode,
+} from 'jsonc-parser';
 
 export interface JsonFile {
   readonly value: unknown;
@@ -10,10 +17,7 @@ export interface JsonFile {
 
 /** Throws a `SyntaxError` whose message starts with the position, or `TextEncodingError` for a garbled value. */
 export function parseJsonFile(text: string): JsonFile {
-  const errors: ParseError[] = [];
-  const root = parseTree(text, errors, { allowTrailingComma: true });
-  if (root === undefined || errors.length > 0) throw syntaxError(text, errors[0]!);
-  refuseRepeatedKeys(text, root);
+  const root = treeOf(text, { allowTrailingComma: true });
   const json = JSON.stringify(getNodeValue(root));
   const places = new Map<string, { key: string; value: string }>();
   for (const property of root.type === 'object' ? root.children! : []) {
@@ -22,6 +26,19 @@ export function parseJsonFile(text: string): JsonFile {
   }
   // The library's objects have no prototype, so they are parsed again into ordinary ones.
   return { value: JSON.parse(checkDecoded(json)), places };
+}
+
+/** Throws like `parseJsonFile`, and also for a comment or a trailing comma. */
+export function checkStrictJson(text: string): void {
+  treeOf(text, { disallowComments: true });
+}
+
+function treeOf(text: string, options: ParseOptions): Node {
+  const errors: ParseError[] = [];
+  const root = parseTree(text, errors, options);
+  if (root === undefined || errors.length > 0) throw syntaxError(text, errors[0]!);
+  refuseRepeatedKeys(text, root);
+  return root;
 }
 
 function refuseRepeatedKeys(text: string, { type, children = [] }: Node): void {

@@ -1,4 +1,5 @@
 /** Parses what users enter and select. */
+import { parseExactJson } from '@quorate/env/node';
 import { HttpError, required } from '../section.ts';
 import type { Params } from '../views.ts';
 
@@ -29,8 +30,10 @@ export function oneOf<T extends string>(params: Params, name: string, choices: r
 
 export function jsonIn(text: string): unknown {
   try {
-    return JSON.parse(text);
-  } catch {
+    return parseExactJson(text);
+  } catch (error) {
+    if (!(error instanceof SyntaxError))
+      throw new HttpError(400, `The value was not sent, because ${(error as Error).message}.`);
     throw new HttpError(400, 'The value must be JSON, such as {"amount": 20} or "text".');
   }
 }

@@ -1,4 +1,5 @@
 import type { Env } from '@quorate/env';
+import type { MemoryBudgets } from '@quorate/env/async';
 import type { Backend } from '../ports/backend.ts';
 import type { EngineEnv } from './async/time.ts';
 import { WaitLoop } from './async/wait-loop.ts';
@@ -9,15 +10,18 @@ import { Suspects } from './handlers/suspects.ts';
 import { HealthMonitor } from './health/health-monitor.ts';
 import { monitored } from './health/monitored-backend.ts';
 import type { Holdings } from './holdings.ts';
+import { PendingCalls } from './limiter/pending-calls.ts';
 import { RequestLimiters } from './limiter/request-limiters.ts';
 import { type CoordinatorOptions, checkCoordinatorOptions } from './options.ts';
 import { BurstLimit } from './process/burst-limit.ts';
 import { type Abortable, eventLoop, type Scheduler } from './process/event-loop.ts';
+import { memoryOf } from './process/memory.ts';
 import { isProcessEnv } from './process/real-env.ts';
 import { sigint, sigterm } from './process/signals.ts';
 import type { SandboxMode } from './sandbox-mode.ts';
 import { ServerClock } from './server-clock.ts';
 import { Shutdown } from './shutdown.ts';
+import { CodecUse } from './values/codec-use.ts';
 import { Values } from './values/values.ts';
 import { Warnings } from './warnings.ts';
 
@@ -31,6 +35,9 @@ export class Context<Tx> {
   readonly values: Values;
   readonly health: HealthMonitor;
   readonly limiters: RequestLimiters;
+  /** The bounds on the heap. Each simulated process has its own. */
+  readonly memory: MemoryBudgets;
+  readonly pendingCalls: PendingCalls;
   readonly serverClock: ServerClock;
   readonly waitLoop: WaitLoop;
   readonly shutdown: Shutdown;
@@ -51,13 +58,15 @@ export class Context<Tx> {
     const hasRemoteLeases = isRealTime && backend.isInProcess !== true;
     this.env = env;
     this.warnings = new Warnings(options);
-    this.values = new Values(options.codec);
+    this.values = new Values(options.codec, () => this.state(CodecUse).recordSoon());
     this.health = new HealthMonitor(env, backend, this.warnings);
     this.backend = monitored(backend, this.health, env);
     const handlesSignals = hasRemoteLeases && options.handleSignals !== false;
     this.shutdown = handlesSignals ? new Shutdown(env, sigterm, sigint) : new Shutdown(env);
     this.holdings = this.shutdown.holdings;
     this.limiters = new RequestLimiters(env, backend, this.shutdown.closing);
+    this.memory = memoryOf(env);
+    this.pendingCalls = new PendingCalls(this.memory.calls);
     this.waitLoop = new WaitLoop(env, backend);
     this.serverClock = new ServerClock(env, this.backend);
     this.#scheduler = schedulerFor(env, backend);

@@ -10,6 +10,7 @@ export { Credentials, type CredentialsOwner, type TlsOptions, type TlsVersion } 
 export type { Pem, PemSources } from './credentials-files.ts';
 export { type Caller, hasDescriptorFor } from './descriptors.ts';
 export { MD5, SHA1, SHA256 } from './digests.ts';
+export { parseExactJson } from './exact-json.ts';
 export type { LogFormat, LogLevel, NodeLogOptions } from './log.ts';
 export { sharedLookup } from './names.ts';
 export { createNodeEnv, type NodeEnv, type NodeEnvOptions, withNodeIo } from './node-env.ts';

@@ -1,3 +1,4 @@
+import { processMemory } from '@quorate/env/node/memory';
 import { type CallContext, FailedAnswer, failedResponse, StaleWhileRevalidate } from '@quorate/patterns/resilience';
 import { channelOf, type OnEvent } from '../platform/events.ts';
 import { callable, checkFunction, checkOptions, count, duration, type Rules, runtime } from '../platform/options.ts';
@@ -17,7 +18,8 @@ export interface CachedOptions<K> extends RuntimeOptions {
   readonly staleMs?: number | undefined;
   /** How long after `freshMs` the stale value is returned if loading fails, in milliseconds. Defaults to `staleMs`. */
   readonly staleIfErrorMs?: number | undefined;
-  /** Maximum number of entries. The least recently used entry is evicted first. Default 1,000. */
+  /** Maximum number of entries. The least recently used is evicted first, also if the process's caches exceed a
+   * quarter of the heap. Default 1,000. */
   readonly entriesMax?: number | undefined;
   /** Listener for load failures that callers do not see. None by default. */
   readonly onEvent?: OnEvent<CachedEvent<K>> | undefined;
@@ -80,6 +82,7 @@ export function cached<K = void, T = unknown>(
     staleMs,
     staleIfErrorMs,
     entriesMax,
+    budget: processMemory().copies,
     mayKeep: ({ answer }) => !isResponse(answer) || answer.ok !== false,
     onError: (_, error, { key }) => events?.publish({ kind: 'load-failed', key, error: unwrapFailure(error) }),
   });

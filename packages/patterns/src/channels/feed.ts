@@ -1,3 +1,5 @@
+import type { MemoryAccount, MemoryBudget } from '../resilience/index.ts';
+
 /** Maximum number of buffered items when their sizes are not given. */
 const HELD_MAX = 10_000;
 const HELD_BYTES_MAX = 64_000_000;
@@ -14,6 +16,8 @@ export interface FeedOptions {
   ended(): void;
   /** Creates the error for a reader that fell too far behind. `heldMax` is the number of items that were buffered. */
   tooSlow(heldMax: number): Error;
+  /** A limit that this feed shares with others. Beyond it, those that have buffered most fail. Default: none. */
+  readonly budget?: MemoryBudget;
 }
 
 /**
@@ -27,6 +31,7 @@ export class Feed<T> implements AsyncIterableIterator<T> {
   /** The back of the queue, in arrival order. */
   #later: Held<T>[] = [];
   #heldBytes = 0;
+  readonly #account: MemoryAccount | undefined;
   /**
    * A waiting reader has been resolved but has not run yet. A synchronous burst must not count as the reader being
    * slow.
@@ -41,6 +46,7 @@ export class Feed<T> implements AsyncIterableIterator<T> {
 
   constructor(options: FeedOptions) {
     this.#options = options;
+    this.#account = options.budget?.open(this);
   }
 
   /** Adds an item. `size` is its approximate size in bytes. The feed fails once 64 MB are buffered. */
@@ -57,8 +63,15 @@ export class Feed<T> implements AsyncIterableIterator<T> {
     if (this.#isWoken || this.#heldBytes < HELD_BYTES_MAX) {
       const bytes = size === undefined ? HELD_BYTES_MAX / HELD_MAX : size + ITEM_BYTES;
       this.#heldBytes += bytes;
-      return void this.#later.push({ item, bytes });
+      this.#later.push({ item, bytes });
+      return this.#account?.add(bytes);
     }
+    this.shrink();
+  }
+
+  /** Drops the buffered items and fails the feed, unless its reader has had no chance to run. @internal */
+  shrink(): void {
+    if (this.#isWoken || this.#isOver) return;
     const held = this.#next.length + this.#later.length;
     this.#forget();
     this.fail(this.#options.tooSlow(held));
@@ -85,6 +98,7 @@ export class Feed<T> implements AsyncIterableIterator<T> {
     const held = this.#next.pop();
     if (held !== undefined) {
       this.#heldBytes -= held.bytes;
+      this.#account?.add(-held.bytes);
       return { value: held.item, done: false };
     }
     if (this.#failure !== undefined) {
@@ -115,6 +129,7 @@ export class Feed<T> implements AsyncIterableIterator<T> {
   #forget(): void {
     this.#next = [];
     this.#later = [];
+    this.#account?.add(-this.#heldBytes);
     this.#heldBytes = 0;
   }
 }

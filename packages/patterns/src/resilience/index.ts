@@ -29,10 +29,12 @@ export type { EventChannel, PolicyOptions, ResilienceEvent } from './events.ts';
 export { FailedAnswer, type FailureIn } from './failed-answer.ts';
 export { Fallback, type FallbackOptions } from './fallback.ts';
 export { Gate, type GateOptions, GateWaiter } from './gate.ts';
+export { heapSizeOf } from './heap-size.ts';
 export { Hedge, type HedgeOptions } from './hedge.ts';
 export { failedResponse, isTransientStatus, retryAfterMs, statusOf } from './http-failure.ts';
 export { LimitConcurrency, type LimitConcurrencyOptions } from './limit-concurrency.ts';
 export { LruMap } from './lru-map.ts';
+export { MemoryAccount, MemoryBudget, type MemoryHolder } from './memory-budget.ts';
 export { RateLimit, type RateLimitOptions } from './rate-limit.ts';
 export {
   type CallOutcome,

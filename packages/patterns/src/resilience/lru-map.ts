@@ -1,3 +1,5 @@
+import type { MemoryAccount, MemoryBudget } from './memory-budget.ts';
+
 /**
  * A node of the recency list. `LruMap` keeps the `max` most recently used entries, with O(1) operations. It uses a
  * linked list because deleting and reinserting `Map` keys is several times slower.
@@ -5,6 +7,7 @@
 interface Node<V, K> {
   readonly key: K;
   readonly value: V;
+  readonly sizeBytes: number;
   /** The next less recently used entry. */
   older: Node<V, K> | undefined;
   newer: Node<V, K> | undefined;
@@ -14,11 +17,26 @@ interface Node<V, K> {
 export class LruMap<V, K = string> {
   readonly #max: number;
   readonly #nodes = new Map<K, Node<V, K>>();
+  readonly #account: MemoryAccount | undefined;
+  readonly #entryMaxBytes: number;
   #oldest: Node<V, K> | undefined;
   #newest: Node<V, K> | undefined;
 
-  constructor(max: number) {
+  /** @param budget Also evicts entries while the sizes that were passed to `set` exceed this map's share of it. */
+  constructor(max: number, budget?: MemoryBudget) {
     this.#max = max;
+    this.#account = budget?.open(this);
+    this.#entryMaxBytes = (budget?.maxBytes ?? Number.POSITIVE_INFINITY) / 2;
+  }
+
+  /** The total of the sizes that were passed to `set`, or 0 without a budget. */
+  get sizeBytes(): number {
+    return this.#account?.sizeBytes ?? 0;
+  }
+
+  /** Evicts the least recently used entries until the rest have at most this size. */
+  shrink(sizeBytes: number): void {
+    while (this.sizeBytes > sizeBytes) this.delete(this.#oldest!.key);
   }
 
   get size(): number {
@@ -47,12 +65,15 @@ export class LruMap<V, K = string> {
   }
 
   /** Stores the value as most recently used. Evicts the least recently used entry if the map is full. */
-  set(key: K, value: V): void {
+  set(key: K, value: V, sizeBytes: number = 0): void {
     this.delete(key);
-    const node: Node<V, K> = { key, value, older: undefined, newer: undefined };
+    // One entry that cannot stay must not displace all others first.
+    if (sizeBytes > this.#entryMaxBytes) return;
+    const node: Node<V, K> = { key, value, sizeBytes, older: undefined, newer: undefined };
     this.#nodes.set(key, node);
     this.#link(node);
     if (this.#nodes.size > this.#max) this.delete(this.#oldest!.key);
+    this.#account?.add(sizeBytes);
   }
 
   /** Returns false if the key was absent. */
@@ -61,6 +82,7 @@ export class LruMap<V, K = string> {
     if (node === undefined) return false;
     this.#nodes.delete(key);
     this.#unlink(node);
+    this.#account?.add(-node.sizeBytes);
     return true;
   }
 

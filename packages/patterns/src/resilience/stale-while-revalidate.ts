@@ -14,7 +14,9 @@
 import { offAbort, onAbort } from '../base/index.ts';
 import { expectAbove, expectAtLeast } from '../base/numbers.ts';
 import { Call, type Operation } from './call.ts';
+import { heapSizeOf } from './heap-size.ts';
 import { LruMap } from './lru-map.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 import { isAbort } from './resilience-error.ts';
 import { SteadyTime } from './steady-time.ts';
 import type { Time } from './world.ts';
@@ -31,6 +33,8 @@ export interface StaleWhileRevalidateOptions<V, K = string> {
   readonly refreshMaxMs?: number;
   /** Maximum number of cached keys. Default 1,000. */
   readonly entriesMax?: number;
+  /** A limit on the estimated size of the entries, which other caches may share. Default: none. */
+  readonly budget?: MemoryBudget;
   /** Called with fetch errors that no caller sees because a stale value was served. */
   readonly onError?: (key: K, error: unknown, old: V) => void;
   /** Returns the age that a value already has when fetched, for example from another cache. Default 0. */
@@ -114,7 +118,7 @@ export class StaleWhileRevalidate<V, K = string> {
     this.#staleMs = freshMs + staleMs;
     this.#errorMs = freshMs + staleIfErrorMs;
     this.#refreshMaxMs = refreshMaxMs;
-    this.#entries = new LruMap(entriesMax);
+    this.#entries = new LruMap(entriesMax, options.budget);
   }
 
   get size(): number {
@@ -166,7 +170,11 @@ export class StaleWhileRevalidate<V, K = string> {
   replace(key: K, value: V, isOld: (kept: V) => boolean): void {
     const entry = this.#entries.peek(key);
     if (entry === undefined || !isOld(entry.value) || this.#options.mayKeep?.(value) === false) return;
-    this.#entries.set(key, this.#entryOf(value));
+    this.#store(key, this.#entryOf(value));
+  }
+
+  #store(key: K, entry: Entry<V>): void {
+    this.#entries.set(key, entry, this.#options.budget && heapSizeOf([key, entry]));
   }
 
   #entryOf(value: V): Entry<V> {
@@ -246,7 +254,7 @@ export class StaleWhileRevalidate<V, K = string> {
   }
 
   #keep(key: K, entry: Entry<V>, from: Fetch<V>): void {
-    if (this.#options.mayKeep?.(entry.value) !== false) this.#entries.set(key, entry);
+    if (this.#options.mayKeep?.(entry.value) !== false) this.#store(key, entry);
     const overdue = this.#overdue.get(key);
     if (overdue === undefined || overdue === from) return;
     // Cancel the overdue fetch, whose result would overwrite the newer value.

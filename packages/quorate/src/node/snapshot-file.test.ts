@@ -1,6 +1,7 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
 import { saveSnapshotFile, verifySnapshotFile } from './snapshot-file.ts';
 
@@ -21,6 +22,13 @@ test('refuses a directory, or a path in a missing one, before it reads anything'
   const unread = { [Symbol.asyncIterator]: () => expect.unreachable() };
   await expect(saveSnapshotFile(directory, unread)).rejects.toThrow('it is a directory');
   await expect(saveSnapshotFile(join(directory, 'missing', 'backup'), unread)).rejects.toThrow('does not exist');
+});
+
+test('says so if a backup is a directory, or has been compressed', async () => {
+  const file = join(mkdtempSync(join(directory, 'gzip-')), 'backup.gz');
+  writeFileSync(file, gzipSync('content'));
+  await expect(verifySnapshotFile(file)).rejects.toThrow('is compressed: unpack it with gunzip');
+  await expect(verifySnapshotFile(directory)).rejects.toThrow('is a directory: pass a file');
 });
 
 test('overlapping saves to one name each leave a complete file', async () => {

@@ -136,7 +136,10 @@ export async function* withFooter(
 export async function verifySnapshotFile(file: string, format: FileFormat = CORE_SNAPSHOT): Promise<SnapshotFile> {
   const handle = await open(file, 'r');
   try {
-    const { size } = await handle.stat();
+    const stats = await handle.stat();
+    const { size } = stats;
+    if (stats.isDirectory())
+      throw new SnapshotFileError(`${file} is a directory: pass a file written by "${format.command}"`);
     const expected = await readFooter(handle, size, file, format);
     const hash = createHash('sha256');
     for await (const chunk of read(handle, size - FOOTER_BYTES)) hash.update(chunk);
@@ -169,11 +172,27 @@ async function readFooter(handle: FileHandle, fileBytes: number, file: string, f
     );
   }
   if (!footer(format, fileBytes - Math.min(fileBytes, FOOTER_BYTES), digest).equals(bytes)) {
+    const tool = await decompressorOf(handle);
+    if (tool !== undefined) throw new SnapshotFileError(`${file} is compressed: unpack it with ${tool} first`);
     throw new SnapshotFileError(
       `${file} is not a complete ${format.name}: it is truncated, or was not written by "${format.command}"`,
     );
   }
   return digest;
+}
+
+/** The first bytes of compressed files, in hexadecimal. */
+const DECOMPRESSORS = {
+  '1f8b08': 'gunzip',
+  '28b52ffd': 'unzstd',
+  fd377a585a00: 'unxz',
+  '425a68': 'bunzip2',
+  '504b0304': 'unzip',
+};
+
+async function decompressorOf(handle: FileHandle): Promise<string | undefined> {
+  const start = (await handle.read(Buffer.alloc(6), 0, 6, 0)).buffer.toString('hex');
+  return Object.entries(DECOMPRESSORS).find(([magic]) => start.startsWith(magic))?.[1];
 }
 
 async function* stream(file: string, lengthBytes: number): AsyncGenerator<Uint8Array> {

@@ -5,6 +5,7 @@ import { constants } from 'node:os';
 import { type Client, type Keys, type KeyValue, toText } from '@quorate/cluster/client';
 import { type Command, Option } from 'commander';
 import { leaseId, wholeNumber } from '../support/arguments.ts';
+import { checkArgument } from '../support/input.ts';
 import { writeError, writeOutput } from '../support/output.ts';
 import { withSeconds } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
@@ -37,7 +38,7 @@ function putCommand(): Command {
     .argument('<value>', 'the value, or - to read it from standard input')
     .option('--lease <id>', 'attach the key to a lease', leaseId(0))
     .action(async (key: string, value: string, flags: ClientFlags & { lease?: number }) => {
-      const bytes = value === '-' ? await readStandardInput() : value;
+      const bytes = value === '-' ? await readStandardInput() : checkArgument('the value', value);
       process.exitCode = await withClient(flags, async (client, signal) => {
         const { revision } = await client.put(key, bytes, {
           signal,

@@ -1,11 +1,11 @@
 /** `quorate kv`: the commands for the transactional key-value store. */
 
 import { once } from 'node:events';
-import { text } from 'node:stream/consumers';
 import type { KvEntryMaybe, KvKey } from '@quorate/cluster/kv';
 import { Command } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { seconds, wholeNumber } from '../support/arguments.ts';
+import { textOf } from '../support/input.ts';
 import { writeOutput } from '../support/output.ts';
 import { withSeconds } from '../support/terminal.ts';
 import { print } from '../support/with-client.ts';
@@ -54,7 +54,7 @@ const setCommand = (): Command =>
     .option('--string', 'store the value as text even if it is valid JSON', false)
     .option('--ttl <seconds>', 'delete the key after this time', seconds)
     .action(async (key: KvKey, given: string, flags: { string: boolean; ttl?: number }, command: Command) => {
-      const input = given === '-' ? await text(process.stdin) : given;
+      const input = await textOf(given);
       const value = flags.string ? input : parseArgument(input);
       const expireIn = flags.ttl === undefined ? undefined : flags.ttl * 1000;
       await withStore(

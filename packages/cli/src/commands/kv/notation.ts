@@ -5,6 +5,9 @@
 import { inspect } from 'node:util';
 import { decodeKey, formatKey, KvError, type KvKey, KvU64 } from '@quorate/cluster/kv';
 import { InvalidArgumentError } from 'commander';
+import { stripComments } from 'jsonc-parser';
+import { checkArgument, parseStrictJson } from '../support/input.ts';
+import { parseTime } from '../support/times.ts';
 
 export { formatKey };
 
@@ -14,27 +17,46 @@ interface Tag {
   parse(content: never): unknown;
 }
 
+function integerOf(text: string): bigint {
+  if (/^-?\d+$/.test(text)) return BigInt(text);
+  throw new Error(`${JSON.stringify(text)} is not an integer`);
+}
+
+function numberOf(text: string): unknown {
+  const value = parseStrictJson(String(text));
+  if (typeof value === 'number') return value;
+  throw new Error(`${JSON.stringify(text)} is not a number`);
+}
+
+/** A number counts milliseconds since the Unix epoch. Other text must be what `formatValue` prints, or have an offset. */
+function dateOf(content: string | number): Date {
+  const isPrinted = typeof content === 'number' || new Date(content).toJSON() === content;
+  const date = isPrinted ? new Date(content) : parseTime(content);
+  if (date !== undefined) return date;
+  throw new Error(`${JSON.stringify(content)} is not a time such as 2027-01-05T10:00Z`);
+}
+
 const TAGS: Readonly<Record<string, Tag>> = {
-  $bigint: { matches: (value) => typeof value === 'bigint', format: String, parse: BigInt },
+  $bigint: { matches: (value) => typeof value === 'bigint', format: String, parse: integerOf },
   $number: {
     matches: (value) => typeof value === 'number' && (!Number.isFinite(value) || Object.is(value, -0)),
     format: inspect,
-    parse: Number,
+    parse: (text: string) => (/^(NaN|-?Infinity)$/.test(text) ? Number(text) : numberOf(text)),
   },
   $u64: {
     matches: (value) => value instanceof KvU64,
     format: String,
-    parse: (text: string) => new KvU64(BigInt(text)),
+    parse: (text: string) => new KvU64(integerOf(text)),
   },
   $bytes: {
     matches: (value) => value instanceof Uint8Array,
     format: (bytes: Uint8Array) => Buffer.from(bytes).toString('base64'),
-    parse: (text: string) => new Uint8Array(Buffer.from(text, 'base64')),
+    parse: (text: string) => Uint8Array.fromBase64(text, { alphabet: /[-_]/.test(text) ? 'base64url' : 'base64' }),
   },
   $date: {
     matches: (value) => value instanceof Date,
     format: (date: Date) => date.toJSON(),
-    parse: (text: string) => new Date(text),
+    parse: dateOf,
   },
   $map: {
     matches: (value) => value instanceof Map,
@@ -80,7 +102,7 @@ export function formatEncodedKey(hex: string): string {
 }
 
 function parseJson(text: string): unknown {
-  return JSON.parse(text, (_, value: unknown) => {
+  return parseStrictJson(text, (value) => {
     const [only, ...others] = typeof value === 'object' && value !== null ? Object.entries(value) : [];
     return only !== undefined && others.length === 0 && Object.hasOwn(TAGS, only[0])
       ? TAGS[only[0]]!.parse(only[1] as never)
@@ -89,7 +111,7 @@ function parseJson(text: string): unknown {
 }
 
 export function parseKey(text: string): KvKey {
-  if (!text.startsWith('[')) {
+  if (!checkArgument('the key', text).startsWith('[')) {
     const parts = text.replace(/\/$/, '').split('/');
     if (!parts.includes('')) return parts;
     throw new InvalidArgumentError('a key must be a path such as accounts/ann, or a JSON array such as ["users",1]');
@@ -101,12 +123,17 @@ export function parseKey(text: string): KvKey {
   }
 }
 
+/** An empty value is usually an unset variable, or the output of a command that has failed. */
+const mayBeJson = (text: string): boolean =>
+  text.trim() === '' || /^\s*["[{]/.test(stripComments(text.replace(/^(\s*#.*\n)+/, '')));
+
 /** Text that does not look like JSON is a string. */
 export function parseValue(text: string): unknown {
   try {
     return parseJson(text);
   } catch (error) {
-    if (!/^\s*["[{]/.test(text)) return text;
+    if (!(error instanceof SyntaxError)) throw error;
+    if (!mayBeJson(text)) return text;
     throw new InvalidArgumentError(
       `the value is not valid JSON (${(error as Error).message}); to store it as text, pass --string`,
     );

@@ -20,6 +20,7 @@ import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { Values } from '../../runtime/values/values.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { ShardRouter } from '../queue-shards/shard-router.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
@@ -153,6 +154,7 @@ export class RedisBackend implements Backend {
     this.sharing = new RedisSharing({
       env,
       warnings,
+      values: new Values(options.codec),
       run: checks.keepsKeys.before(publishing),
       runEvictable: checks.inspected.before(publishing),
       prefix,

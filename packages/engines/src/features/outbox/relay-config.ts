@@ -1,3 +1,4 @@
+import type { MemoryAccount } from '@quorate/patterns/resilience';
 import type { OutboxRelay, OutboxRelayOptions } from '@quorate/patterns/transactions';
 import type { NumberedMessage, OutboxStore } from '../../ports/outbox-store.ts';
 import { Notifier } from '../../runtime/async/notifier.ts';
@@ -32,12 +33,16 @@ const ATTEMPTS_MAX = 20;
 const DELAY_MAX_MS = 300_000;
 /** The bounds on messages that have been read but not delivered: their number, and the characters of their bodies. */
 const BUFFERED_MAX = 5000;
-const BUFFERED_SIZE = { max: 32_000_000, of: ({ body }: NumberedMessage): number => body.length };
+/** In characters, each of which may need two bytes. */
+const BUFFERED_MAX_LENGTH = 32_000_000;
 const KEYS_PER_READ = 1000;
 
 type KernelOptions = NonNullable<ConstructorParameters<typeof OutboxRelay<NumberedMessage>>[0]>;
 
-export function kernelOptionsOf<Tx>({ context, name, store, sendMs, options }: RelayConfig<Tx>): KernelOptions {
+export function kernelOptionsOf<Tx>(
+  { context, name, store, sendMs, options }: RelayConfig<Tx>,
+  memory: MemoryAccount,
+): KernelOptions {
   const { attemptsMax = ATTEMPTS_MAX, delayMs: customDelayMs } = options;
   const defaultDelayMs = (attempt: number): number => backoffSeconds(context.env, attempt, DELAY_MAX_MS);
   // A negative delay means no delay.
@@ -55,7 +60,12 @@ export function kernelOptionsOf<Tx>({ context, name, store, sendMs, options }: R
     attemptsMax,
     delayMs: guardedDelay(context.warnings, 'QUORATE_OUTBOX', `outbox ${name}`, custom, defaultDelayMs),
     aheadMax: BUFFERED_MAX,
-    aheadSize: BUFFERED_SIZE,
+    aheadSize: {
+      get max() {
+        return memory.reserve(2 * BUFFERED_MAX_LENGTH) / 2;
+      },
+      of: ({ body }) => body.length,
+    },
     acknowledges: 'each',
     keysMax: store.readOf === undefined ? 1 : KEYS_PER_READ,
   };

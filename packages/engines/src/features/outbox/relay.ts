@@ -62,7 +62,10 @@ export class Relay<Tx, M> {
       this.#settle = { resolve, reject };
     });
     this.#warnings = new RelayWarnings(config.context, config.name);
-    this.#kernel = new OutboxRelay(kernelOptionsOf(config));
+    const memory = config.context.memory.readAhead.open(this);
+    const release = (): number => memory.reserve(0);
+    this.#ended.then(release, release);
+    this.#kernel = new OutboxRelay(kernelOptionsOf(config, memory));
     this.#store = new RelayStore(config, lease, this.#warnings, {
       isRunning: () => this.#isRunning,
       stale: () => this.#drain('restart'),

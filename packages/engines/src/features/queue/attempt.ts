@@ -14,11 +14,13 @@ import { EngineError, invalid, truncate } from '../../runtime/errors/engine-erro
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
+import { guardedDelay } from '../../runtime/handlers/listeners.ts';
 import { awaitOutcome, checkOutcome } from '../../runtime/handlers/outcome.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
-import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checkFunction, checkKnown, clampDuration } from '../../runtime/validation/arguments.ts';
+import { awaitCodec } from '../../runtime/values/await-codec.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { visibleKeyOf } from './debounce-keys.ts';
 import { JobHistory } from './history.ts';
@@ -241,7 +243,10 @@ export class Attempt<Tx> implements HandlerRun {
       if (pins === 'handlers') await this.#pin();
       const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
       if (this.mayBeCompleted && !this.#isCommitted && this.#postponement === undefined) await this.#checkCommitted();
-      return this.#postponement ?? { kind: 'complete', result: this.#resultText(result) };
+      if (this.#postponement !== undefined) return this.#postponement;
+      const text = awaitCodec(context, () => this.#resultText(result));
+      if (!(text instanceof Promise)) return { kind: 'complete', result: text };
+      return { kind: 'complete', result: await text.catch((error) => context.values.encodeRefusal(error)) };
     } catch (error) {
       if (this.#postponement !== undefined) return this.#postponement;
       if (this.#interruption === undefined) return this.failure(error);
@@ -308,13 +313,14 @@ export class Attempt<Tx> implements HandlerRun {
 
   #retryDelayMs(failures: number, error: unknown): number {
     const { context, name, settings } = this.#config;
-    try {
-      return clampDuration(checkFrom('its result', settings.retryDelayMs(failures, error), 0));
-    } catch (problem) {
-      const message = `retryDelayMs of queue ${name} failed, so the default delay is used: ${reasonOf(problem)}`;
-      context.warnings.once('QUORATE_QUEUE', message, { key: `delay ${name}`, error: problem });
-      return settings.defaultDelayMs(failures);
-    }
+    const { retryDelayMs, defaultDelayMs } = settings;
+    return guardedDelay(
+      context.warnings,
+      'QUORATE_QUEUE',
+      `queue ${name}`,
+      retryDelayMs,
+      defaultDelayMs,
+    )(failures, error);
   }
 
   #callHandler(handler: QueueHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<unknown> {
@@ -353,7 +359,7 @@ export class Attempt<Tx> implements HandlerRun {
       attempt,
       data,
       progress: (value) => {
-        this.progress = this.#config.context.values.encode('progress', value, PROGRESS_MAX_BYTES);
+        this.progress = this.#config.context.values.encode('progress', value, PROGRESS_MAX_BYTES, true);
       },
       log: (message) => {
         const text = typeof message === 'string' ? message : reasonOf(message);

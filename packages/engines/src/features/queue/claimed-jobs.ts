@@ -44,7 +44,7 @@ export class ClaimedJobs<Tx> {
   readonly #nextPrefetched = this.#prefetched.values();
   readonly #isolating = new Set<Attempt<Tx>>();
   readonly #running = new Map<Attempt<Tx>, Call>();
-  readonly #prefetch = new Prefetch();
+  readonly #prefetch: Prefetch;
   readonly #config: WorkerConfig<Tx>;
   readonly #onChange: () => void;
   readonly #onRoom: () => void;
@@ -65,6 +65,7 @@ export class ClaimedJobs<Tx> {
   constructor(config: WorkerConfig<Tx>, onChange: () => void, onRoom: () => void) {
     this.#onRoom = onRoom;
     this.#config = config;
+    this.#prefetch = new Prefetch(config.context.memory.readAhead);
     this.#onChange = onChange;
     this.#tickMs = Math.min(TICK_MAX_MS, config.settings.ttlMs / 20);
     this.#validMs = config.settings.ttlMs - 2 * this.#tickMs;

@@ -5,6 +5,7 @@ import type { NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { PendingCalls } from '../../runtime/limiter/pending-calls.ts';
 
 /** Resolves when a call has ended: with its error if that was transient, and otherwise with undefined. */
 type Ending = Promise<unknown>;
@@ -26,13 +27,17 @@ export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string
 export class PendingAdds {
   readonly #all = new Set<Ending>();
   readonly #lastBySequence = new Map<string, Ending>();
+  readonly #calls: PendingCalls;
 
-  constructor({ shutdown }: Context<unknown>) {
+  constructor({ shutdown, pendingCalls }: Context<unknown>) {
+    this.#calls = pendingCalls;
     shutdown.join({ flush: () => (this.#all.size === 0 ? undefined : Promise.all(this.#all)) });
   }
 
-  /** Calls `add` after all earlier calls that share one of the `sequences`. */
-  run<T>(sequences: readonly string[], add: () => Promise<T>): Promise<T> {
+  /** Calls `add` after all earlier calls that share one of the `sequences`. Throws if too many are pending. */
+  run<T>(jobs: readonly NewQueueJob[], sequences: readonly string[], add: () => Promise<T>): Promise<T> {
+    const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
+    this.#calls.enter(length);
     const earlier = sequences.flatMap((sequence) => this.#lastBySequence.get(sequence) ?? []);
     let outage: unknown;
     const result =
@@ -45,6 +50,7 @@ export class PendingAdds {
           });
     const end = (error: unknown): unknown => {
       this.#all.delete(ending);
+      this.#calls.leave(length);
       for (const sequence of sequences)
         if (this.#lastBySequence.get(sequence) === ending) this.#lastBySequence.delete(sequence);
       return error;

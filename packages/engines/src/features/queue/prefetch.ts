@@ -1,9 +1,13 @@
+import type { MemoryAccount, MemoryBudget } from '@quorate/patterns/resilience';
+
 /** Jobs are claimed ahead only if they are expected to start within this time. */
 const HORIZON_MS = 50;
 /** With the running jobs, these usually fit into one request. */
 const JOBS_MAX = 900;
 /** The approximate limit of their payloads, in characters. */
 const LENGTH_MAX = 8 * 2 ** 20;
+/** What a job occupies beyond its payload, which may have two bytes per character. */
+const JOB_BYTES = 1000;
 /** The weight of the latest job in the moving averages. */
 const WEIGHT = 0.1;
 
@@ -16,6 +20,11 @@ export class Prefetch {
   #length = 0;
   /** Grows by one with each job, so that a few fast jobs do not lead to a large claim. */
   #evidence = 0;
+  readonly #memory: MemoryAccount;
+
+  constructor(budget: MemoryBudget) {
+    this.#memory = budget.open(this);
+  }
 
   finished(durationMs: number, payloadLength: number): void {
     const weight = Math.max(WEIGHT, 1 / ++this.#evidence);
@@ -26,11 +35,14 @@ export class Prefetch {
   /** Starts over, because prefetched jobs had to be returned. */
   reset(): void {
     this.#evidence = 0;
+    this.#memory.reserve(0);
   }
 
   size(concurrentMax: number): number {
-    if (this.#evidence === 0 || this.#durationMs > HORIZON_MS) return 0;
+    if (this.#evidence === 0 || this.#durationMs > HORIZON_MS) return this.#memory.reserve(0);
     const byTime = (concurrentMax * HORIZON_MS) / this.#durationMs;
-    return Math.floor(Math.min(JOBS_MAX, this.#evidence, byTime, LENGTH_MAX / this.#length));
+    const wanted = Math.min(JOBS_MAX, this.#evidence, byTime, LENGTH_MAX / this.#length);
+    const wantedBytes = wanted * (JOB_BYTES + 2 * this.#length);
+    return Math.floor(wanted * (this.#memory.reserve(wantedBytes) / wantedBytes));
   }
 }

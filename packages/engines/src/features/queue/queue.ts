@@ -188,7 +188,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** A call in a transaction waits for no other, which might need the transaction's connection or its locks. */
   #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
-    return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.name, jobs) : [], add);
+    return this.#context.state(PendingAdds).run(jobs, tx === undefined ? sequencesOf(this.name, jobs) : [], add);
   }
 
   /**

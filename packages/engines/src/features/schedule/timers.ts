@@ -177,11 +177,17 @@ class Timers {
       return isBacklog ? retryAfter(now - previous.at, SOON_MS) : this.#record(turn, scheduledAt, 'skipped');
     }
     if (turn.held.interruption === 'lost') return releaseFor(0);
-    const { input, tags } = current.definition;
+    const { input: stored, tags } = current.definition;
+    // Neither the new job nor the schedule may go on needing the key with which the input was first encoded.
+    const input = stored && this.#context.values.reseal(stored);
     const options = { ...jobOptionsFor('schedule', current.definition), tags };
     const start = (): Promise<unknown> => this.#target.start(startedIdOf(id, scheduledAt), input, options);
     await (START.isObserved ? START.trace(this.#callOf(id, scheduledAt), start) : start());
-    return this.#record(turn, scheduledAt, 'started');
+    return this.#record(turn, scheduledAt, 'started', (latest) =>
+      latest.definition.input === stored && input !== stored
+        ? { ...latest, definition: { ...latest.definition, input } }
+        : latest,
+    );
   }
 
   /** Reports a schedule whose latest run or job is stuck, or has outlasted several times. Returns whether it is. */
@@ -210,9 +216,14 @@ class Timers {
     return chooseTime({ calendar: { last }, missed: definition.missed }, due, now, { blockedUntil: resumedAt });
   }
 
-  async #record(turn: Turn, scheduledAt: number, outcome: StoredOutcome['outcome']): Promise<undefined> {
+  async #record(
+    turn: Turn,
+    scheduledAt: number,
+    outcome: StoredOutcome['outcome'],
+    update = (record: ScheduleRecord): ScheduleRecord => record,
+  ): Promise<undefined> {
     const last = { scheduledAt, at: this.#now, outcome, missedSince: turn.found.record?.missedSince };
-    await this.#change(turn, (record) => record && this.#rules.handled(record, last));
+    await this.#change(turn, (record) => record && this.#rules.handled(update(record), last));
     if (outcome !== 'started' && SKIP.isObserved) SKIP.begin({ ...this.#callOf(turn.id, scheduledAt), outcome })();
     return undefined;
   }

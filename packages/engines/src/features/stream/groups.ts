@@ -2,6 +2,7 @@
 import type { StoredStreamEvent, StreamWrite } from '../../ports/stream-store.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { randomId } from '../../runtime/random-id.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import { deadLetterOf } from './events.ts';
 import type { StreamBlockOptions, StreamStart } from './options.ts';
 import { Handles } from './storage/handle.ts';
@@ -151,7 +152,8 @@ export async function deadLetter<Tx>(
 ): Promise<void> {
   const { message, details = { name: 'Error', message } } = error;
   const { appender } = log.context.state(Handles<Tx>).deadLetters(log, group);
-  await appender.append({ events: [deadLetterOf(log.context.values, event, message, details)] });
+  const { values } = log.context;
+  await appender.append({ events: [deadLetterOf(values, withCurrentKey(values, event), message, details)] });
 }
 
 export function existing<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string): Group {
@@ -209,4 +211,13 @@ async function positionOf<Tx>(log: Log<Tx>, snapshot: Snapshot, to: StreamStart)
   if (to <= trimmed) throw trimmedError(log.name, `position ${to}`, trimmed + 1);
   if (to > head + 1) throw invalid(`stream ${log.name} ends at position ${head}, so a group cannot continue at ${to}`);
   return to - 1;
+}
+
+function withCurrentKey(values: Values, event: StoredStreamEvent): StoredStreamEvent {
+  try {
+    return { ...event, body: values.reseal(event.body) };
+  } catch {
+    // The codec may be the reason for the dead letter.
+    return event;
+  }
 }

@@ -119,8 +119,13 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   #append(call: Call, tx: Tx | undefined): Promise<void> {
-    if (this.#schema === undefined) return this.#writeTraced(call, tx);
-    return this.#validate(this.#schema, call.events).then(() => this.#writeTraced(call, tx));
+    const schema = this.#schema;
+    const write = (): Promise<void> => this.#writeTraced(call, tx);
+    const length = call.events.reduce((sum, { body }) => sum + body.length, 0);
+    return this.#context.pendingCalls.run(
+      length,
+      schema ? () => this.#validate(schema, call.events).then(write) : write,
+    );
   }
 
   #writeTraced(call: Call, tx: Tx | undefined): Promise<void> {

@@ -82,7 +82,9 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     if (schema !== undefined && version === this.version)
       await validated(schema, storable('the input', copy), 'the input', 'workflow');
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
-    const [start] = await this.store.start([this.#newRun(id, copy, options, version)], options.tx);
+    const job = this.#newRun(id, copy, options, version);
+    // The copy of the input is pending too.
+    const [start] = await context.pendingCalls.run(2 * job.data.length, () => this.store.start([job], options.tx));
     if (start!.mismatch !== undefined && comparesContent(options)) throw start!.mismatch;
     return start!.isNew;
   }

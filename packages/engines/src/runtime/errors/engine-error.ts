@@ -65,7 +65,8 @@ export type EngineErrorCode =
  * - `schema-mismatch`: a payload does not match the schema of its queue or stream. The `cause` lists the issues.
  * - `schema-failed`: a schema has thrown instead of returning issues. The `cause` is its exception.
  * - `unencodable`, `undecodable`: the `codec` has failed, or is missing for a value that was stored with one.
- * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
+ * - `codec-required`: a tool without the application's codec would store a value in plain text.
+ * - `overloaded`: the request waited too long behind others in this process, or too many are pending. The server may be healthy.
  */
 export type EngineErrorReason =
   | 'permission-denied'
@@ -101,6 +102,7 @@ export type EngineErrorReason =
   | 'schema-failed'
   | 'unencodable'
   | 'undecodable'
+  | 'codec-required'
   | 'call-cycle'
   | 'unknown-method'
   | 'newer-state'

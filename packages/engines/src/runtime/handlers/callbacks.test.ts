@@ -67,6 +67,19 @@ describe.each(['decode', 'schema'] as const)('after a brief failure of %s,', (se
 });
 
 describe('a brief failure of encode', () => {
+  test('loses neither the result of a job nor that of once(), and repeats neither', async () => {
+    await using world = setUp();
+    const work = vi.fn(() => world.down.add('encode') && 'result');
+    const queue = world.shared.queue('q');
+    const id = await queue.add(1);
+    queue.work(work);
+    const first = world.shared.once('k', work);
+    await world.box.advance(100);
+    await world.outage('encode');
+    const results = [await queue.result(id), await first, await world.shared.once('k', work)];
+    expect([results, work.mock.calls.length]).toEqual([['result', 'result', 'result'], 2]);
+  });
+
   test.each(['a step', 'the function'])('after %s has ended does not stop its run', async (place) => {
     await using world = setUp();
     let hasFailed = false;
@@ -127,6 +140,23 @@ describe.each([
       new Set(['onChange of settings s', 'onChange of service api', 'onError of job c']),
     );
   });
+});
+
+test('the codec, onWarning and retryDelayMs see no async context', async () => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const tenant = new AsyncLocalStorage<string>();
+  const seen = new Set<string>();
+  const note = <T>(name: string, result: T): T => seen.add(`${name} ${tenant.getStore()}`) && result;
+  const codec = { encode: (text: string) => note('encode', text), decode: (text: string) => note('decode', text) };
+  const queue = box.instance({ codec, onWarning: () => note('onWarning', undefined) }).queue('q');
+  tenant.run('ann', () =>
+    queue.work(() => expect.unreachable(), { retryDelayMs: () => note('retryDelayMs', MINUTE_MS) }),
+  );
+  await tenant.run('bob', () => queue.add(1));
+  await box.advance(1000);
+  expect([...seen].sort()).toEqual(
+    ['decode', 'encode', 'onWarning', 'retryDelayMs'].map((name) => `${name} undefined`),
+  );
 });
 
 test('the context of the request that first imports Quorate is not kept', async () => {

@@ -29,9 +29,12 @@ const REFUSAL_MAX_LENGTH = 500;
 
 export class Values {
   readonly #codec: Codec | undefined;
+  readonly #onEncode: (() => void) | undefined;
 
-  constructor(codec?: Codec) {
+  /** @param onEncode Called before the codec encodes a value. */
+  constructor(codec?: Codec, onEncode?: () => void) {
     this.#codec = codec;
+    this.#onEncode = onEncode;
   }
 
   get hasCodec(): boolean {
@@ -136,6 +139,7 @@ export class Values {
   seal(text: string): string {
     const codec = this.#codec;
     if (codec === undefined) return text;
+    this.#onEncode?.();
     try {
       return envelopeText({
         encodedValue: checkText(

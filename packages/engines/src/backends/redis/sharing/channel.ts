@@ -1,12 +1,14 @@
 /** A pub/sub channel, on a channel of Redis. */
 
-import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import { reasonOf } from '@quorate/patterns/base';
+import type { Json } from '@quorate/patterns/crdt';
 import type { SharedChannel } from '../../../ports/sharing.ts';
 import { checkCalls } from '../../../runtime/validation/arguments.ts';
-import type { Feeds } from './feeds.ts';
+import { textOf } from './json-values.ts';
 import type { Publisher } from './publisher.ts';
 import { CHANNEL } from './signatures.ts';
 import type { StoreKeys } from './store-keys.ts';
+import type { StoreParts } from './stores.ts';
 
 export class RedisChannel<T = Json> implements SharedChannel<T> {
   static {
@@ -15,28 +17,35 @@ export class RedisChannel<T = Json> implements SharedChannel<T> {
 
   readonly name: string;
   readonly #storeKeys: StoreKeys;
-  readonly #feeds: Feeds;
+  readonly #parts: StoreParts;
   readonly #publisher: Publisher;
 
-  constructor(name: string, storeKeys: StoreKeys, feeds: Feeds, publisher: Publisher) {
+  constructor(name: string, storeKeys: StoreKeys, parts: StoreParts, publisher: Publisher) {
     this.name = name;
     this.#storeKeys = storeKeys;
-    this.#feeds = feeds;
+    this.#parts = parts;
     this.#publisher = publisher;
   }
 
   async publish(message: T): Promise<void> {
-    await this.#publisher.publish(this.#storeKeys, this.name, JSON.stringify(frozenJson(message, 'a message')));
+    const text = textOf(this.#parts.values, message, 'a message');
+    await this.#parts.pendingCalls.run(text.length, () => this.#publisher.publish(this.#storeKeys, this.name, text));
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<T> {
-    return this.#feeds.feed(`channel "${this.name}"`, (feed) =>
-      this.#feeds.listen(
-        this.#storeKeys.channel,
-        (text) => feed.push(messageIn(text) as T, text.length),
-        (error) => feed.fail(error),
-      ),
-    );
+    const { feeds, values, warnings } = this.#parts;
+    return feeds.feed(`channel "${this.name}"`, (feed) => {
+      const receive = (text: string): void => {
+        try {
+          feed.push(messageIn(values.unseal(text)) as T, text.length);
+        } catch (error) {
+          // Ending the loop would lose all later messages too.
+          const message = `channel "${this.name}" has dropped a message: ${reasonOf(error)}`;
+          warnings.once('QUORATE_SUBSCRIBER', message, { error });
+        }
+      };
+      return feeds.listen(this.#storeKeys.channel, receive, (error) => feed.fail(error));
+    });
   }
 }
 

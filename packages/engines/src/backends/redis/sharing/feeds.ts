@@ -1,4 +1,5 @@
 /** The feeds of one coordinator, which share its subscriber connection. */
+import { processMemory } from '@quorate/env/node/memory';
 import { Feed } from '@quorate/patterns/channels';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
@@ -32,6 +33,7 @@ export class Feeds {
   feed<T>(what: string, begin: (feed: Feed<T>) => Disposable): Feed<T> {
     if (this.#isClosed) throw new EngineError('closed', `${what}: the coordinator is closed`);
     const feed: Feed<T> = new Feed<T>({
+      budget: processMemory().unread,
       ended: () => {
         this.#feeds.delete(feed);
         listening[Symbol.dispose]();

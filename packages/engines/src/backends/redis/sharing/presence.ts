@@ -2,14 +2,16 @@
 
 import { after, waitAtMost } from '@quorate/env/async';
 import { wellFormedKey } from '@quorate/patterns/base';
-import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import type { Json } from '@quorate/patterns/crdt';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../../ports/sharing.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { checkCalls } from '../../../runtime/validation/arguments.ts';
+import type { Values } from '../../../runtime/values/values.ts';
 import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Feeds } from './feeds.ts';
 import { FollowedRooms } from './followed-rooms.ts';
+import { jsonIn, textOf } from './json-values.ts';
 import { KeyOrder } from './key-order.ts';
 import type { View } from './rejoin-grace.ts';
 import { ROOM } from './signatures.ts';
@@ -106,6 +108,7 @@ interface OwnEntry {
 
 export class RedisPresences {
   readonly feeds: Feeds;
+  readonly values: Values;
   readonly followed: FollowedRooms;
   readonly #env: EngineEnv;
   readonly #run: Run;
@@ -122,7 +125,8 @@ export class RedisPresences {
   /** Cleared after the first refusal, because each one is logged by the server. */
   #mayAskInfo = true;
 
-  constructor({ env, run, warnings, feeds, writer, epoch }: StoreParts, storeKeys: StoreKeys) {
+  constructor({ env, run, warnings, values, feeds, writer, epoch }: StoreParts, storeKeys: StoreKeys) {
+    this.values = values;
     this.feeds = feeds;
     this.followed = new FollowedRooms({ env, warnings }, feeds, storeKeys.channel, (room) =>
       this.view(room, this.#mayAskInfo),
@@ -175,7 +179,8 @@ export class RedisPresences {
       const [entry, text] = [String(found[i]), String(found[i + 1])];
       const id = entry.slice(entry.indexOf(' ') + 1);
       const at = Number(text.slice(0, text.indexOf(' ')));
-      if (at >= (seen.get(id)?.at ?? 0)) seen.set(id, { at, data: JSON.parse(text.slice(text.indexOf(' ') + 1)) });
+      if (at >= (seen.get(id)?.at ?? 0))
+        seen.set(id, { at, data: jsonIn(this.values, text.slice(text.indexOf(' ') + 1)) });
     }
     const [, lost] = joined.find(([id, joining]) => !seen.has(id) && this.#own.get(room)?.get(id) === joining) ?? [];
     // Whatever made this process's entry expire has affected the others too.
@@ -263,7 +268,11 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
   }
 
   async join(id: string, data?: T): Promise<void> {
-    await this.#presences.join(this.name, wellFormedKey(id, 'an id'), JSON.stringify(frozenJson(data ?? null, 'data')));
+    await this.#presences.join(
+      this.name,
+      wellFormedKey(id, 'an id'),
+      textOf(this.#presences.values, data ?? null, 'data'),
+    );
   }
 
   async leave(id: string): Promise<void> {

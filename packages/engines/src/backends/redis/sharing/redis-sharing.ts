@@ -3,6 +3,8 @@ import type { Json } from '@quorate/patterns/crdt';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../../ports/sharing.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { PendingCalls } from '../../../runtime/limiter/pending-calls.ts';
+import { memoryOf } from '../../../runtime/process/memory.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { checkFrom } from '../../../runtime/validation/arguments.ts';
 import type { Run } from '../client.ts';
@@ -26,10 +28,13 @@ const STORES = {
   expiring: RedisExpiring,
 } as const;
 
+/** The types of stores whose values are opaque to the server. */
+const ENCODABLE: readonly string[] = ['register', 'map', 'expiring'];
+
 /** A short timeout, because nothing is lost if the unsubscription fails. */
 const UNSUBSCRIBE_MS = 1000;
 
-export interface RedisSharingOptions extends Pick<StoreParts, 'env' | 'warnings' | 'run' | 'epoch'> {
+export interface RedisSharingOptions extends Pick<StoreParts, 'env' | 'warnings' | 'values' | 'run' | 'epoch'> {
   /** Also runs scripts on a server that evicts keys. */
   readonly runEvictable: Run;
   readonly prefix: string;
@@ -45,13 +50,16 @@ export class RedisSharing implements Sharing {
   readonly #publisher: Publisher;
   readonly #parts: StoreParts;
 
-  constructor({ env, warnings, run, runEvictable, prefix, channelScope, subscriber, epoch }: RedisSharingOptions) {
+  constructor(options: RedisSharingOptions) {
+    const { env, warnings, values, run, runEvictable, prefix, channelScope, subscriber, epoch } = options;
     this.#keysOf = (kind, name) => new StoreKeys(prefix, channelScope, kind, name);
     this.#feeds = new Feeds(subscriber);
     this.#parts = {
       env,
       run,
       warnings,
+      values,
+      pendingCalls: new PendingCalls(memoryOf(env).calls),
       feeds: this.#feeds,
       writer: new Writer(randomId(env)),
       order: new KeyOrder(),
@@ -75,6 +83,11 @@ export class RedisSharing implements Sharing {
           'unsupported',
           `store "${name}": ${option} is not supported on Redis, where type is the only option: configure replication in Redis`,
         );
+    if (this.#parts.values.hasCodec && !ENCODABLE.includes(type))
+      throw new EngineError(
+        'unsupported',
+        `store "${name}": the codec cannot encode the type ${type}, whose contents Redis must read: use a coordinator without a codec for it`,
+      );
     const checked = wellFormedKey(name, 'the name of a store');
     const storeKeys = this.#keysOf(type, checked);
     return new Made(checked, storeKeys, this.#parts) as unknown as SharedTypes<T>[K];
@@ -90,7 +103,7 @@ export class RedisSharing implements Sharing {
 
   channel<T = Json>(name: string): SharedChannel<T> {
     const checked = wellFormedKey(name, 'the name of a channel');
-    return new RedisChannel(checked, this.#keysOf('channel', checked), this.#feeds, this.#publisher);
+    return new RedisChannel(checked, this.#keysOf('channel', checked), this.#parts, this.#publisher);
   }
 
   async close(timeoutMs: number = 10_000): Promise<void> {

@@ -2,14 +2,17 @@
 
 import { textKey, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
-import { frozenJson, type Json } from '@quorate/patterns/crdt';
+import type { Json } from '@quorate/patterns/crdt';
 import type { ExpiryOptions, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet, WatchableStore } from '../../../ports/sharing.ts'; // biome-ignore format: one import
 import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { PendingCalls } from '../../../runtime/limiter/pending-calls.ts';
 import { checkAbove, checkCalls } from '../../../runtime/validation/arguments.ts';
+import type { Values } from '../../../runtime/values/values.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Feeds } from './feeds.ts';
+import { jsonIn, textOf } from './json-values.ts';
 import type { KeyOrder } from './key-order.ts';
 import { COUNTER, EXPIRING, MAP, REGISTER, STRING_SET } from './signatures.ts';
 import type { StoreKeys } from './store-keys.ts';
@@ -89,6 +92,8 @@ export interface StoreParts {
   readonly env: EngineEnv;
   readonly run: Run;
   readonly warnings: Warnings;
+  readonly values: Values;
+  readonly pendingCalls: PendingCalls;
   readonly feeds: Feeds;
   readonly writer: Writer;
   readonly order: KeyOrder;
@@ -99,16 +104,21 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #run: Run;
+  readonly #values: Values;
+  readonly #pendingCalls: PendingCalls;
   readonly #storeKeys: StoreKeys;
   readonly #feeds: Feeds;
   protected readonly order: KeyOrder;
   readonly #epoch: ConnectionEpoch;
   protected readonly writer: Writer;
 
-  constructor(name: string, storeKeys: StoreKeys, { env, run, feeds, writer, order, epoch }: StoreParts) {
+  constructor(name: string, storeKeys: StoreKeys, parts: StoreParts) {
+    const { env, run, feeds, writer, order, epoch } = parts;
     this.name = name;
     this.#env = env;
     this.#run = run;
+    this.#values = parts.values;
+    this.#pendingCalls = parts.pendingCalls;
     this.#storeKeys = storeKeys;
     this.#feeds = feeds;
     this.order = order;
@@ -213,15 +223,20 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#storeKeys.channel, name, ...args, ...numbers]);
     const group = this.#epoch() ?? (script === ADD ? 'additions' : undefined);
-    return Number(
-      await this.withinTimeout(options, () => this.order.run(value, group, () => this.writer.numbered(send))),
-    );
+    const length = args.reduce((sum, text) => sum + text.length, 0);
+    const write = (): Promise<unknown> =>
+      this.#pendingCalls.run(length, () => this.order.run(value, group, () => this.writer.numbered(send)));
+    return Number(await this.withinTimeout(options, write));
+  }
+
+  protected textOf(value: unknown): string {
+    return textOf(this.#values, value, 'a value');
+  }
+
+  protected valueIn<T>(text: unknown): T | undefined {
+    return text === null || text === undefined ? undefined : (jsonIn(this.#values, String(text)) as T);
   }
 }
-
-const textOf = (value: unknown): string => JSON.stringify(frozenJson(value, 'a value'));
-const valueOf = <T>(text: unknown): T | undefined =>
-  text === null || text === undefined ? undefined : (JSON.parse(String(text)) as T);
 
 export class RedisRegister<T = Json> extends RedisStore<T | undefined> implements SharedRegister<T> {
   static {
@@ -229,7 +244,7 @@ export class RedisRegister<T = Json> extends RedisStore<T | undefined> implement
   }
 
   override async get(key: string, options?: SessionOption): Promise<T | undefined> {
-    return valueOf(await this.ask(GET, key, options));
+    return this.valueIn(await this.ask(GET, key, options));
   }
 
   async getAll(key: string, options?: SessionOption): Promise<T[]> {
@@ -238,7 +253,7 @@ export class RedisRegister<T = Json> extends RedisStore<T | undefined> implement
   }
 
   async set(key: string, value: T, options?: SessionOption): Promise<void> {
-    await this.change(SET, key, options, textOf(value));
+    await this.change(SET, key, options, this.textOf(value));
   }
 
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: SessionOption): Promise<void> {
@@ -294,11 +309,13 @@ export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements
   override async get(key: string, options?: SessionOption): Promise<Record<string, T>> {
     const found = ((await this.ask(MAP_GET, key, options)) as unknown[]).map(String);
     const entries = Array.from({ length: found.length / 2 }, (_, i) => [found[2 * i]!, found[2 * i + 1]!] as const);
-    return Object.fromEntries(entries.sort(([a], [b]) => byText(a, b)).map(([name, text]) => [name, JSON.parse(text)]));
+    return Object.fromEntries(
+      entries.sort(([a], [b]) => byText(a, b)).map(([name, text]) => [name, this.valueIn<T>(text)!]),
+    );
   }
 
   async set(key: string, name: string, value: T, options?: SessionOption): Promise<void> {
-    await this.change(MAP_SET, key, options, wellFormedKey(name, 'a name'), textOf(value));
+    await this.change(MAP_SET, key, options, wellFormedKey(name, 'a name'), this.textOf(value));
   }
 
   async remove(key: string, name: string, options?: SessionOption): Promise<void> {
@@ -316,11 +333,11 @@ export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implement
   }
 
   override async get(key: string, options?: SessionOption): Promise<T | undefined> {
-    return valueOf(await this.ask(GET, key, options));
+    return this.valueIn(await this.ask(GET, key, options));
   }
 
   async set(key: string, value: T, options?: ExpiryOptions): Promise<void> {
-    await this.change(SET_UNTIL, key, options, textOf(value), leftOf(options));
+    await this.change(SET_UNTIL, key, options, this.textOf(value), leftOf(options));
   }
 
   setMany(entries: Iterable<readonly [key: string, value: T]>, options?: ExpiryOptions): Promise<void> {
