@@ -57,12 +57,37 @@ describe('SQLite by URL', () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { codec: { encode: btoa, decode: atob } });
     const run = (...args: string[]): Promise<string> => quorate(...args, '--engine', url);
-    await shared.queue('secret').add('a');
     await Promise.all([
-      run('queues', 'add', 'emails', '{"to":"bob"}', '--id', 'first'),
-      run('workflows', 'start', 'orders', 'order-7', '{"total":20}', '--key', 'k', '--tag', 'a', '--tag', 'b'),
+      run('queues', 'add', 'emails', '{"to":"bob"}', '--id', 'first', '--unencoded'),
+      run(
+        'workflows',
+        'start',
+        'orders',
+        'order-7',
+        '{"total":20}',
+        '--key',
+        'k',
+        '--tag',
+        'a',
+        '--tag',
+        'b',
+        '--unencoded',
+      ),
+      expect(run('workflows', 'start', 'orders', 'order-8', '20')).rejects.toThrow('--unencoded'),
       expect(run('workflows', 'cancel', 'orders', '--all', '--tag', 'a', '--tag', 'b')).rejects.toThrow('one --tag'),
-      run('schedules', 'put', 'workflow/reports', 'acme', '--cron', '0 7 * * *', '--input', '[1]', '--tag', 'a'),
+      run(
+        'schedules',
+        'put',
+        'workflow/reports',
+        'acme',
+        '--cron',
+        '0 7 * * *',
+        '--input',
+        '[1]',
+        '--tag',
+        'a',
+        '--unencoded',
+      ),
       expect(run('queues', 'add', 'secret', '"b"')).rejects.toThrow('--unencoded'),
     ]);
     expect((await shared.queue('emails').get('first'))?.data).toEqual({ to: 'bob' });

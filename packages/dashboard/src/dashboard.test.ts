@@ -200,7 +200,7 @@ test('an actor is found through its type, shows its failing message, and can be 
   expect((await send({ api: 'view', section: 'actors', ...actor })).status).toBe(404);
 }, 60_000);
 
-test('a signal is not stored in plain text in a run that has a codec', async () => {
+test('a signal is not stored in plain text beside a codec, and its numbers are not rounded', async () => {
   const codec = { encode: btoa, decode: atob };
   const encoding = new Coordinator(shared.backend, shared.context.env, undefined, { codec });
   onTestFinished(() => encoding.close());
@@ -215,6 +215,7 @@ test('a signal is not stored in plain text in a run that has a codec', async () 
     signal: 'card',
   };
   expect((await send({ ...signal, value: '"4242"' })).status).toBe(409);
+  expect((await send({ ...signal, value: '9007199254740993' })).status).toBe(400);
   expect((await send({ ...signal, value: 'true' })).status).toBe(200);
   expect((await orders.get('7'))?.signals).toMatchObject([{ value: true }]);
 });

@@ -128,7 +128,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Creates missing tables or other resources. Idempotent: call it on deployment or on every start. */
   async prepare(): Promise<void> {
-    await this.#context.backend.prepare?.();
+    await this.#context.prepare();
   }
 
   /**

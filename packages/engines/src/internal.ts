@@ -1,5 +1,6 @@
 /** The runtime of a coordinator, for the workspace packages that build on it. Not a subpath of `quorate`. */
 
+export { allowPlainText } from './features/admin/plain-text.ts';
 export { featureOfLease, isIntakeQueue, isInternalQueue } from './features/inspection/internal-names.ts';
 export { timeOfList } from './features/inspection/options.ts';
 export {
@@ -13,10 +14,8 @@ export { listSagaIds, readSagas } from './features/inspection/sagas.ts';
 export { Lock } from './features/lock/lock.ts';
 export { type Check, Inspection, type Symptom } from './features/problems/check.ts';
 export { checksFor } from './features/problems/problems.ts';
-export { wouldExposeInput } from './features/queue/exposed-input.ts';
 export { storedIdsOf } from './features/queue/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
-export { wouldExposeSignal } from './features/workflow/exposed-signal.ts';
 export { queueOf as queueOfWorkflow, signalQueueOf } from './features/workflow/storage/format.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { OpenError, parseBackendUrl, withoutSecrets } from './open/url.ts';

@@ -294,8 +294,12 @@ export class Caller {
   }
 }
 
+/** If the actor is in this process, arguments often reappear in its state, its row and the request that stores it. */
+const ARGUMENT_COPIES = 4;
+
 /** The messages of a delivery are in the outbox of their sender anyway. */
-const lengthOf = (request: Outgoing): number => (request.kind === 'deliver' ? 0 : request.args.length);
+const lengthOf = (request: Outgoing): number =>
+  request.kind === 'deliver' ? 0 : ARGUMENT_COPIES * request.args.length;
 
 const describe = ({ request }: Call): string =>
   request.kind === 'deliver' ? request.actor : `${request.method}() of ${request.actor}`;

@@ -75,6 +75,11 @@ export class Context<Tx> {
     this.suspects = Suspects.of(env);
   }
 
+  async prepare(): Promise<void> {
+    await this.backend.prepare?.();
+    await this.state(CodecUse).record();
+  }
+
   /** Returns this coordinator's instance of a feature's state, which is created on first use. */
   state<T>(kind: new (context: Context<Tx>) => T): T {
     let state = this.#states.get(kind) as T | undefined;

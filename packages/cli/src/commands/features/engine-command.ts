@@ -1,7 +1,7 @@
 /** What the commands on an application's backend share: their flags, the connection, and their output. */
 
 import type { Coordinator, ListOptions, MissedRunPolicy } from '@quorate/engines';
-import { toJsonText } from '@quorate/engines/internal';
+import { allowPlainText, toJsonText } from '@quorate/engines/internal';
 import { Command, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { columns } from '../support/columns.ts';
@@ -117,18 +117,6 @@ export interface Listing {
   ): Promise<Listed>;
 }
 
-export function parsedJson(json: string): unknown {
-  try {
-    return JSON.parse(json, (_name, value: unknown) => {
-      if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
-      throw new SettingsError(`a number beyond ${Number.MAX_SAFE_INTEGER} would be rounded: pass it as a string`);
-    });
-  } catch (error) {
-    if (error instanceof SettingsError) throw error;
-    throw new SettingsError(`the value must be JSON, such as '{"amount":20}', '"text"' or null, not ${json}`);
-  }
-}
-
 export const whenUsedOption = (): Option =>
   new Option(
     '--when-used <what>',
@@ -163,6 +151,7 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
     const timeoutMs = flags.timeout * 1000;
     const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs, tlsFlags: flags });
     try {
+      if (flags.unencoded === true) allowPlainText(engine.shared.context);
       // Give the engine slightly longer, so that the timeout reported is the one that mentions --timeout.
       const time = { timeoutMs: timeoutMs + 100 };
       const run = (): ReturnType<Work['run']> => work.run(engine.shared, time);

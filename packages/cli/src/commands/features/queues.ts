@@ -1,22 +1,15 @@
 import type { Coordinator, ListOptions, Queue, QueueBulkOptions, QueueJobInfo } from '@quorate/engines';
-import { formatErrorDetails, toJsonText, wouldExposeInput } from '@quorate/engines/internal';
+import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import { definedOnly } from '@quorate/patterns/base';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
+import { jsonOf } from '../support/input.ts';
 import { withoutControls, writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, Progress } from '../support/terminal.ts';
-import {
-  type Action,
-  type Listing,
-  type ListingFlags,
-  listed,
-  parsedJson,
-  tableOf,
-  whenUsedOption,
-} from './engine-command.ts';
+import { type Action, type Listing, type ListingFlags, listed, tableOf, whenUsedOption } from './engine-command.ts';
 
 const FINISHED = ['completed', 'dead', 'cancelled'] as const;
 const STATES = ['waiting', 'delayed', 'running', ...FINISHED] as const;
@@ -143,7 +136,7 @@ const onQueue =
     run: (queue: Queue, argument: string | undefined, flags: ListingFlags) => ReturnType<Action['run']>,
   ): Action['run'] =>
   async (shared, [name, argument], time, flags) => {
-    const result = await run(shared.queue(name!, time), argument, flags);
+    const result = await run(shared.admin.queue(name!, time), argument, flags);
     return { ...result, object: { name, ...result.object } };
   };
 
@@ -247,15 +240,12 @@ const actions: readonly Action[] = [
   {
     name: 'add',
     arguments: ['<name>', '<json>'],
-    description: 'add a job with this payload; takes --id, --when-used, --key, --priority and --delay',
+    description:
+      'add a job with this payload, which may be - or @FILE; takes --id, --when-used, --key, --priority and --delay',
     flags: ['id', 'whenUsed', 'key', 'priority', 'delay', 'unencoded'],
-    run: onQueue(async (queue, json, { id: chosenId, whenUsed, key, priority, delay, unencoded }) => {
-      const data = parsedJson(json!);
+    run: onQueue(async (queue, json, { id: chosenId, whenUsed, key, priority, delay }) => {
+      const data = await jsonOf(json!);
       if (queue.name.startsWith('workflow/')) throw new SettingsError('use quorate workflows start to start a run');
-      if (unencoded !== true && (await wouldExposeInput(queue, data)))
-        throw new Error(
-          `queue ${queue.name} uses a codec, but this command would store the payload in plain text: add the job from your application, or pass --unencoded`,
-        );
       const id = await queue.add(data, { id: chosenId, whenUsed, key, priority, delayMs: delay && delay * 1000 });
       return { message: `queue ${queue.name}: added job ${id}`, object: { id } };
     }),

@@ -1,11 +1,12 @@
 import type { Coordinator, ListOptions, ScheduleInfo, Schedules } from '@quorate/engines';
-import { toJsonText, wouldExposeInput } from '@quorate/engines/internal';
+import { toJsonText } from '@quorate/engines/internal';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
+import { jsonOf } from '../support/input.ts';
 import { writeError } from '../support/output.ts';
-import { type Action, type Listing, type ListingFlags, listed, parsedJson } from './engine-command.ts';
+import { type Action, type Listing, type ListingFlags, listed } from './engine-command.ts';
 import { tagOption } from './run-filters.ts';
 
 const LIMIT_DEFAULT = 100;
@@ -16,15 +17,13 @@ type Shared = Coordinator<never>;
 
 interface Owner {
   readonly schedules: Schedules;
-  /** The queue that holds its jobs or runs. */
-  readonly queue: string;
 }
 
 function ownerOf(shared: Shared, owner: string, time: ListOptions): Owner {
   const [, kind, name] = /^(queue|workflow)\/(.+)$/s.exec(owner) ?? [];
   if (name === undefined) throw new SettingsError(`expected queue/NAME or workflow/NAME, not ${owner}`);
-  if (kind === 'queue') return { schedules: shared.admin.queue(name, time).schedules, queue: name };
-  return { schedules: shared.admin.workflow(name, time).schedules, queue: owner };
+  if (kind === 'queue') return { schedules: shared.admin.queue(name, time).schedules };
+  return { schedules: shared.admin.workflow(name, time).schedules };
 }
 
 const timesOf = ({ cron, timeZone = 'UTC', everyMs }: Omit<ScheduleInfo, 'input'>): string =>
@@ -111,12 +110,8 @@ const actions: readonly Action[] = [
     async run(shared, [owner, id], time, flags) {
       const { cron, timeZone, every, missed, overlap, key, tag: tags } = flags;
       if ((cron === undefined) === (every === undefined)) throw new SettingsError('put needs either --cron or --every');
-      const input = flags.input === undefined ? undefined : parsedJson(flags.input);
-      const { schedules, queue } = ownerOf(shared, owner!, time);
-      if (flags.unencoded !== true && (await wouldExposeInput(shared.admin.queue(queue, time), input)))
-        throw new Error(
-          `${owner} uses a codec, but this command would store the input in plain text: put the schedule from your application, or pass --unencoded`,
-        );
+      const input = flags.input === undefined ? undefined : await jsonOf(flags.input);
+      const { schedules } = ownerOf(shared, owner!, time);
       await schedules.put(id!, { cron, timeZone, everyMs: every && every * 1000, missed, overlap, key, tags, input });
       return show(schedules, owner!, id!);
     },

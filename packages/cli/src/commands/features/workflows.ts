@@ -7,22 +7,15 @@ import type {
   WorkflowRunSummary,
   WorkflowRuns,
 } from '@quorate/engines';
-import { formatErrorDetails, toJsonText, wouldExposeSignal } from '@quorate/engines/internal';
+import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
+import { jsonOf } from '../support/input.ts';
 import { withoutControls, writeError, writeOutput } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
-import {
-  type Action,
-  type Listing,
-  type ListingFlags,
-  listed,
-  parsedJson,
-  tableOf,
-  whenUsedOption,
-} from './engine-command.ts';
+import { type Action, type Listing, type ListingFlags, listed, tableOf, whenUsedOption } from './engine-command.ts';
 import { FILTER_FLAGS, filterOf, filterOptions, hasFilter, refuseFilter } from './run-filters.ts';
 import { redrive, redriveOptions } from './workflow-redrive.ts';
 
@@ -165,15 +158,6 @@ const stopping = (how: 'cancel' | 'terminate', outcome: string): Action['run'] =
     return { message: `run ${id} of workflow ${workflow.name}: ${outcome}`, object: { id, state } };
   });
 
-/** Returns the value of a signal or a request. */
-async function valueFor(workflow: WorkflowRuns, id: string, json: string, flags: ListingFlags): Promise<unknown> {
-  const value = parsedJson(json);
-  if (flags.unencoded === true || !(await wouldExposeSignal(workflow, id, value))) return value;
-  throw new Error(
-    `run ${id} is stored with a codec, but this command would store the value in plain text: send it from your application, or pass --unencoded`,
-  );
-}
-
 const request: Action = {
   name: 'request',
   arguments: ['<name>', '<id>', '<request>', '<json>'],
@@ -181,7 +165,7 @@ const request: Action = {
   isLong: true,
   flags: ['unencoded', 'dedupeKey', 'whenUsed'],
   run: onWorkflow(async (workflow, [id, name, json], flags) => {
-    const value = await valueFor(workflow, id!, json!, flags);
+    const value = await jsonOf(json!);
     const reply = await workflow.request(id!, name!, value, { dedupeKey: flags.dedupeKey, whenUsed: flags.whenUsed });
     return { message: withoutControls(toJsonText(reply) ?? 'undefined'), object: { id, request: name, reply } };
   }),
@@ -245,9 +229,9 @@ const actions: readonly Action[] = [
     name: 'start',
     arguments: ['<name>', '<id>', '<json>'],
     description: 'start a run with this input, unless one with this id exists',
-    flags: ['key', 'tag', 'whenUsed'],
+    flags: ['key', 'tag', 'whenUsed', 'unencoded'],
     async run(shared, [name, id, json], time, { key, tag: tags, whenUsed }) {
-      const isNew = await shared.admin.workflow(name!, time).start(id!, parsedJson(json!), { key, tags, whenUsed });
+      const isNew = await shared.admin.workflow(name!, time).start(id!, await jsonOf(json!), { key, tags, whenUsed });
       return {
         message: `run ${id} of workflow ${name}: ${isNew ? 'started' : 'exists already'}`,
         object: { name, id, isNew },
@@ -260,7 +244,7 @@ const actions: readonly Action[] = [
     description: 'send a value to a run',
     flags: ['unencoded', 'dedupeKey', 'whenUsed'],
     run: onWorkflow(async (workflow, [id, signal, json], flags) => {
-      await workflow.signal(id!, signal!, await valueFor(workflow, id!, json!, flags), {
+      await workflow.signal(id!, signal!, await jsonOf(json!), {
         dedupeKey: flags.dedupeKey,
         whenUsed: flags.whenUsed,
       });
@@ -319,7 +303,7 @@ export const workflows: Listing = {
     ...redriveOptions(),
     new Option('--dedupe-key <key>', 'a run receives only the first signal or request with this key'),
     whenUsedOption(),
-    new Option('--unencoded', 'store the value of a signal in plain text, although the run is stored with a codec'),
+    new Option('--unencoded', 'store the value in plain text, although the application uses a codec'),
   ],
   allFlag: 'cancel or redrive every run that matches the filters; redrive takes stuck runs, or --state failed',
   actions,

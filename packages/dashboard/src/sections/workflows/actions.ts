@@ -6,7 +6,7 @@ import type {
   WorkflowRuns,
   WorkflowStepInfo,
 } from '@quorate/engines';
-import { queueOfWorkflow, wouldExposeSignal } from '@quorate/engines/internal';
+import { queueOfWorkflow } from '@quorate/engines/internal';
 import { changedSince, conflict, expectSeen, required, type Section, type Shared } from '../../section.ts';
 import type { Params, Preview } from '../../views.ts';
 import { changePages, changeSelected } from '../bulk.ts';
@@ -152,11 +152,12 @@ export const ACTIONS: NonNullable<Section['actions']> = {
     const run = required(params, 'run');
     const name = required(params, 'signal').trim();
     const value = jsonIn(required(params, 'value'));
-    if (await wouldExposeSignal(workflow, run, value))
+    await workflow.signal(run, name, value).catch((error: unknown) => {
+      if (Object(error).reason !== 'codec-required') throw error;
       throw conflict(
-        'This dashboard lacks the codec of the run, so it cannot encode the value. Send true, or send the signal from your application.',
+        'This dashboard lacks the codec of the application, so it cannot encode the value. Send true, or send the signal from your application.',
       );
-    await workflow.signal(run, name, value);
+    });
     return `Sent ${name}.`;
   },
   async selection(shared, params) {

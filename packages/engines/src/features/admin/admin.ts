@@ -16,6 +16,7 @@ import { resumeStuckSaga } from '../saga/resume-stuck.ts';
 import { type StreamStatus, statusesOf, streamNames } from '../stream/status.ts';
 import { Stream, type StreamAdmin } from '../stream/stream.ts';
 import { AdminWorkflow } from '../workflow/admin-workflow.ts';
+import { PlainTextGuard } from './plain-text.ts';
 
 /** Options of the methods of {@link Admin}. */
 export interface AdminOptions {
@@ -60,12 +61,15 @@ export class Admin {
 
   /** Returns a queue, to add or manage its jobs and schedules. Its workers apply their `schema` to what is added. */
   queue(name: string, options?: AdminOptions): Queue {
-    return new Queue(this.#context as Context<never>, name, { timeoutMs: timeoutOf(options) });
+    const timeoutMs = timeoutOf(options);
+    const queue: Queue = new Queue(this.#context as Context<never>, name, { timeoutMs });
+    return new PlainTextGuard(this.#context, timeoutMs).queue(queue);
   }
 
   /** Returns the runs of a workflow, to start, inspect, signal, cancel, terminate or redrive them. */
   workflow(name: string, options?: AdminOptions): AdminWorkflow {
-    return new AdminWorkflow(this.#context, name, timeoutOf(options));
+    const timeoutMs = timeoutOf(options);
+    return new PlainTextGuard(this.#context, timeoutMs).workflow(new AdminWorkflow(this.#context, name, timeoutMs));
   }
 
   /** Returns a stream, to browse or delete it, or to pause, move, unblock or remove its groups. */

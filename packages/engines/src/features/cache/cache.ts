@@ -69,6 +69,7 @@ export class Cache<V, Loaded = unknown> {
       staleMs,
       staleIfErrorMs,
       entriesMax,
+      budget: context.memory.copies,
       // Each step of a refresh has its own timeout. A second refresh would only add to the load of a slow backend.
       refreshMaxMs: Number.MAX_SAFE_INTEGER,
       ageMs: ({ ageMs, loadedAt = Number.POSITIVE_INFINITY }) => Math.max(ageMs, env.clock.monotonic() - loadedAt),

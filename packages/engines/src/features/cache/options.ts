@@ -8,7 +8,7 @@ export interface CacheOptions {
   readonly staleIfErrorMs?: number;
   /** Timeout of the loader, in milliseconds. Default 10,000. */
   readonly loadMs?: number;
-  /** Maximum number of entries in each process's local copy. Default 1,000. */
+  /** Maximum number of entries in each process's local copy, within a quarter of its heap. Default 1,000. */
   readonly entriesMax?: number;
   /**
    * Receives errors that no caller sees because a stale value was returned. By default, one warning is emitted if the

@@ -11,6 +11,7 @@ import { withTimeouts } from '../../runtime/intercept.ts';
 import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
 import { isProcessEnv } from '../../runtime/process/real-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
 import type { QueueWorkerInfo, WorkerReport } from '../queue/worker-info.ts';
 
 const PREFIX = 'queue-workers/';
@@ -150,6 +151,8 @@ export class ProcessDirectory {
   async #send(): Promise<void> {
     const { env, backend, serverClock } = this.#context;
     const records = withTimeouts(env, backend.records, TIMEOUT_MS);
+    // A worker may wait long before it encodes a value.
+    this.#context.state(CodecUse).recordSoon();
     this.#key ??= PREFIX + randomId(env);
     if (!this.#isEmpty) await serverClock.refresh();
     const value = this.#isEmpty ? undefined : new TextEncoder().encode(JSON.stringify(this.#report()));
@@ -175,7 +178,7 @@ export class ProcessDirectory {
       host: process?.getBuiltinModule?.('node:os')?.hostname(),
       pid: process?.pid,
       seenAtMs: Math.floor(serverClock.now()),
-      workers: current(this.#workers).map((worker) => ({ ...worker, ...(values.hasCodec && { hasCodec: true }) })),
+      workers: current(this.#workers),
       tasks: tasks
         .slice(0, TASKS_MAX)
         .map((task) => withError(task, (error) => values.encodeText(truncate(error, ERROR_LENGTH_MAX)))),

@@ -20,8 +20,6 @@ export interface QueueWorkerInfo {
   readonly queueConcurrentMax: number | undefined;
   /** Its `queueRateLimit`. */
   readonly queueRateLimit: Quota | undefined;
-  /** True if its coordinator has a `codec`. */
-  readonly hasCodec?: true;
   /** For the worker of a workflow, the versions that it has. */
   readonly versions?: readonly number[] | undefined;
 }

@@ -1,3 +1,4 @@
+import { heapSizeOf } from '@quorate/patterns/resilience';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -184,7 +185,11 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return validated(schemaOf(this.#signals, name)!, storable(what, value), what, 'workflow');
   }
 
-  async #send(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>, isFirst = true): Promise<void> {
+  #send(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>): Promise<void> {
+    return this.#context.pendingCalls.run(heapSizeOf(signal.value), () => this.#deliver(id, signal, options));
+  }
+
+  async #deliver(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>, isFirst = true): Promise<void> {
     const { store } = this;
     const jobId = this.jobId(id);
     const message = { ...signal, atMs: await this.#serverTime() };
@@ -208,7 +213,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     if (result !== 'ended') return;
     const job = await this.#job(id);
     if (job === undefined) throw this.notFound(id);
-    if (isFirst && this.#mayBeFromSql) return this.#send(id, signal, options, false);
+    if (isFirst && this.#mayBeFromSql) return this.#deliver(id, signal, options, false);
     const why =
       job.state === 'completed' || job.state === 'cancelled' ? `it is ${stateOf(job)}` : 'its function has ended';
     throw new EngineError('refused', `${this.#describe(id)} cannot receive a signal, because ${why}`, {

@@ -27,7 +27,10 @@ export class PendingCalls {
     if (!this.#budget.hasRoomFor(bytes)) {
       const size = `${Math.round(this.#budget.sizeBytes / 2 ** 20)} MiB`;
       const message = `the pending calls of this process already hold ${size}: await some before you make more`;
-      throw new EngineError('unavailable', message, { reason: 'overloaded', outcome: 'not-applied' });
+      const error = new EngineError('unavailable', message, { reason: 'overloaded', outcome: 'not-applied' });
+      // Until its stack is formatted, an error refers to the functions in it, and so to the values of the call.
+      void error.stack;
+      throw error;
     }
     this.#account.add(bytes);
   }

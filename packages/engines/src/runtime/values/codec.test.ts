@@ -1,5 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { memory } from '../../backends/memory/memory.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import type { Admin } from '../../features/admin/admin.ts';
+import { allowPlainText } from '../../features/admin/plain-text.ts';
 import { openBackend } from '../../open/open-backend.ts';
 import { sandbox } from '../../testing/sandbox.ts';
 import { type Codec, EncodedValue } from './codec.ts';
@@ -122,6 +125,65 @@ test('a process without the codec shows errors as encoded, and does not destroy 
   await tool.admin.pauseJob('c');
   expect(await tool.cronJobs()).toMatchObject([{ runs: [{ error: '[encoded]' }] }]);
   expect(await shared.cronJobs()).toMatchObject([{ runs: [{ error: 'Error: declined' }] }]);
+});
+
+describe('a tool without the codec', () => {
+  const writes: Record<string, (admin: Admin, value: unknown) => Promise<unknown>> = {
+    add: (admin, value) => admin.queue('q').add(value),
+    addMany: (admin, data) => admin.queue('q').addMany([{ data: null }, { data }]),
+    start: (admin, value) => admin.workflow('w').start(`${value}`, value),
+    signal: (admin, value) => admin.workflow('w').signal('open', 'go', value),
+    'a schedule of a queue': (admin, input) => admin.queue('q').schedules.put('s', { everyMs: 1000, input }),
+    'a schedule of a workflow': (admin, input) => admin.workflow('w').schedules.put('s', { everyMs: 1000, input }),
+  };
+
+  test.each(Object.entries(writes))('stores no value through %s, unless it is told to', async (_name, write) => {
+    await using box = sandbox({ ioMaxMs: 0 });
+    const { admin, context } = box.instance();
+    await admin.workflow('w').start('open');
+    await write(admin, 'before');
+    const application = box.instance({ codec });
+    await application.prepare();
+    await expect(write(admin, 'card')).rejects.toMatchObject({ reason: 'codec-required', outcome: 'not-applied' });
+    await write(admin, true);
+    allowPlainText(context);
+    await write(admin, 'card');
+    await write(application.admin, 'encoded');
+  });
+
+  test.each<[string, (shared: Coordinator) => unknown]>([
+    ['has stored a value', (shared) => shared.once('k', () => 1)],
+    ['has started a worker', (shared) => shared.queue('other').work(() => {})],
+  ])('knows of an application that %s without calling prepare()', async (_what, use) => {
+    await using box = sandbox({ ioMaxMs: 0 });
+    await use(box.instance({ codec }));
+    await box.advance(5000);
+    const request = box.instance().admin.workflow('w').request('1', 'ask', 'card');
+    await expect(request).rejects.toMatchObject({ reason: 'codec-required' });
+  });
+});
+
+test('what is copied forward after a rotation does not need the old key', async () => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const withKeys = (...keys: string[]) => {
+    const decode = (text: string): string => (keys.includes(text[0]!) ? atob(text.slice(1)) : expect.unreachable());
+    return box.instance({ ...QUIET, codec: { encode: (text) => keys[0] + btoa(text), decode } });
+  };
+  const [old, both, current] = [withKeys('a'), withKeys('b', 'a'), withKeys('b')];
+  for (const { schedules } of [old.queue('q'), old.admin.workflow('w')])
+    await schedules.put('s', { everyMs: 10_000, input: 'acme' });
+  await old.stream('s').append([{ key: 'k', body: 'acme' }]);
+  both.queue('q').work(() => {});
+  both.workflow('w', async (_wf, _input: string) => {}).work();
+  both.stream('s').consume('g', () => expect.unreachable(), { attemptsMax: 1, whenPoisoned: 'skip' });
+  await box.advance(15_000);
+  const [letter] = await Array.fromAsync(current.stream('s').deadLetters('g').read());
+  expect([
+    (await current.queue('q').schedules.get('s'))!.input,
+    (await current.admin.workflow('w').schedules.get('s'))!.input,
+    (await current.queue('q').list('completed')).jobs[0]!.data,
+    letter!.body,
+  ]).toEqual(Array(4).fill('acme'));
 });
 
 test('settings that cannot be decoded are refused instead of being reset', async () => {

@@ -52,7 +52,7 @@ function runWorker(
   const { context, name } = definition;
   const { concurrentMax, ttlMs = 10_000, pollMs, keepMs } = options;
   const draining = new AbortController();
-  const cache = new RunCache();
+  const cache = new RunCache(context.memory.copies);
   const state: WorkerState = {
     definition,
     store,
