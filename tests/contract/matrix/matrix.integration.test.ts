@@ -9,9 +9,6 @@ import { QUEUE } from './scenes.fixture.ts';
 import { writes } from './storage-checks.fixture.ts';
 import { openSubjects } from './subjects.fixture.ts';
 
-/** These still ignore surplus options. */
-const KNOWN_FAULTS = /^(QueueJob|Sharing|RedisCoordinator)\./;
-
 describe('the rule for arguments', () => {
   const stack = new AsyncDisposableStack();
   const methods = publicMethods();
@@ -24,7 +21,7 @@ describe('the rule for arguments', () => {
   for (const method of methods) {
     const cell = MATRIX[method.id]?.arguments;
     if (cell === undefined || cell.instead !== undefined) continue;
-    test(method.id, { fails: KNOWN_FAULTS.test(method.id) }, async () => {
+    test(method.id, async () => {
       if (cell.call !== undefined) return verifyArguments(method, cell, opened.tools);
       const subjects = opened.subjects[method.owner!] ?? expect.fail(`subjects.fixture.ts has no ${method.owner}`);
       for (const subject of [subjects].flat()) await verifyArguments(method, cell, opened.tools, subject);

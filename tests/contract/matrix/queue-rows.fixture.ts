@@ -14,7 +14,7 @@ import {
 } from './work-checks.fixture.ts';
 
 const CONFORMANCE = 'packages/engines/src/conformance';
-export const SMALL_HEAP: Cell = 'Untested: no bound by the heap exists.';
+export const SMALL_HEAP = testedIn('tests/sqlite/small-heap.long.test.ts', 'pending calls stay within a heap');
 const DEBOUNCE = { dedupeKey: 'product', debounce: true };
 
 /** The row of a method that runs the application's handler in the background. */
@@ -49,9 +49,11 @@ const QUEUES: Rows = {
   },
   'Queue.work': handles('queues', 'job payloads', {
     order: [holdsKeyUntil((queue) => queue.redrive('a1'), ['a1', 'a2']), skipsDeadLetters(singly)],
+    namespaces: refusesInternalName((shared) => shared.queue('workflow/orders').work(() => {}), 'queues'),
   }),
   'Queue.workBatches': handles('queues', 'job payloads', {
     order: [holdsKeyUntil((queue) => queue.redrive('a1'), ['a1', 'a2'], inBatches), skipsDeadLetters(inBatches)],
+    namespaces: refusesInternalName((shared) => shared.queue('workflow/orders').workBatches(() => {}), 'queues'),
     declarations: oneHandler('queues', (shared, name, handler) => shared.queue(name).workBatches(handler)),
   }),
   'Queue.get': reads(QUEUE, (queue) => queue.get('waiting')),

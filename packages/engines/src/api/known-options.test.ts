@@ -124,10 +124,10 @@ test('inherited options, such as the getters of a class, are used', () =>
     expect(await outbox.deadLetters()).toHaveLength(1);
   }));
 
-test('an inherited prefix, which has always been ignored, raises a warning', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  await etcd(Object.create({ endpoints: ['http://127.0.0.1:1'], prefix: 'shop' })).close();
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('prefix: ignored'), { code: 'QUORATE_OPTIONS' });
+test('an inherited prefix, which earlier releases ignored, is refused', () => {
+  expect(() => etcd(Object.create({ endpoints: ['http://127.0.0.1:1'], prefix: 'shop' }))).toThrow(
+    'prefix is inherited',
+  );
 });
 
 test('listeners in an options object are called as its methods', () =>

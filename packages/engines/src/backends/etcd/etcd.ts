@@ -3,8 +3,7 @@ import { Coordinator } from '../../coordinator.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
-import { Warnings } from '../../runtime/warnings.ts';
+import { checkKnown, type Names, refuseInherited } from '../../runtime/validation/arguments.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { JsonKeyspace } from './json-keyspace.ts';
 
@@ -40,7 +39,7 @@ export class EtcdBackend extends KeyspaceEngine {
 
   constructor(options: EtcdOptions) {
     checkKnown('etcd', options, OPTIONS);
-    warnIfInherited(new Warnings(options), options, 'prefix');
+    refuseInherited(options, 'prefix');
     const { endpoints, username, password, tls, env = processEnv(), ...keyspace } = options;
     if ((username === undefined) !== (password === undefined))
       throw invalid('username and password must be set together');

@@ -17,7 +17,7 @@ import type { StreamStore } from '../../ports/stream-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { checkKnown, type Names, refuseMisread, warnIfInherited } from '../../runtime/validation/arguments.ts';
+import { checkKnown, type Names, refuseInherited, refuseMisread } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
@@ -249,8 +249,7 @@ export function postgres(client: PostgresClient, options?: PostgresOptions): Coo
 export function postgres(given: PostgresClient | PgliteClient, options: PostgresOptions = {}): Coordinator<unknown> {
   const client = unwrapped(given as PostgresClient);
   const own = owning(options?.subscriber);
-  if (own !== undefined)
-    for (const name of ['schema', 'prepares'] as const) warnIfInherited(new Warnings(options), options, name);
+  if (own !== undefined) for (const name of ['schema', 'prepares'] as const) refuseInherited(options, name);
   const backend = new PostgresBackend(client, own === undefined ? options : { ...options, subscriber: own.connect });
   // A single connection never recovers, so the application must decide whether its error ends the process.
   const pool = has(client, 'totalCount') ? client : undefined;

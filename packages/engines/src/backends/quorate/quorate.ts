@@ -5,8 +5,7 @@ import type { StreamStore } from '../../ports/stream-store.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { checkFrom, checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
-import { Warnings } from '../../runtime/warnings.ts';
+import { checkFrom, checkKnown, type Names, refuseInherited } from '../../runtime/validation/arguments.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { checkBeforeFirstUse } from '../support/newer-format.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
@@ -39,7 +38,7 @@ export class QuorateBackend extends KeyspaceEngine {
 
   constructor(client: QuorateClient, options: QuorateOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
-    warnIfInherited(new Warnings(options), options, 'prefix');
+    refuseInherited(options, 'prefix');
     const { prefix = 'quorate', queueBacklogMax = 100_000, env = processEnv() } = options;
     super('quorate', new ClientKeyspace(client), { prefix, env }, TTL_MIN_MS);
     const backlogMax = checkFrom('queueBacklogMax', queueBacklogMax, 1);

@@ -19,7 +19,7 @@ import { type EngineError, invalid, shown } from '../../runtime/errors/engine-er
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { checkCalls, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { Values } from '../../runtime/values/values.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { ShardRouter } from '../queue-shards/shard-router.ts';
@@ -39,6 +39,7 @@ import { RedisMeters } from './redis-meters.ts';
 import { RedisLogs, RedisRecords, withSweepWhenFull } from './redis-store.ts';
 import { ServerChecks } from './server-checks.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
+import { SHARING } from './sharing/signatures.ts';
 import { RedisStreams } from './streams/streams.ts';
 import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
@@ -191,6 +192,10 @@ export class RedisBackend implements Backend {
 
 /** A coordinator that also offers the shared data, presence and pub/sub of `startNode({ core: false })`, on Redis. */
 export class RedisCoordinator extends Coordinator implements Sharing {
+  static {
+    checkCalls(RedisCoordinator, SHARING);
+  }
+
   readonly #sharing: RedisSharing;
 
   constructor(engine: RedisBackend, env: EngineEnv, own?: Disposable, options?: BackendOptions) {

@@ -19,12 +19,13 @@ import { awaitOutcome, checkOutcome } from '../../runtime/handlers/outcome.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
-import { checkFunction, checkKnown, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checked, checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
 import { awaitCodec } from '../../runtime/values/await-codec.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { visibleKeyOf } from './debounce-keys.ts';
 import { JobHistory } from './history.ts';
 import { COMPLETE_WITHIN, type QueueBatchHandler, type QueueHandler, type QueueJob } from './job.ts';
+import { JOB } from './job-signatures.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueDelay, WorkSettings } from './options.ts';
 import type { RateLimits } from './rate-limits.ts';
@@ -375,11 +376,12 @@ export class Attempt<Tx> implements HandlerRun {
       [COMPLETE_WITHIN]: completeWithin,
       [READ_SIGNAL]: readSignal,
     };
-    return Object.defineProperty(view, 'signal', SIGNAL) as typeof view & { readonly signal: AbortSignal };
+    return Object.defineProperty(checked(view, JOB), 'signal', SIGNAL) as typeof view & {
+      readonly signal: AbortSignal;
+    };
   }
 
   #postpone(until: QueueDelay): never {
-    checkKnown('job.postpone', until, { delayMs: true, runAt: true });
     if ((until?.delayMs ?? until?.runAt) === undefined) throw invalid('job.postpone() needs { delayMs } or { runAt }');
     const { delayMs, runAtMs = 0 } = dueOf(until);
     // Without any delay, the job would go back to the front, and could keep all others from running.

@@ -64,9 +64,7 @@ import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 /** `delete()` delays its job for this long, to keep workers away. */
 const DELETION_MS = 60_000;
 
-const ADD_OPTIONS = { ...JOB_OPTIONS.add, tx: true } as const;
 const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;
-const BULK_OPTIONS = { onProgress: true, signal: true } as const;
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
 
 /**
@@ -91,7 +89,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** @internal */
   constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}, isInternal: boolean = false) {
     this.#isInternal = isInternal;
-    checkKnown('queue', options, { schema: true, shards: true, timeoutMs: true });
     this.name = checkName(name);
     this.#context = context;
     this.#store = queueStoreOf(context);
@@ -118,7 +115,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * await emails.add({ to: 'bob@example.com' }, { delayMs: 60_000, key: 'bob' });
    */
   async add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
-    checkKnown('queue.add', options, ADD_OPTIONS);
     const job = this.#newJob('data', data, options);
     const { tx } = options;
     const [id] = await this.#inTurn([job], tx, async () => {
@@ -135,7 +131,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * await emails.addMany(users.map(({ id, email }) => ({ data: { to: email }, key: id })));
    */
   async addMany(entries: readonly QueueEntry<In>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
-    checkKnown('queue.addMany', options, { tx: true });
     const jobs = this.#newJobs(entries);
     const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
     const { tx } = options;
@@ -244,6 +239,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     options: QueueWorkOptions<In, R>,
   ): QueueWorker {
     const context = this.#context;
+    if (!this.#isInternal) refuseReserved('queue', this.name);
     for (const option of ['keyRateLimit', 'queueRateLimit'] as const)
       if (settings[option] !== undefined && context.backend.meters?.consumeWithin === undefined)
         throw lacks(context, option);
@@ -289,7 +285,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * handler's last error. If the result could not be stored, it rejects with the outcome `applied`.
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
-    checkKnown('queue.result', options, { waitMaxMs: true, signal: true });
     const wait = () =>
       this.#context.state(Results).wait({
         queue: this.name,
@@ -322,7 +317,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * await emails.cancelAll({ key: 'acme' });
    */
   async cancelAll(options: QueueCancelAllOptions = {}): Promise<number> {
-    checkKnown('queue.cancelAll', options, { ...BULK_OPTIONS, state: true, key: true });
     const states = options.state === undefined ? QUEUED : [checkState(options.state, QUEUED)];
     const key = options.key === undefined ? undefined : checkName(options.key, 'key');
     const bulk = this.#inBulk(options);
@@ -337,7 +331,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * await reminders.update(id, { runAt: meeting.startsAt });
    */
   async update(id: string, update: QueueJobUpdate): Promise<boolean> {
-    checkKnown('queue.update', update, { delayMs: true, runAt: true, priority: true });
     const due = (update?.delayMs ?? update?.runAt) === undefined ? undefined : dueOf(update);
     const priority = update?.priority === undefined ? undefined : checkPriority(update.priority);
     if ((due ?? priority) === undefined) throw invalid('update() needs delayMs, runAt or priority');
@@ -378,7 +371,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * may stay.
    */
   async deleteAll(options: QueueDeleteAllOptions = {}): Promise<number> {
-    checkKnown('queue.deleteAll', options, { ...BULK_OPTIONS, waitMaxMs: true });
     const waitMaxMs = checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0);
     const bulk = this.#inBulk(options);
     await this.schedules.deleteAll(options.signal);
@@ -395,13 +387,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** Makes all dead letters run again, or those of one `key`, and returns their number. */
   async redriveAll(options: QueueRedriveAllOptions = {}): Promise<number> {
-    checkKnown('queue.redriveAll', options, { ...BULK_OPTIONS, key: true });
     return this.#inBulk(options).redrive('key' in options ? checkName(options.key!, 'key') : undefined);
   }
 
   /** Deletes the completed, dead or cancelled jobs, which frees their ids, and returns their number. */
   async purge(state: FinishedJobState, options: QueueBulkOptions = {}): Promise<number> {
-    checkKnown('queue.purge', options, BULK_OPTIONS);
     return this.#inBulk(options).purge(checkState(state, FINISHED));
   }
 
@@ -448,7 +438,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** Returns the number of jobs in each state, and whether the queue is paused. */
   async counts(options: QueueCountOptions = {}): Promise<QueueCounts> {
-    checkKnown('queue.counts', options, { limit: true });
     const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
     return this.#request(() => this.#store.counts(this.name, limit));
   }
@@ -460,9 +449,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   async list(
     state: QueueJobState,
-    options: QueueListOptions & { readonly key?: string | undefined } = {},
+    options: QueueListOptions & { readonly key?: string } = {},
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
-    checkKnown('queue.list', options, { limit: true, cursor: true, valueMaxBytes: true, key: true });
     const key = options.key === undefined ? undefined : checkName(options.key, 'key');
     checkState(state, key === undefined ? STATES : KEYED_STATES);
     const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);

@@ -13,11 +13,8 @@ import {
   checkAbove,
   checkFrom,
   checkFunction,
-  checkKnown,
   checkName,
-  checkSignal,
   clampDuration,
-  type Names,
 } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
 import { checkSchema, type QueueSchema } from '../queue/schema.ts';
@@ -78,9 +75,9 @@ export interface StreamReadOptions {
 /** Options of {@link Stream.redrive} and {@link Stream.skip}. Without them, these apply to all blocked partitions. */
 export interface StreamBlockOptions {
   /** Applies only to this partition. */
-  readonly partition?: number | undefined;
+  readonly partition?: number;
   /** Applies only if the event at this position is still the one that blocks its partition. */
-  readonly position?: number | undefined;
+  readonly position?: number;
 }
 
 /** Where a group continues: at a position, at the first event that is not older than a time, or at either end. */
@@ -122,31 +119,9 @@ export const PARTITIONS_MAX = 256;
 /** A repeated `append` is recognised by its first event, which must outlive the retries. */
 const KEEP_MIN_MS = 60_000;
 
-const STREAM: Names<StreamOptions> = {
-  partitions: true,
-  keepMs: true,
-  keepMaxMs: true,
-  versioned: true,
-  schema: true,
-  timeoutMs: true,
-};
-const CONSUME: Names<StreamConsumeOptions> = {
-  from: true,
-  concurrentMax: true,
-  sizeMax: true,
-  attemptsMax: true,
-  whenPoisoned: true,
-  retryDelayMs: true,
-  runMaxMs: true,
-  ttlMs: true,
-  pollMs: true,
-  signal: true,
-};
-
 export type StreamSettings = StreamOptions & { readonly timeoutMs: number };
 
 export function streamSettings(options: StreamOptions): StreamSettings {
-  checkKnown('stream', options, STREAM);
   const { partitions, schema } = options;
   const duration = (name: 'keepMs' | 'keepMaxMs'): number | undefined => {
     const ms = options[name];
@@ -178,17 +153,13 @@ export function checkBoolean(name: string, value: boolean): boolean {
 export type ReadSettings = Omit<StreamReadOptions, 'key'> & { readonly key: string | undefined };
 
 export function readSettings(options: StreamReadOptions): ReadSettings {
-  checkKnown('stream.read', options, { after: true, key: true, follow: true, signal: true });
   const { after, key, follow = false, signal } = options;
   if (after !== undefined) checkInteger('after', typeof after === 'object' ? after?.position : after, 0);
-  // A variable that is undefined by mistake would otherwise return the events of all keys.
-  if ('key' in options) checkName(key!, 'key');
-  checkSignal(signal);
+  if (key !== undefined) checkName(key, 'key');
   return { after, key, follow: checkBoolean('follow', follow), signal };
 }
 
-export function checkBlockOptions(call: 'redrive' | 'skip', options: StreamBlockOptions): StreamBlockOptions {
-  checkKnown(`stream.${call}`, options, { partition: true, position: true });
+export function checkBlockOptions(options: StreamBlockOptions): StreamBlockOptions {
   if (options.partition !== undefined) checkInteger('partition', options.partition, 0, PARTITIONS_MAX - 1);
   if (options.position !== undefined) checkInteger('position', options.position, 1);
   return options;
@@ -216,7 +187,6 @@ export function consumeSettings(
   call: 'consume' | 'consumeBatches',
   options: StreamConsumeOptions,
 ): ConsumeSettings {
-  checkKnown(`stream.${call}`, options, CONSUME);
   const { whenPoisoned = 'stop', concurrentMax = call === 'consume' ? 10 : 1 } = options;
   if (whenPoisoned !== 'stop' && whenPoisoned !== 'skip')
     throw invalid(`whenPoisoned must be 'stop' or 'skip', not ${shown(whenPoisoned)}`);

@@ -6,7 +6,7 @@ import { invalid } from '../../runtime/errors/engine-error.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { checkFunction, checkKnown } from '../../runtime/validation/arguments.ts';
+import { checkFunction } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { outsideAll } from '../lock/scopes.ts';
@@ -100,7 +100,6 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * await accounts.append([{ key: 'ann', body: withdrawal }], { expectedVersion: 7 });
    */
   async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
-    checkKnown('stream.append', options, { tx: true, expectedVersion: true, whenUsed: true });
     const call = this.#callOf(entries, options);
     if (call.events.length > 0) await this.#context.state(PendingWrites).track(this.#append(call, options.tx));
   }
@@ -161,7 +160,6 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /** @internal */
   appendWithin(tx: Tx, entries: readonly StreamEntry<In>[], options: Omit<StreamAppendOptions, 'tx'> = {}): void {
-    checkKnown('append', options, { expectedVersion: true, whenUsed: true });
     const { log, upkeep } = this.#handle;
     const { streams } = syncStoresOf(this.#context, tx);
     if (streams === undefined) throw noTransactions(this.#context);
@@ -311,7 +309,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /** Retries the failed events of a group now, with a fresh count of attempts. Returns the number of partitions. */
   async redrive(group: string, options: StreamBlockOptions = {}): Promise<number> {
-    return redrive(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions('redrive', options));
+    return redrive(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions(options));
   }
 
   /**
@@ -319,7 +317,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * deleted are passed over. Returns the number of partitions.
    */
   async skip(group: string, options: StreamBlockOptions = {}): Promise<number> {
-    return skip(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions('skip', options));
+    return skip(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions(options));
   }
 
   /**

@@ -7,7 +7,7 @@ import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { comparesContent } from '../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { checkAbove, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
@@ -18,7 +18,6 @@ import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from './findi
 import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
 import {
-  CONDITIONS,
   checkState,
   queryOf,
   type WorkflowCountOptions,
@@ -64,8 +63,6 @@ const READ_MAX_LENGTH = 64 * 2 ** 20;
 const EXPLAIN_MAX_MS = 250;
 /** The ids of children contain that of their parent, so they may be longer than those that `start()` accepts. */
 const ID_MAX_LENGTH = 65_536;
-
-const PAGE_OPTIONS = { limit: true, cursor: true, valueMaxBytes: true } as const;
 
 const pageLimitsOf = ({ limit = 100, valueMaxBytes }: QueueListOptions): { limit: number; valueMaxBytes: number } => ({
   limit: checkInteger('limit', limit, 1, 1000),
@@ -136,7 +133,6 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     value: unknown = true,
     options: WorkflowSignalOptions<Tx> = {},
   ): Promise<void> {
-    checkKnown('workflow.signal', options, { dedupeKey: true, whenUsed: true, tx: true });
     const { whenUsed, tx } = options;
     const jobId = this.jobId(id);
     const signal = this.#signalMessage(name, value, options);
@@ -166,7 +162,6 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     value: unknown = true,
     options: WorkflowRequestOptions = {},
   ): Promise<unknown> {
-    checkKnown('workflow.request', options, { dedupeKey: true, whenUsed: true, waitMaxMs: true, signal: true });
     this.jobId(id);
     const signal = this.#signalMessage(name, value, options);
     if (this.#signals !== undefined) await this.#validate(signal);
@@ -229,7 +224,6 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     value: unknown,
     options: Omit<WorkflowSignalOptions, 'tx'>,
   ): void {
-    checkKnown('within().signal', options, { dedupeKey: true, whenUsed: true });
     const key = this.jobId(id);
     const message = this.#signalMessage(name, value, options);
     const schema = schemaOf(this.#signals, name);
@@ -331,7 +325,6 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     state: WorkflowRunState,
     options: QueueListOptions = {},
   ): Promise<{ readonly runs: readonly WorkflowRunSummary<I, R>[]; readonly next: string | undefined }> {
-    checkKnown('workflow.list', options, PAGE_OPTIONS);
     if (JOB_STATES[checkState(state)] === 'cancelled') {
       const { runs, next } = await this.find({ ...options, state });
       return { runs, next };
@@ -351,7 +344,6 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * const { runs, next } = await chats.find({ tag: 'tenant:acme', state: 'failed', since });
    */
   async find(options: WorkflowFindOptions = {}): Promise<WorkflowRunPage<I, R>> {
-    checkKnown('workflow.find', options, { ...CONDITIONS, ...PAGE_OPTIONS, state: true });
     const { limit, valueMaxBytes } = pageLimitsOf(options);
     const { jobs, next, previous } = await findPage(this.store, queryOf(options), limit, options.cursor);
     return { runs: await this.#summariesOf(jobs, valueMaxBytes), next, ...(previous !== undefined && { previous }) };
@@ -359,7 +351,6 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /** Returns how many of the runs that match a filter are in each state. */
   async counts(options: WorkflowCountOptions = {}): Promise<Readonly<Record<WorkflowRunState, number>>> {
-    checkKnown('workflow.counts', options, { ...CONDITIONS, limit: true });
     return countRuns(this.store, queryOf(options), checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1));
   }
 

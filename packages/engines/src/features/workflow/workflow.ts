@@ -2,8 +2,7 @@ import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { comparesContent } from '../../runtime/identity.ts';
-import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import { JOB_OPTIONS } from '../queue/job-options.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { declareShards } from '../queue/store.ts';
 import type { QueueWorker } from '../queue/worker.ts';
@@ -25,12 +24,6 @@ import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowFunction } from './scope.ts';
 import { type RunLimits, runJob, storable, storableInput, storedLimits } from './storage/format.ts';
 import { snapshotOf } from './storage/snapshot.ts';
-
-const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
-  ...JOB_OPTIONS.start,
-  deadlineMs: true,
-  tags: true,
-};
 
 /**
  * A durable workflow: a function whose runs survive crashes and deployments, and can wait for days. `I` is the type of
@@ -76,7 +69,6 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
 
   /** The schema of another version is left to its workers. @internal */
   async startVersion(version: number, id: string, input: I, options: WorkflowStartOptions<Tx>): Promise<boolean> {
-    checkKnown('workflow.start', options, { ...RUN_OPTIONS, tx: true });
     const { context, schema } = this.#definition;
     const copy = storableInput('the input', input);
     if (schema !== undefined && version === this.version)
@@ -91,7 +83,6 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
 
   /** @internal */
   startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): void {
-    checkKnown('within().start', options, RUN_OPTIONS);
     const { schema } = this.#definition;
     if (schema !== undefined) validateSynchronously(schema, storable('the input', input), 'the input', 'workflow');
     const { mismatch } = this.store.startWithin(tx, this.#newRun(id, storableInput('the input', input), options));

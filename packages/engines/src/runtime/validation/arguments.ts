@@ -12,7 +12,6 @@ import {
   type SignatureTable,
 } from '@quorate/patterns/base';
 import { invalid, shown } from '../errors/engine-error.ts';
-import type { Warnings } from '../warnings.ts';
 
 /** Small enough for the key limits of PostgreSQL, ZooKeeper and Consul. */
 export const NAME_MAX_BYTES = 512;
@@ -141,27 +140,20 @@ export function knownOptions<O extends object>(call: string, options: O, known: 
 }
 
 /**
- * Warns about an inherited option that selects where data is stored. Such options have always been ignored, and
- * honouring them now would hide existing data.
+ * Refuses an inherited option that selects where data is stored. Earlier releases ignored it, so honouring it would hide
+ * existing data.
  */
-export function warnIfInherited<O extends object>(warnings: Warnings, options: O, name: keyof O & string): void {
-  if (options[name] !== undefined && !(name in { ...options }))
-    warnOfIgnored(
-      warnings,
-      { [name]: true },
-      'it is inherited; set it in a plain object (changing a prefix or schema does not move existing data)',
-    );
+export function refuseInherited<O extends object>(options: O, name: keyof O & string): void {
+  if (options[name] === undefined || name in { ...options }) return;
+  throw invalid(
+    `${name} is inherited, and was ignored by earlier releases: remove it to keep using your data, or set it in a plain object`,
+  );
 }
 
 /** Refuses a string such as `'false'`, usually from an environment variable, that would have the opposite effect. */
 export function refuseMisread(name: string, given: unknown, isOn: boolean): void {
   if (given === undefined || !(isOn ? /^(false|no|off|0)$/i : /^(true|yes|on|1)$/i).test(String(given))) return;
   throw invalid(`${name} must be true or false, not ${shown(given)}`);
-}
-
-function warnOfIgnored(warnings: Warnings, given: unknown, advice: string): void {
-  if (typeof given !== 'object' || given === null) return;
-  warnings.once('QUORATE_OPTIONS', `${Object.keys(given).join(', ')}: ignored, because ${advice}`);
 }
 
 export function checkSignal(signal: unknown): AbortSignal | undefined {

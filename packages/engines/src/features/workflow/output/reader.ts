@@ -5,7 +5,6 @@ import { orAborted } from '../../../runtime/async/or-aborted.ts';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { committedRun } from '../committed-starts.ts';
 import { jobIdOf } from '../storage/format.ts';
@@ -41,8 +40,6 @@ export interface WorkflowChunk<T = unknown> {
   readonly isReset?: true;
 }
 
-const OPTIONS: Names<WorkflowOutputOptions> = { after: true, follow: true, signal: true };
-
 /**
  * A reader polls after this fraction of the time since its last chunk, within the bounds. Intervals are powers of two,
  * and polls happen at their multiples, so that the readers of a process share them.
@@ -59,7 +56,6 @@ export function readOutput<T>(
   reading: Reading,
   options: WorkflowOutputOptions,
 ): AsyncGenerator<WorkflowChunk<T>, void> {
-  checkKnown('workflow.output', options, OPTIONS);
   const { after, follow = true, signal } = options;
   if (typeof follow !== 'boolean') throw invalid(`follow must be true or false, not ${shown(follow)}`);
   const reader = new Reader<T>(runs, id, reading, after === undefined ? undefined : placeOf(after));
