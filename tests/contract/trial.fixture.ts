@@ -1,6 +1,6 @@
 /** The instances of an application that one check of the contract runs, and the faults that it can inject. */
 import { type Backend, type Capability, type Codec, Coordinator, EngineError } from '@quorate/engines';
-import { processEnv } from '@quorate/engines/internal';
+import { allowPlainText, processEnv } from '@quorate/engines/internal';
 import { MemoryBackend } from '@quorate/engines/memory';
 import type { Env } from '@quorate/env';
 import { sleep } from '@quorate/env/async';
@@ -154,6 +154,8 @@ export class Trial {
       hotReload,
       codec,
     });
+    // Trials share a namespace, in which another may have used a codec.
+    allowPlainText(shared.context);
     this.#sabotage?.(shared);
     const instance = Object.assign(state, { shared });
     this.#instances.push(instance);
