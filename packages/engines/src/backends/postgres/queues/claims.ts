@@ -42,6 +42,10 @@ const REMEMBERED_QUEUES_MAX = 1000;
 const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
   limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
 
+/** A statement does not see its own changes, so a claim in the same one would pass over such a job. */
+const goesToFront = (settlement: QueueSettlement): boolean =>
+  settlement.kind === 'release' && settlement.delayMs === 0 && settlement.follows === undefined;
+
 export class PostgresClaims {
   readonly #tables: Tables;
   readonly #sql: QueueStatements;
@@ -79,8 +83,9 @@ export class PostgresClaims {
       const jobs = await this.#claimedJobs(queue, row);
       if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
     }
-    if (claim !== undefined && settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true) {
-      // The claim needs a recent snapshot. It would otherwise lock the jobs that others have claimed meanwhile.
+    // After many settlements, the claim needs a recent snapshot, or it would lock the jobs that others have claimed.
+    const isLarge = settlements.length >= BATCH_MIN && this.#keyed.get(queue) !== true;
+    if (claim !== undefined && (isLarge || settlements.some(goesToFront))) {
       const settling = this.#exchange(queue, settlements, undefined);
       if (dependsOn(claim, settlements)) await settling;
       const claiming = this.#exchange(queue, [], claim);
