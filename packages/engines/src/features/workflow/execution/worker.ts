@@ -114,8 +114,14 @@ function runWorker(
         whenPoisoned: 'skip',
       }),
     );
-  const onDrain = { handleEvent: (): void => draining.abort() };
-  onAbort(context.shutdown.draining, onDrain);
+  const onDrain = {
+    handleEvent(): void {
+      draining.abort();
+      void stopServingLines().catch(() => {});
+    },
+  };
+  if (context.shutdown.draining.aborted) onDrain.handleEvent();
+  else onAbort(context.shutdown.draining, onDrain);
   const stop = async (): Promise<void> => {
     offAbort(context.shutdown.draining, onDrain);
     draining.abort();
