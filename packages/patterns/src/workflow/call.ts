@@ -24,8 +24,6 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compen
   isPaused: boolean;
   /** Whether it is a sleep that limits the time of async functions. */
   isDeadline: boolean;
-  /** Whether its outcome goes to a `then()` callback whose result the function has not used. */
-  hasListener: boolean;
   isAnnounced?: boolean;
   /** When a limit first refused the coming attempt. */
   blockedAtMs?: number | undefined;
@@ -68,7 +66,6 @@ export const newCall = <E>(
   hasLost: false,
   isPaused: false,
   isDeadline: false,
-  hasListener: false,
 });
 
 /** Whether an aborted run must undo the call. */

@@ -6,7 +6,7 @@
  * 2. A sleep that is the only call in a combinator is a deadline for async functions. If the function goes on when it
  *    ends, the calls that have begun since its turn may have lost, and so may those that follow from them. Such a
  *    receive takes no signal while the function waits for other, later calls. If the run would then rest with that
- *    signal, it is stuck instead. A receive with a listener is exempt, as it is in a race of calls.
+ *    signal, it is stuck instead.
  */
 import { type Call, isAwaited, takesSignal } from './call.ts';
 import type { Calls } from './calls.ts';
@@ -65,7 +65,7 @@ export class UnseenRaces<E> {
       const since = this.#lostAt.get(call)!;
       if (call.phase === 'over') this.#losers.delete(call);
       // A new deadline means that its function may be in a race again.
-      else if (call.isPaused !== (!call.hasListener && latest >= since && latestDeadline < since)) {
+      else if (call.isPaused !== (latest >= since && latestDeadline < since)) {
         call.isPaused = !call.isPaused;
         this.#calls.review(call);
       }

@@ -224,14 +224,13 @@ export class WorkflowReplay<E = unknown> {
   /**
    * Reports that the function awaits the promise of a call, or passes it on.
    *
-   * @param how `alone`: as the only call in a combinator. `listener`: to a `then()` with one callback of its own.
+   * @param isAlone Whether it has passed it to a combinator in which there is no other call.
    */
-  used(id: WorkflowCallId, how: 'alone' | 'listener' | 'other'): void {
+  used(id: WorkflowCallId, isAlone: boolean): void {
     const call = this.#calls.get(id);
     if (call === undefined) return;
     call.usedInTurn = this.#calls.turn;
-    call.isDeadline = how === 'alone' && isWait(id) && !takesSignal(id);
-    call.hasListener = how === 'listener';
+    call.isDeadline = isAlone && isWait(id) && !takesSignal(id);
   }
 
   /**

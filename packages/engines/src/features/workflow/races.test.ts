@@ -87,9 +87,6 @@ test.each<[string, Lose]>([
 test.each([
   ['already waits', paid, {}],
   ['waits later', paidLater, { fromStep: 'ask' }],
-  ['awaits the result of then()', async (wf: WorkflowScope) => await payment(wf).then(String), {}],
-  ['returns the result of then()', async (wf: WorkflowScope) => payment(wf).then(String), {}],
-  ['forwards it to a resolver', (wf: WorkflowScope) => new Promise((resolve) => payment(wf).then(resolve)), {}],
 ])('a run is stuck before the loser against a sleep takes a signal, if it %s', (_, member, options) =>
   simulated(async ({ shared, pass }) => {
     const define = (lose: Lose) =>
@@ -188,50 +185,6 @@ test('a receive that has lost a race still takes a signal for a listener of its 
     await trials.signal('1', 'upgrade', 'gold');
     expect(await trials.result('1')).toEqual(['gold']);
   }));
-
-test('a listener takes its signals after a condition beside it has timed out', () =>
-  simulated(async ({ shared, pass, warnings }) => {
-    const carts = shared.workflow('carts', async (wf) => {
-      const items: unknown[] = [];
-      const filled = Promise.withResolvers<void>();
-      const listen = (): void =>
-        void wf.receive('item').then((item) => {
-          items.push(item);
-          filled.resolve();
-          listen();
-        });
-      listen();
-      await Promise.race([filled.promise, wait(wf)]);
-      await wf.sleep('more', 10_000);
-      return items;
-    });
-    carts.work();
-    await carts.start('1');
-    for (const item of [1, 2]) {
-      await pass(3000);
-      await carts.signal('1', 'item', item);
-    }
-    expect([await carts.result('1'), warnings]).toEqual([[1, 2], []]);
-  }));
-
-test.each<[string, (members: Promise<unknown>[]) => Promise<unknown>, unknown]>([
-  ['Promise.race', (members) => Promise.race(members), 'paid'],
-  ['Promise.all', (members) => Promise.all(members), ['paid', 'packed']],
-])('a receive in %s takes its signal while an async function beside it makes further calls', (_, combine, result) =>
-  simulated(async ({ shared, pass }) => {
-    const pack = async (wf: WorkflowScope): Promise<string> => {
-      await wait(wf);
-      await wf.sleep('pack', 10_000);
-      return 'packed';
-    };
-    const orders = shared.workflow('orders', (wf) => combine([payment(wf), pack(wf)]));
-    orders.work();
-    await orders.start('1');
-    await pass(5000);
-    await orders.signal('1', 'payment', 'paid');
-    expect(await orders.result('1')).toEqual(result);
-  }),
-);
 
 test('a reused promise, a timeout and receives that overlap get their signals in order', () =>
   simulated(async ({ shared, pass, warnings }) => {

@@ -52,7 +52,7 @@ const isResolver = (callback: unknown): callback is Callback =>
 /** Counts the `await` that has last read `constructor`. Call this at the end of each turn. */
 export function countAwait(): void {
   lastRead?.addUser();
-  lastRead?.use('other');
+  lastRead?.use(false);
   lastRead = undefined;
 }
 
@@ -70,10 +70,8 @@ function then(this: Promise<unknown>, ...callbacks: [unknown, unknown]): Promise
   }
   const link = new Link([source]);
   const groups = resolvers.map((resolver) => rivals.getOrInsertComputed(resolver, () => []));
-  // A pair of callbacks may forward the outcome to a promise that is a member of a race.
-  if (resolvers.length === 0 && callbacks[1] === undefined) source.use('listener');
-  else source.use(isCombined && groups.every(({ length }) => length === 0) ? 'alone' : 'other');
-  for (const group of groups) if (group.push(link) === 2) group[0]!.use('other');
+  source.use(isCombined && groups.every(({ length }) => length === 0));
+  for (const group of groups) if (group.push(link) === 2) group[0]!.use(false);
   return attach(
     derive(callbacks.map((each) => (typeof each === 'function' ? watch(each as Callback, link) : each))),
     link,
@@ -130,6 +128,6 @@ export function raceOf(members: readonly Promise<unknown>[]): Promise<unknown> {
     for (const source of sources) source.cancel();
   };
   observe(race, cancel, cancel);
-  for (const source of sources) source.use('other');
+  for (const source of sources) source.use(false);
   return attach(race, new Link(sources));
 }

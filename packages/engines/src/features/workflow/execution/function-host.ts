@@ -285,7 +285,7 @@ export class FunctionHost implements ScopeTarget {
       isAwaited = value;
       review();
     };
-    return follow(promise, { setAwaited, used: (how) => this.kernel.used(id, how), cancel });
+    return follow(promise, { setAwaited, used: (isAlone) => this.kernel.used(id, isAlone), cancel });
   }
 
   #settle(delivery: Delivery): void {

@@ -1,13 +1,10 @@
 /** The dependencies between the promises of a function's calls. They show which calls it is still waiting for. */
 
-/** `alone`: as the only call in a combinator. `listener`: by a `then()` with one callback of the application. */
-export type Use = 'alone' | 'listener' | 'other';
-
 /** What is behind a promise that does not derive from another. */
 export interface Origin {
   setAwaited?(isAwaited: boolean): void;
-  /** Reports each use of the promise, or of one that derives from it. The latest use counts. */
-  used?(how: Use): void;
+  /** @param isAlone Whether the promise has been passed to a combinator in which there is no other call. */
+  used?(isAlone: boolean): void;
   cancel(): void;
 }
 
@@ -41,9 +38,9 @@ export class Link {
   }
 
   /** Tells the calls behind it that the function has used it. */
-  use(how: Use): void {
+  use(isAlone: boolean): void {
     for (let link: Link | undefined = this; link !== undefined; link = link.#sources[0]) {
-      link.#origin?.used?.(how);
+      link.#origin?.used?.(isAlone);
       // The members of `wf.race()` were used when it was called.
       if (link.#sources.length > 1) return;
     }
