@@ -323,7 +323,7 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
       }
       const events: string[] = [];
       await startBoth(trial.instance({ env: copyOf(trial.env) }), async () => {
-        if (events.push('start') === 1) await trial.sleep(6000);
+        if (events.push('start') === 1) await trial.sleep(2.8 * TTL_MS);
         events.push('end');
       });
       await trial.until('both suspects', () => events.length === 4);

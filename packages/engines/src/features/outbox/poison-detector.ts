@@ -80,7 +80,7 @@ export class PoisonDetector<Tx> {
   async #deliverWithOthers({ deliver }: Candidate): Promise<void> {
     const { suspects, shutdown } = this.#config.context;
     // Listening to the signal would cost more than a trivial delivery, so only a delivery that must wait does.
-    using _turn = suspects.tryEnter(0, ignore) ?? (await suspects.enter(0, shutdown.draining));
+    using _turn = suspects.tryEnter(0, 0, ignore) ?? (await suspects.enter(0, shutdown.draining));
     await deliver();
   }
 

@@ -93,13 +93,6 @@ export class ClaimedJobs<Tx> {
     return (concurrentMax - this.#calls + callsAhead) * sizeMax - this.#prefetched.size;
   }
 
-  /** A worker holds one suspect at a time, so that the next crash counts against no other suspect. */
-  get hasSuspect(): boolean {
-    return [...this.#running.keys(), ...this.#prefetched, ...this.#isolating].some(
-      ({ job }) => job.crashes >= SUSPECT_CRASHES,
-    );
-  }
-
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
     const now = this.#now;
     for (const attempt of attempts) {
@@ -218,9 +211,8 @@ export class ClaimedJobs<Tx> {
         this.#start(attempts, undefined);
         continue;
       }
-      // Only the first job of a claim can be a suspect.
-      const { crashes } = attempts[0]!.job;
-      const turn = context.suspects.tryEnter(crashes, this.#onRetry);
+      const crashes = attempts.reduce((most, { job }) => Math.max(most, job.crashes), 0);
+      const turn = context.suspects.tryEnter(crashes, settings.ttlMs, this.#onRetry);
       if (turn !== undefined) this.#start(attempts, turn);
       else {
         // Other workers may be able to run these jobs, and a crash here would count against them.

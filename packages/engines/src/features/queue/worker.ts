@@ -352,8 +352,8 @@ export class Worker<Tx> implements QueueWorker {
     const { resumesAt, claimMax } = this.#shared.rateLimits;
     if (!this.#wantsJobs || !settlesAll || this.#now < resumesAt) return undefined;
     const { context, settings } = this.#config;
-    const { room, hasSuspect } = this.#jobs;
-    const acceptsSuspect = settings.isInternal ?? (!hasSuspect && context.suspects.isFree);
+    const { room } = this.#jobs;
+    const acceptsSuspect = settings.isInternal ?? context.suspects.isFree;
     const { ttlMs, queueConcurrentMax: runningMax, versions, keyQueue } = settings;
     const limit = Math.min(room, claimMax);
     return { claimId: randomId(context.env), limit, ttlMs, acceptsSuspect, runningMax, versions, keyQueue };

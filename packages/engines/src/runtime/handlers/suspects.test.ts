@@ -8,8 +8,8 @@ const ignore = () => {};
 test('work with one crash is no suspect, and does not wait', () =>
   simulated(async (_, env) => {
     const suspects = Suspects.of(env);
-    using _turn = suspects.tryEnter(2, ignore);
-    expect(suspects.tryEnter(1, ignore)).toBeDefined();
+    using _turn = suspects.tryEnter(2, 1000, ignore);
+    expect(suspects.tryEnter(1, 1000, ignore)).toBeDefined();
   }));
 
 test.each([
@@ -30,7 +30,7 @@ test.each([
 test('a waiter that is cancelled leaves no turn behind', () =>
   simulated(async (_, env) => {
     const [suspects, cancel] = [Suspects.of(env), new AbortController()];
-    const first = suspects.tryEnter(2, ignore)!;
+    const first = suspects.tryEnter(2, 1000, ignore)!;
     const second = suspects.enter(2, cancel.signal);
     await sleep(env, 10);
     cancel.abort();
@@ -64,4 +64,14 @@ test('work that never ends delays a suspect by 30 seconds, and the suspect delay
       suspect: { afterMs: expect.closeTo(30_000, -2), isAlone: false },
       otherAfterMs: expect.closeTo(60_000, -2),
     });
+  }));
+
+test('a suspect that is not isolated keeps the next one waiting for three times its ttlMs', () =>
+  simulated(async (_, env) => {
+    const suspects = Suspects.of(env);
+    using _endless = suspects.tryEnter(3, 1000, ignore);
+    await sleep(env, 2900);
+    const wasFree = suspects.isFree;
+    await sleep(env, 200);
+    expect({ wasFree, isFree: suspects.isFree }).toEqual({ wasFree: false, isFree: true });
   }));

@@ -14,8 +14,13 @@ import { stateOf } from '../process/shared-state.ts';
 import { Isolation } from './isolation.ts';
 
 /**
- * After this time the next suspect starts anyway, because the first may be waiting for it. Each further crash makes it
- * four times as long, up to an hour.
+ * Unless a suspect is isolated, the next one starts anyway after this many times its `ttlMs`. It may be a healthy job
+ * that runs for long, and another crash does it no harm.
+ */
+const TURN_TTLS = 3;
+/**
+ * The same limit for an isolated suspect, which may be waiting for the next one. Each further crash makes it four times
+ * as long, up to an hour.
  */
 const TURN_MS = 60_000;
 const TURN_MAX_MS = 3_600_000;
@@ -55,14 +60,14 @@ export class Suspects {
    *
    * @param onRetry Called later if the result is undefined.
    */
-  tryEnter(crashes: number, onRetry: () => void): Disposable | undefined {
+  tryEnter(crashes: number, ttlMs: number, onRetry: () => void): Disposable | undefined {
     const isSuspect = crashes >= SUSPECT_CRASHES;
     if (isSuspect && !this.isFree) return void this.#waitingSuspects.add(onRetry);
     if (this.#isolation !== undefined) {
       this.#isolation.holdBack();
       return void this.#waitingWork.add(onRetry);
     }
-    const turn = isSuspect ? this.#takeTurn(crashes) : undefined;
+    const turn = isSuspect ? this.#takeTurn(TURN_TTLS * ttlMs) : undefined;
     let isRunning = true;
     this.#running++;
     return {
@@ -86,7 +91,8 @@ export class Suspects {
     this.#isolation ??= new Isolation(this.#env, round, () => this.#endIsolation());
     const isolation = this.#isolation;
     if (this.#running === 0) isolation.becameQuiet();
-    return Object.assign(this.#takeTurn(crashes), { isolation });
+    const turnMs = Math.min(TURN_MS * 4 ** (crashes - SUSPECT_CRASHES), TURN_MAX_MS);
+    return Object.assign(this.#takeTurn(turnMs), { isolation });
   }
 
   /**
@@ -110,7 +116,7 @@ export class Suspects {
     };
     const admit = (): void => {
       if (crashes < SUSPECT_CRASHES) {
-        const entered = this.tryEnter(crashes, admit);
+        const entered = this.tryEnter(crashes, 0, admit);
         if (entered !== undefined) leave(entered);
         return;
       }
@@ -123,7 +129,7 @@ export class Suspects {
     return promise;
   }
 
-  #takeTurn(crashes: number): Disposable {
+  #takeTurn(turnMs: number): Disposable {
     const { clock, timers } = this.#env;
     const end = (): void => {
       if (this.#turn !== turn) return;
@@ -137,7 +143,6 @@ export class Suspects {
       }
       if (this.isFree) this.#endIsolation();
     };
-    const turnMs = Math.min(TURN_MS * 4 ** (crashes - SUSPECT_CRASHES), TURN_MAX_MS);
     const timer = timers.at(Instant.add(clock.monotonic(), turnMs), () => {
       if (this.#isolation === undefined) end();
       else void this.#isolation.lapse().then(end);

@@ -23,9 +23,9 @@ export class Admission implements Disposable {
   }
 
   /** Returns undefined if the partition must not be claimed yet. Dispose of the result when the batch has ended. */
-  admit(partition: number, crashes: number): Disposable | undefined {
+  admit(partition: number, crashes: number, ttlMs: number): Disposable | undefined {
     if (crashes >= CRASHES_MAX) return ADMITTED;
-    if (crashes < CRASHES_MAX - 1) return this.#suspects.tryEnter(crashes, this.#startRound);
+    if (crashes < CRASHES_MAX - 1) return this.#suspects.tryEnter(crashes, ttlMs, this.#startRound);
     if (this.#isolated?.partition !== partition) {
       const turn = this.#suspects.tryIsolate(crashes, 0, this.#startRound);
       if (turn === undefined) return undefined;

@@ -373,7 +373,7 @@ export class Consumer<Tx> implements StreamConsumer {
       if (claims === most - Number(shares)) break;
       const through = Math.min(offsets[cursor.slot]!, cursor.value.offset + settings.sizeMax);
       const value = claimed(cursor.value, { consumer: this.#id, nowMs, ttlMs: settings.ttlMs, through });
-      const turn = this.#admission.admit(cursor.slot, value.crashes ?? 0);
+      const turn = this.#admission.admit(cursor.slot, value.crashes ?? 0, settings.ttlMs);
       if (turn === undefined) continue;
       changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
       claims += 1;
