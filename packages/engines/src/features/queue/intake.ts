@@ -9,7 +9,9 @@ import type { AddedIds, ClaimedQueueJob, QueueOutcome, QueueStore } from '../../
 import type { Context } from '../../runtime/context.ts';
 import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { type Companion, companionQueueOf } from './companions.ts';
 import { storedIdOf } from './job-ids.ts';
 import { UNFINISHED } from './keyed-jobs.ts';
@@ -21,8 +23,6 @@ const BATCH_MAX_LENGTH = 4 * 2 ** 20;
 /** Each may have 1 MiB. */
 const ROWS_PER_READ = 50;
 const RETRY_MS = 1000;
-/** Exists if the application has a codec. */
-const CODEC_RECORD = 'values/codec';
 
 export interface IntakeTarget {
   readonly name: string;
@@ -134,8 +134,8 @@ export class Intake {
   async #take(rows: readonly Row[]): Promise<number> {
     if (rows.length === 0) return 0;
     const { name, store, request } = this.#target;
-    const { values, backend } = this.#context;
-    if (!values.hasCodec && (await request(() => backend.records.get(CODEC_RECORD))) !== undefined) {
+    const context = this.#context;
+    if (!context.values.hasCodec && (await context.state(CodecUse).isRecorded(REQUEST_TIMEOUT_MS))) {
       const message = `queue ${name} has a job from SQL that no worker has encoded yet: start a worker, or use the application's codec`;
       throw new EngineError('refused', message, { reason: 'unencodable', outcome: 'not-applied' });
     }
