@@ -1,7 +1,6 @@
 import type { Coordinator } from '@quorate/engines';
 import { attach, boundary, checkAbove, checked, checkKnown, invalid, shown } from '@quorate/engines/internal';
-import { callListener } from '@quorate/env/async';
-import { ANY, FILTER, rejects, throws } from '@quorate/patterns/base';
+import { ANY, callListener, FILTER, rejects, throws } from '@quorate/patterns/base';
 import type { AnyActor } from '../api/definition.ts';
 import { checkGroup } from '../api/options.ts';
 import { decodeRecord } from '../host/rows.ts';

@@ -1,6 +1,5 @@
 /** Reports problems that no caller would otherwise see. Every warning of this package goes through this class. */
-import { callListener } from '@quorate/env/async';
-import { withoutControls } from '@quorate/patterns/base';
+import { callListener, withoutControls } from '@quorate/patterns/base';
 import { type ErrorDetails, errorDetailsOf, formatErrorDetails } from './errors/error-details.ts';
 import { withoutAsyncContext } from './process/async-context.ts';
 import { stateOf } from './process/shared-state.ts';

@@ -1,6 +1,5 @@
 /** Waiting, retrying, batching and renewing on the timers of an `Env`. Every package uses these, and keeps no copy. */
 export { Batcher, type BatcherOptions } from './batcher.ts';
-export { callListener } from './call-listener.ts';
 export { EarliestTimer } from './earliest-timer.ts';
 export { KernelDriver, type TimedKernel } from './kernel-driver.ts';
 export { MemoryBudgets } from './memory-budgets.ts';

@@ -1,4 +1,4 @@
-import { callListener } from '@quorate/env/async';
+import { callListener } from '@quorate/patterns/base';
 
 /**
  * A listener for events such as a retry or an opening circuit. If it throws, the call continues and the error becomes

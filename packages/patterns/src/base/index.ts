@@ -4,6 +4,7 @@ export { binaryFromBytes, bytesFromBinary } from './binary.ts';
 export { type Brand, Instant, WallTime } from './brand.ts';
 export { BrandedError } from './branded-error.ts';
 export { ByteReader, BytesError, ByteWriter, uintSize } from './bytes.ts';
+export { callListener } from './call-listener.ts';
 export { clear } from './clear.ts';
 export { definedOnly } from './defined-only.ts';
 export { fieldOf } from './field-of.ts';

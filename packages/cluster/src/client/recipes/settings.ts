@@ -1,5 +1,4 @@
-import { callListener } from '@quorate/env/async';
-import { ANY, hintFor, isPlain, rejects, throws } from '@quorate/patterns/base';
+import { ANY, callListener, hintFor, isPlain, rejects, throws } from '@quorate/patterns/base';
 import type { RangeResponse } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
 import { describeValue, invalidArgument } from '../arguments.ts';

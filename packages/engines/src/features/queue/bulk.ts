@@ -1,5 +1,5 @@
 /** Changes to many jobs. Each request is atomic and bounded, so they can be interrupted and repeated. */
-import { callListener } from '@quorate/env/async';
+import { callListener } from '@quorate/patterns/base';
 import type { FinishedJobState, QueueCounts, QueueJobState } from '../../ports/queue-store.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';

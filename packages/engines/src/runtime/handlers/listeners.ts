@@ -1,6 +1,5 @@
 /** Wraps the application's callbacks that are not handlers, so that their failures become warnings. */
-import { callListener } from '@quorate/env/async';
-import { reasonOf } from '@quorate/patterns/base';
+import { callListener, reasonOf } from '@quorate/patterns/base';
 import type { Delay } from '../async/retry.ts';
 import { inThisAsyncContext, withoutAsyncContext } from '../process/async-context.ts';
 import { checkFrom, clampDuration } from '../validation/arguments.ts';

@@ -1,4 +1,4 @@
-import { reasonOf } from '@quorate/patterns/base';
+import { reasonOf } from './reason-of.ts';
 
 /**
  * Calls a listener of the application, without awaiting it. If it throws or rejects, `onFailure` gets the error, so
