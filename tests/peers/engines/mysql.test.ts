@@ -425,7 +425,7 @@ describe.each(variantsOfTier(programs).map((program) => [program.name, program] 
     expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
     // Restore the schema of earlier versions.
     await pool.query('drop table owned.quorate_quota');
-    await shared.prepare();
+    await expect(shared.prepare()).rejects.toThrow(/quorate_quota/);
     expect(await shared.lock('x').run(() => 'done')).toBe('done');
     const quota = shared.limit('x', { max: 1, windowMs: 1000 });
     await expect(quota.acquire()).rejects.toMatchObject({ code: 'not-prepared' });

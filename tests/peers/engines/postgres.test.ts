@@ -17,6 +17,9 @@ const RESTART_TRANSACTION = '/* unseen */ rollback and chain';
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
+/** Lets a backend write in an open transaction, which then keeps the locks of its statements. */
+const withoutStatus = (client: pg.ClientBase): Pick<pg.ClientBase, 'query'> => ({ query: client.query.bind(client) });
+
 describe.skipIf(programs === undefined)('PostgreSQL', () => {
   const env = createNodeEnv({ log: { level: 'silent' } });
   let server: PostgresServer;
@@ -107,7 +110,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await store.park('retried', (await read())[0]!.position, true, 'no', held);
       await withClient(async (client) => {
         await client.query('begin');
-        await postgres(client).outbox('retried').redrive('a');
+        await postgres(withoutStatus(client)).outbox('retried').redrive('a');
         await send(2);
         await read();
         await client.query('commit');
@@ -311,7 +314,8 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       const explaining = {
         async query(question: string | { text: string; values?: unknown[] }, values?: unknown[]) {
           const { text, values: given = values } = typeof question === 'string' ? { text: question } : question;
-          if (text.includes('with free')) plan = (await client.query(`explain (format json) ${text}`, given)).rows;
+          if (/^(?:\/\*.*\*\/ )?with free/.test(text))
+            plan = (await client.query(`explain (format json) ${text}`, given)).rows;
           return client.query(question as string, values);
         },
       };
@@ -345,7 +349,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       withClient(async (other) => {
         await postgres(client, { schema: 'greedy' }).prepare();
         const [one, two] = [client, other].map((each) =>
-          postgres(each, { schema: 'greedy' }).limit('x', { max: 5, windowMs: 60_000 }),
+          postgres(withoutStatus(each), { schema: 'greedy' }).limit('x', { max: 5, windowMs: 60_000 }),
         );
         await one!.acquire();
         // Keep the row locks of the next call.
@@ -385,7 +389,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
   test('of two callers that create a rate limit concurrently, only one gets its burst', () =>
     withClient((slow) =>
       withClient(async (client) => {
-        const open = (each: typeof client) => postgres(each, { schema: 'firsts' });
+        const open = (each: typeof client) => postgres(withoutStatus(each), { schema: 'firsts' });
         await open(client).prepare();
         const [one, two] = [slow, client].map((each) => open(each).limit('x', { perSecond: 0.001, burst: 3 }));
         await slow.query('begin');
@@ -404,7 +408,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       withClient(async (client) => {
         await postgres(client, { schema: 'resets' }).prepare();
         const [one, two] = [slow, client].map((each) =>
-          postgres(each, { schema: 'resets' }).limit('x', { max: 5, windowMs: 60_000 }),
+          postgres(withoutStatus(each), { schema: 'resets' }).limit('x', { max: 5, windowMs: 60_000 }),
         );
         await one!.acquire();
         await slow.query('begin');

@@ -37,7 +37,7 @@ const queues: Feature = async (subject, { shared }, name) => {
           await shared.lock(`${name} ${job.data}`).run(() => {});
           return shared.backend.syncTransactions ? job.transaction(() => LARGE) : LARGE;
         },
-        { concurrentMax: 5, queueRateLimit: limit, keyRateLimit: limit, retryDelayMs: () => 1 },
+        { concurrentMax: 5, queueRateLimit: limit, keyRateLimit: limit, retryDelayMs: () => 1, whenPoisoned: 'skip' },
       );
       await waitUntil(subject, 'the jobs to complete', async () => (await queue.counts()).completed === 19);
       await worker.stop();

@@ -1,5 +1,6 @@
 import type { ConformanceCase } from '@quorate/env/conformance';
 import type { Coordinator } from '../coordinator.ts';
+import { allowPlainText } from '../features/admin/plain-text.ts';
 import { type EngineEnv, sleep } from '../runtime/async/time.ts';
 import { expectThat } from './expect.ts';
 
@@ -82,6 +83,8 @@ export async function withClients<Tx>(
   const clients: EngineClient<Tx>[] = [];
   try {
     for (let i = 0; i < count; i++) clients.push(await subject.open());
+    // All cases share a namespace, and some of them use a codec.
+    for (const { shared } of clients) allowPlainText(shared.context);
     await work(...clients);
   } finally {
     for (const { link } of clients) link.set('pass');

@@ -259,7 +259,8 @@ const runCases: readonly EngineCase[] = [
     const outcomes = await Promise.all(
       senders.flatMap((each) => [1, 2, 3, 4].map(() => outcomeOf(each.signal('1', 'page', 'x'.repeat(9000))))),
     );
-    expectEqual(outcomes, [...Array(5).fill('resolved'), ...Array(3).fill('too-large')], 'the signals');
+    // The requests of two senders may arrive in any order.
+    expectEqual(outcomes.toSorted(), [...Array(5).fill('resolved'), ...Array(3).fill('too-large')], 'the signals');
     collect.work(QUICK);
     expectEqual(await collect.result('1'), 5, 'the received signals');
   }),

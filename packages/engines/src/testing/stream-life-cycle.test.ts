@@ -126,7 +126,7 @@ describe('the life cycle of streams', () => {
       () => accounts.append(numbered(1), { expectedVersion: -1 }),
       () => accounts.append([{ id: 'with a space', key: 'k', body: 1 }]),
       () => accounts.append(numbered(1), { whenUsed: 'skip' as never }),
-      () => accounts.read({ key: undefined as never }).next(),
+      async () => accounts.read({ key: undefined as never }).next(),
     ];
     for (const call of calls) await expect(call()).rejects.toMatchObject({ code: 'invalid-argument' });
   });

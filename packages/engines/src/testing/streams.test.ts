@@ -84,7 +84,7 @@ describe('streams in the sandbox', () => {
     orders.consume('totals', () => {});
     await orders.append([{ key: 'ann', body: 1 }]);
     await box.advance(2 * DAY);
-    const refusal = { reason: 'trimmed', message: expect.stringContaining('seek to position 2') };
+    const refusal = { reason: 'trimmed', message: expect.stringContaining('start at position 2') };
     await expect(orders.seek('totals', 'earliest')).rejects.toMatchObject(refusal);
     await expect(orders.seek('totals', new Date(0))).rejects.toMatchObject(refusal);
     await orders.seek('totals', 2);

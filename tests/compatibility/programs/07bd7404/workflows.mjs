@@ -23,8 +23,10 @@ export async function workflows(shared, { runs }) {
   );
   const found = async (filter) => (await orders.find(filter)).runs.map(({ id }) => id).sort();
   same('the runs that are found', await found({}), Object.keys(runs).sort());
-  for (const [id, { state }] of Object.entries(runs))
+  for (const id of Object.keys(runs)) {
+    const { state } = await orders.get(id);
     same(`the run ${id} by its state`, (await found({ state, idPrefix: id })).includes(id), true);
+  }
   same('a stuck run', (await faulty.get('stuck')).state, 'stuck');
   same('results of runs', await forValues((id) => mirror.result(`echo/${id}/child`)), VALUES);
   same(

@@ -135,7 +135,7 @@ scenario('errors name the caller’s method and arguments', async (app, one) => 
   expect(await said(() => one.compact(Number.POSITIVE_INFINITY))).toMatch(/^revision must be/);
   expect(await said(() => one.lock(odd({ name: 'a' })))).toMatch(/^name must be text, not an object/);
   const { env } = app;
-  expect(await said(() => connect(odd({ env, endpoint: 'a:1' })))).toMatch(/^endpoints must be a list of host:port/);
+  expect(await said(() => connect(odd({ env, endpoint: 'a:1' })))).toMatch(/did you mean "endpoints"/);
   expect(await said(() => connect({ env, endpoints: odd(7410) }))).toMatch(/^endpoints must be .*, not 7410/);
   expect(await said(() => connect({ env, endpoints: [odd(7410)] }))).toMatch(
     /^endpoints must be .*, but it contains 7410/,

@@ -128,7 +128,9 @@ test('names the host in errors, but not the path', async () => {
 });
 
 test('refuses options after the receiver', () => {
-  expect(() => Reflect.apply(webhookTarget, undefined, [() => ({}), { attemptsMax: 3 }])).toThrow('attemptsMax');
+  expect(() => Reflect.apply(webhookTarget, undefined, [() => ({}), { attemptsMax: 3 }])).toThrow(
+    'pass options to relay()',
+  );
 });
 
 test.each([
