@@ -187,6 +187,11 @@ export const NAMED_EXCEPTIONS = [
     reason: 'parses the date in a header; the current time is passed in',
   },
   {
+    path: 'packages/patterns/src/resilience/process-memory.ts',
+    names: ['process', 'WeakRef'],
+    reason: 'reads the limit of the real heap, which all packages share; a simulation has budgets of its own',
+  },
+  {
     path: 'packages/sim/src/engine/drain.ts',
     names: ['process', 'MessageChannel'],
     reason: 'drains the microtask queue between two simulated events',

@@ -24,10 +24,10 @@ test('processes call each other over encrypted connections, and refuse one witho
 test('a second set of actors with different code is refused, until the first is closed', async () => {
   const shared = memory();
   const state = () => 0;
-  const before = () => defineActor('cart', { state, calls: { add: (self) => self.state + 1 } });
+  const before = defineActor('cart', { state, calls: { add: (self) => self.state + 1 } });
   const after = defineActor('cart', { state, calls: { add: (self) => self.state + 2 } });
   const start = (cart: typeof after, group?: string) => startActors(shared, { cart }, { shards: 4, group });
-  const old = [await start(before()), await start(before())];
+  const old = [await start(before), await start(before)];
   await start(after, 'other');
   await expect(start(after)).rejects.toThrow(/actor type cart .* hotReload/);
   for (const each of old) await each.close();

@@ -47,9 +47,15 @@ export const workflowStepCases: readonly EngineCase[] = [
     );
     calls.work(QUICK);
     await rateLimit.acquire();
+    // The step at the head of the line sleeps until the next token, which is later than the others look at their places.
+    const hasHead = async (): Promise<boolean> => {
+      const { jobs } = await client.shared.backend.queues!.list(`workflow/${queue.name}`, 'delayed', 10);
+      return jobs.some(({ runAtMs = 0, addedAtMs }) => runAtMs - addedAtMs > 900_000);
+    };
     for (const [index, tenant] of ['large', 'large', 'large', 'small'].entries()) {
       await calls.start(`${index}`, tenant);
       await until('the wait', async () => (await calls.get(`${index}`))?.steps.length === 1);
+      await until('the turn of the first step', hasHead);
     }
     await rateLimit.reset();
     await calls.cancel('0');

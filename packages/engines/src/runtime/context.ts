@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import type { MemoryBudgets } from '@quorate/env/async';
+import type { MemoryBudgets } from '@quorate/patterns/resilience';
 import type { Backend } from '../ports/backend.ts';
 import type { EngineEnv } from './async/time.ts';
 import { WaitLoop } from './async/wait-loop.ts';

@@ -2,7 +2,6 @@
 export { Batcher, type BatcherOptions } from './batcher.ts';
 export { EarliestTimer } from './earliest-timer.ts';
 export { KernelDriver, type TimedKernel } from './kernel-driver.ts';
-export { MemoryBudgets } from './memory-budgets.ts';
 export { Renewal, type RenewalOptions, renewalIntervalMs, repeat } from './renewal.ts';
 export { backoff, type Delay, doubling, type RetryOptions, retry } from './retry.ts';
 export { after, sleep, sleepUnlessAborted, type TimeEnv, waitAtMost, withTimeout } from './time.ts';

@@ -1,5 +1,10 @@
-import { processMemory } from '@quorate/env/node/memory';
-import { type CallContext, FailedAnswer, failedResponse, StaleWhileRevalidate } from '@quorate/patterns/resilience';
+import {
+  type CallContext,
+  FailedAnswer,
+  failedResponse,
+  processMemory,
+  StaleWhileRevalidate,
+} from '@quorate/patterns/resilience';
 import { channelOf, type OnEvent } from '../platform/events.ts';
 import { callable, checkFunction, checkOptions, count, duration, type Rules, runtime } from '../platform/options.ts';
 import { type RuntimeOptions, runtimeOf } from '../platform/runtime.ts';

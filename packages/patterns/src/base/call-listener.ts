@@ -1,4 +1,4 @@
-import { reasonOf } from './reason-of.ts';
+import { fieldOf } from './field-of.ts';
 
 /**
  * Calls a listener of the application, without awaiting it. If it throws or rejects, `onFailure` gets the error, so
@@ -22,5 +22,7 @@ interface Host {
 function warn(error: unknown): void {
   const host: Host = globalThis;
   if (host.process?.emitWarning === undefined) return host.reportError?.(error);
-  host.process.emitWarning(`a listener failed: ${reasonOf(error)}`, { code: 'QUORATE_LISTENER' });
+  host.process.emitWarning(`a listener failed: ${fieldOf(error, 'message') ?? typeof error}`, {
+    code: 'QUORATE_LISTENER',
+  });
 }

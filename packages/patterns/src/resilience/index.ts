@@ -35,6 +35,8 @@ export { failedResponse, isTransientStatus, retryAfterMs, statusOf } from './htt
 export { LimitConcurrency, type LimitConcurrencyOptions } from './limit-concurrency.ts';
 export { LruMap } from './lru-map.ts';
 export { MemoryAccount, MemoryBudget, type MemoryHolder } from './memory-budget.ts';
+export { MemoryBudgets } from './memory-budgets.ts';
+export { processMemory } from './process-memory.ts';
 export { RateLimit, type RateLimitOptions } from './rate-limit.ts';
 export {
   type CallOutcome,

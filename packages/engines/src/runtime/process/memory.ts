@@ -1,5 +1,4 @@
-import { MemoryBudgets } from '@quorate/env/async';
-import { processMemory } from '@quorate/env/node/memory';
+import { MemoryBudgets, processMemory } from '@quorate/patterns/resilience';
 import type { EngineEnv } from '../async/time.ts';
 import { isProcessEnv } from './real-env.ts';
 import { stateOf } from './shared-state.ts';

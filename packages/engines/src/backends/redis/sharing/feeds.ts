@@ -1,6 +1,7 @@
 /** The feeds of one coordinator, which share its subscriber connection. */
-import { processMemory } from '@quorate/env/node/memory';
+
 import { Feed } from '@quorate/patterns/channels';
+import { processMemory } from '@quorate/patterns/resilience';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { type Receive, Subscriptions } from './subscriptions.ts';

@@ -1,5 +1,5 @@
 /** The memory budgets of this process, which follow the limit of its heap. */
-import { MemoryBudgets } from '../../async/memory-budgets.ts';
+import { MemoryBudgets } from './memory-budgets.ts';
 
 const MIB = 2 ** 20;
 /** The reported limit includes up to this much for new objects, which cannot hold anything for long. */

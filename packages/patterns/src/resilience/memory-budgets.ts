@@ -1,5 +1,5 @@
 /** The default bounds on what Quorate keeps in the heap. All features and coordinators of a process share them. */
-import { MemoryBudget } from '@quorate/patterns/resilience';
+import { MemoryBudget } from './memory-budget.ts';
 
 /** The parts of one heap. */
 export class MemoryBudgets {

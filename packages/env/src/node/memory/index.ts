@@ -1,2 +1,0 @@
-/** Imports nothing from Node.js, so that it also loads in a browser. */
-export { processMemory } from './process-memory.ts';
