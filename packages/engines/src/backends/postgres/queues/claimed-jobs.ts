@@ -31,9 +31,12 @@ export const FIELDS: string = fields('data::text');
 export const ifSmall = (jobs: string, value: string): string =>
   `case when (select sum(${JOB_BYTES} + size + ${lengthOf('options')} + ${lengthOf('key')}) from ${jobs}) <= ${LOCKED_RESPONSE_MAX_BYTES} then ${value} end`;
 
-/** Reads the jobs that a claim has left out. `$2` has their ids, and with `readsLists`, `$3` is its `keyQueue`. */
+/**
+ * Reads the jobs that a claim has left out. `$2` has their ids, and with `readsLists`, `$3` is its `keyQueue`. The
+ * subquery hides the ids from the planner, which would take as long to estimate each of them as to read the jobs.
+ */
 export const claimedJobsRead = (tables: Tables, readsLists: boolean): string => `with claimed as materialized (
-  select inbox, ${CLAIMED} from ${tables.queueJob} where id = any (string_to_array($2::text, '${SEPARATOR}')) and ${IN_QUEUE}
+  select inbox, ${CLAIMED} from ${tables.queueJob} where id = any ((select string_to_array($2::text, '${SEPARATOR}'))::text[]) and ${IN_QUEUE}
 ) select null as payload_of, string_agg(${fields(`case when ${IS_LARGE} then '' else data::text end`)}, '${SEPARATOR}') as jobs,
   ${readsLists ? claimedLists(tables, '$3::text') : 'null'} as lists from claimed
 union all select id, data::text, null from claimed where ${IS_LARGE}`;
