@@ -30,6 +30,24 @@ export interface IsolatedTurn extends Disposable {
   readonly isolation: Isolation;
 }
 
+/** An attempt that is not isolated. Every job has one, and V8 creates a literal with a computed key more slowly. */
+class Running implements Disposable {
+  #onEnd: (() => void) | undefined;
+  readonly #turn: Disposable | undefined;
+
+  constructor(onEnd: () => void, turn: Disposable | undefined) {
+    this.#onEnd = onEnd;
+    this.#turn = turn;
+  }
+
+  [Symbol.dispose](): void {
+    const onEnd = this.#onEnd;
+    this.#onEnd = undefined;
+    onEnd?.();
+    this.#turn?.[Symbol.dispose]();
+  }
+}
+
 export class Suspects {
   readonly #env: EngineEnv;
   /** The callers that have been refused. Each is called once, when it may try again. */
@@ -68,17 +86,13 @@ export class Suspects {
       return void this.#waitingWork.add(onRetry);
     }
     const turn = isSuspect ? this.#takeTurn(TURN_TTLS * ttlMs) : undefined;
-    let isRunning = true;
     this.#running++;
-    return {
-      [Symbol.dispose]: () => {
-        if (!isRunning) return;
-        isRunning = false;
-        if (--this.#running === 0) this.#isolation?.becameQuiet();
-        turn?.[Symbol.dispose]();
-      },
-    };
+    return new Running(this.#onEnd, turn);
   }
+
+  readonly #onEnd = (): void => {
+    if (--this.#running === 0) this.#isolation?.becameQuiet();
+  };
 
   /**
    * Admits an attempt that must be isolated. It may start when the result's `isolation` is ready.
