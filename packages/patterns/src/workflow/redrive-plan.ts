@@ -32,7 +32,7 @@ export interface PlannedCall {
    * - `failed`, `unfinished`: it has failed, or has no result because it was cancelled or interrupted.
    * - `signal`: it is a receive, and gets its signal again.
    * - `compensated`, `rewound`: it was undone, or `fromStep` covers it.
-   * - `on-failure`, `cleanup`: it was made because of the failure, without or with the option `cleanup`.
+   * - `on-failure`, `cleanup`: it is a wait or another call that has cleaned up after the failure.
    * - `after-compensated`: it came after a call that was undone, and may depend on that call.
    * - `before-cleanup`: a call that has cleaned up after the failure may have undone it.
    * - `after-failure`: it came after the failure, and may or may not have been made because of it.
@@ -67,9 +67,6 @@ export interface RedrivePlan {
 }
 
 type Reason = PlannedCall['reason'];
-
-/** More calls than this after a failure may be further work, as in a loop, and are not taken for a `catch` block. */
-const HANDLER_CALLS_MAX = 10;
 
 const RETRIED: readonly Reason[] = ['failed', 'unfinished', 'signal'];
 const REPEATED: readonly Reason[] = ['compensated', 'rewound', 'on-failure', 'cleanup'];
@@ -107,6 +104,7 @@ export function planRedrive<E>(
   const compensated = firstToEnd(spans.filter(({ isCompensated }) => isCompensated));
   // With `fromStep`, the caller has said up to where the calls hold.
   const hasCleanedUp = rewound === undefined && spans.some((span) => failure.isCleanup(span));
+  const mayShift = shiftable(spans, failure);
   const reasonOf = (span: Span<E>, index: number): Reason => {
     if (span.isCompensated) return 'compensated';
     if (rewoundAt >= 0 && index >= rewoundAt) return 'rewound';
@@ -115,7 +113,8 @@ export function planRedrive<E>(
     if (failure.includes(span)) return 'failed';
     if (span.outcome === undefined || span.outcome.kind === 'abandoned') return 'unfinished';
     if (hasSignal(span)) return 'signal';
-    if (rewound === undefined && failure.mayHaveCaused(span)) return 'after-failure';
+    if ((rewound === undefined || mayShift(span, 'after-failure')) && failure.mayHaveCaused(span))
+      return 'after-failure';
     if (isAfter(span, compensated)) return 'after-compensated';
     if (hasCleanedUp) return 'before-cleanup';
     return hasFailed(span) ? 'handled' : 'succeeded';
@@ -130,7 +129,10 @@ export function planRedrive<E>(
         : 'keep';
     // A call that has failed may have taken effect, so it keeps its key.
     if (isDoubtful && afterUndone === 'repeat') action = hasFailed(span) ? 'retry' : 'repeat';
-    const isUndecided = afterUndone === undefined && (isDoubtful || (hasCleanedUp && reason === 'cleanup'));
+    const isUndecided =
+      afterUndone === undefined
+        ? isDoubtful || (hasCleanedUp && reason === 'cleanup')
+        : afterUndone === 'keep' && mayShift(span, reason);
     return { id: span.id, action, reason, isUndecided, workflow: span.workflow, isOpen: span.outcome === undefined };
   });
   const cutFor = (index: number): number => {
@@ -145,6 +147,26 @@ export function planRedrive<E>(
   return { calls: planned, stored: { cut, actions: planned.map(({ action }) => ACTION_LETTERS[action]).join('') } };
 }
 
+/**
+ * Returns a test of whether the outcome of a call, if it is kept, could go to another call. Outcomes are matched by
+ * name and occurrence, and the new path may count the occurrences differently.
+ */
+function shiftable<E>(spans: readonly Span<E>[], failure: Failure<E>): (span: Span<E>, reason: Reason) => boolean {
+  const byName = Map.groupBy(spans, ({ id }) => id.name);
+  const isShared = ({ id }: Span<E>): boolean => byName.get(id.name)!.length > 1;
+  // The other items of a loop have made calls that the failed item has yet to make.
+  const failedItem = firstToEnd(spans.filter((span) => failure.includes(span) && isShared(span)));
+  // Concurrent calls that run again may end in another order.
+  const undoneAt = spans.findIndex(({ isCompensated }) => isCompensated);
+  const concurrent = spans.find((span, at) => at > 0 && at >= undoneAt && !isAfter(span, spans[at - 1]));
+  const mayReorder = ({ id }: Span<E>): boolean =>
+    concurrent !== undefined && byName.get(id.name)!.at(-1)!.first >= concurrent.first;
+  return (span, reason) =>
+    reason === 'after-failure'
+      ? isShared(span) || isAfter(span, failedItem)
+      : reason === 'after-compensated' && isShared(span) && mayReorder(span);
+}
+
 /** The calls that have made a run fail, and those that its function has made afterwards. */
 class Failure<E> {
   /** The index of the entry from which the run is ending. */
@@ -154,8 +176,6 @@ class Failure<E> {
   /** The earliest failed call that runs again. */
   readonly #first: Span<E> | undefined;
   readonly #includesAll: boolean;
-  /** The calls that the error has led to on its way out of the function. */
-  readonly #handler = new Set<Span<E>>();
   /** The values of `after` for which the function has made a call of ordinary work that has then failed. */
   readonly #batches = new Set<number>();
   /** If the function has thrown by itself, the calls that it has made since this outcome all clean up. */
@@ -187,11 +207,7 @@ class Failure<E> {
     this.#first = failed.find((span) => this.#includesAll || span === cause || isUnhandled(span));
     const hasThrownAlone = thrown !== undefined && this.#first === undefined;
     this.#cleansUpFrom = hasThrownAlone ? (latest?.after ?? -1) + 1 : Number.POSITIVE_INFINITY;
-    if (causes?.isCollected === false && cause !== undefined) this.#findHandler(spans, cause);
-    const later = spans.filter((span) => isAfter(span, this.#first));
-    for (const span of later)
-      if (hasFailed(span) && (this.#causes.has(span) || later.length > HANDLER_CALLS_MAX))
-        this.#batches.add(span.after);
+    for (const span of this.#causes) if (isAfter(span, this.#first)) this.#batches.add(span.after);
   }
 
   /** Whether the call has failed, and runs again. */
@@ -210,7 +226,7 @@ class Failure<E> {
     // Once a run is ending, only calls that clean up can succeed. The entries of waits do not say that they do.
     const isLateWait = workflowTraitsOf(span.id).work === 'wait' && span.outcome?.kind === 'done';
     if (isLateWait && isReached(span) && span.first > this.#ending) return true;
-    return this.#handler.has(span) || (span.isCleanup && this.#isLate(span));
+    return span.isCleanup && this.#isLate(span);
   }
 
   /** Whether the call came after the failure, and nothing shows that the function had gone on with its work. */
@@ -221,21 +237,6 @@ class Failure<E> {
   #isLate(span: Span<E>): boolean {
     if (!isReached(span)) return false;
     return span.first > this.#ending || span.after >= this.#cleansUpFrom || isAfter(span, this.#first);
-  }
-
-  /** Follows the calls that were made on the outcome of the cause, on their own outcomes, and so on. */
-  #findHandler(spans: readonly Span<E>[], cause: Span<E>): void {
-    if (cause.outcome!.isConcurrent === true) return;
-    const outcomes = new Set([cause.ordinal]);
-    for (const span of spans) {
-      if (!outcomes.has(span.after)) continue;
-      this.#handler.add(span);
-      outcomes.add(span.ordinal);
-    }
-    const work = [...this.#handler].filter(({ isCleanup }) => !isCleanup);
-    // These are signs that the function has saved the error, and has gone on with its work.
-    const hasGoneOn = (span: Span<E>): boolean => hasFailed(span) || span.id.name === cause.id.name;
-    if (work.length > HANDLER_CALLS_MAX || work.some(hasGoneOn)) this.#handler.clear();
   }
 }
 

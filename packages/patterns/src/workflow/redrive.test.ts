@@ -26,7 +26,7 @@ function planOf(stored: readonly Entry[]): string[] {
 }
 
 test.each<[string, Entry[], string[]]>([
-  ['a catch block', [failed('a', 10), done('b', 10), aborted('a')], ['a retry', 'b repeat']],
+  ['a catch block', [failed('a', 10), done('b', 10), aborted('a')], ['a retry', 'b undecided']],
   ['a concurrent call', [failed('a', 10, true), done('b', 20, 19), aborted('a')], ['a retry', 'b keep']],
   ['a call that may be either', [failed('a', 10, true), done('b', 10), aborted('a')], ['a retry', 'b undecided']],
   ['collected errors', [failed('a', 1), failed('b', 2), aborted('a+b')], ['a retry', 'b retry']],

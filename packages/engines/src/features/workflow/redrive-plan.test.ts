@@ -49,29 +49,28 @@ const signUp: Run = async (step) => {
   await step('bad');
 };
 
+/** Checks and charges each user under the same two names, and throws the errors at the end. */
+const billing =
+  (users: string[]): Run =>
+  async (step) => {
+    const errors: unknown[] = [];
+    const bill = (user: string): Promise<unknown> =>
+      step('check', { as: user })
+        .then(() => step('charge', { as: `charge ${user}` }))
+        .catch((error) => errors.push(error));
+    for (const user of users) await bill(user);
+    if (errors.length > 0) throw new AggregateError(errors);
+  };
+
+const reserve = (step: Step, user: string): Promise<string> =>
+  step('reserve', { undo: true, as: user }).then(() => step('charge', { as: `charge ${user}` }));
+
 const build: Run = async (step) => {
   await step('directory');
   await step('bad').finally(() => step('remove', { cleanup: true }));
 };
 
 test.each<[string, Run, string[]]>([
-  ['a catch block', (step) => withStatus(step)(step('bad')), ['bad 1', 'paid 1']],
-  [
-    'a catch block that wraps the error',
-    (step) => withStatus(step, (cause) => new Error('no', { cause }))(step('bad')),
-    ['bad 1', 'paid 1'],
-  ],
-  [
-    'a catch block that copies the message',
-    (step) => withStatus(step, ({ message }) => new Error(`no: ${message}`))(step('bad')),
-    ['bad 1', 'paid 1'],
-  ],
-  [
-    'a catch block around concurrent calls',
-    (step) => withStatus(step)(Promise.all([step('bad'), step('other')])),
-    ['bad 1', 'paid 1'],
-  ],
-  ['a finally block', (step) => step('bad').finally(() => step('log')), ['bad 1', 'log 2']],
   ['a handled failure', (step) => step('bad1').catch(() => step('bad2')), ['bad2 1']],
   [
     'a call beside a compensated one',
@@ -101,6 +100,42 @@ test.each<[string, Run, string[], WorkflowRedriveOptions, string[]]>([
   ['a cleanup', build, ['directory', 'remove'], { fromStep: 'bad' }, ['bad 2', 'remove 2']],
   ['a collected error', collecting(['a', 'bad', 'b']), ['b'], { afterUndone: 'keep' }, ['bad 1']],
   ['a collected error', collecting(['a', 'bad', 'b']), ['b'], { afterUndone: 'repeat' }, ['bad 1', 'b 2']],
+  ...[
+    (error: Error) => error,
+    (cause: Error) => new Error('no', { cause }),
+    ({ message }: Error) => new Error(`no: ${message}`),
+  ].map((wrap): [string, Run, string[], WorkflowRedriveOptions, string[]] => [
+    'a catch block',
+    (step) => withStatus(step, wrap)(step('bad')),
+    ['status'],
+    { afterUndone: 'repeat' },
+    ['bad 1', 'paid 1'],
+  ]),
+  [
+    'a catch block around concurrent calls',
+    (step) => withStatus(step)(Promise.all([step('bad'), step('other')])),
+    ['status'],
+    { afterUndone: 'repeat' },
+    ['bad 1', 'paid 1'],
+  ],
+  [
+    'a finally block',
+    (step) => step('bad').finally(() => step('log')),
+    ['log'],
+    { fromStep: 'log' },
+    ['bad 1', 'log 2'],
+  ],
+  ['a saved error', collecting(['bad', 'b', 'c'], ([first]) => first), ['b', 'c'], { afterUndone: 'keep' }, ['bad 1']],
+  [
+    'compensations in a loop',
+    (step) =>
+      reserve(step, 'ann')
+        .then(() => reserve(step, 'bob'))
+        .then(() => step('bad')),
+    ['charge', 'charge'],
+    { afterUndone: 'keep' },
+    ['ann 2', 'bob 2', 'bad 1'],
+  ],
   [
     'a saved error',
     collecting(['bad', ...'abcdefghijk'], ([first]) => first),
@@ -120,6 +155,35 @@ test.each<[string, Run, string[], WorkflowRedriveOptions, string[]]>([
     expect(services.log).toEqual(repeated);
   }),
 );
+
+test.each<[string, Run, WorkflowRedriveOptions]>([
+  ['a loop', billing(['bad', 'bob', 'cy']), {}],
+  ['a loop with one later item', billing(['bad', 'bob']), {}],
+  ['a loop that is partly rewound', billing(['bad', 'bob', 'cy']), { fromStep: 'charge#2' }],
+  [
+    'concurrent items that were compensated',
+    (step) => Promise.all(['ann', 'bob'].map((user) => reserve(step, user))).then(() => step('bad')),
+    {},
+  ],
+])('results that could go to another call are not kept in %s', (_, run, options) =>
+  simulated(async ({ shared }) => {
+    const { flow, services } = await failed(shared, run);
+    const refusal = { ...UNDECIDED, message: expect.stringMatching(/step "charge".* cannot be kept/) };
+    await expect(flow.redrive('r', { ...options, afterUndone: 'keep' })).rejects.toMatchObject(refusal);
+    await flow.redrive('r', { ...options, afterUndone: 'repeat' });
+    await flow.result('r');
+    expect(services.log).toContain('charge bob 2');
+  }),
+);
+
+test('a decision to keep earlier work does not keep the calls of a catch block', () =>
+  simulated(async ({ shared }) => {
+    const { flow, services } = await failed(shared, (step, wf) => withStatus(step)(signUp(step, wf)));
+    await expect(flow.redrive('r', { afterUndone: 'keep' })).rejects.toThrow('step "status" came after the failure');
+    await flow.redrive('r', { afterUndone: 'keep', fromStep: 'status' });
+    await flow.result('r');
+    expect(services.log).toEqual(['account 2', 'bad 1', 'paid 1']);
+  }));
 
 test('a rewind that leaves a call after a compensated one is refused too', () =>
   simulated(async ({ shared }) => {

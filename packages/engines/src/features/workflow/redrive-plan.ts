@@ -56,7 +56,7 @@ const DOUBTS: Partial<Record<PlannedCall['reason'], string>> = {
   'after-compensated': 'came after a call that was compensated',
   cleanup: 'cleaned up after the failure',
   'before-cleanup': 'may have been undone by that',
-  'after-failure': 'came after the failure, and may have been made because of it',
+  'after-failure': 'came after the failure, and must not be kept if a catch or finally block made the call',
 };
 
 /** Reads the journal without its values. */
@@ -114,7 +114,7 @@ export async function proposeRedrive(
   const family: Family = { calls: [], deleted: [], running: [], hasWork: false };
   await addRun(family, store, job, entries, choices, undefined);
   const { calls, hasWork } = family;
-  const error = refusalOf(run, family);
+  const error = refusalOf(run, family, afterUndone === 'keep');
   const summary = hasWork
     ? summaryOf(calls)
     : "No call runs again, so the run ends as before unless its code has changed. Pass fromStep, or calls: 'failed'.";
@@ -199,23 +199,40 @@ function summaryOf(calls: readonly WorkflowPlannedCall[]): string {
     .join(' ');
 }
 
-function refusalOf(run: string, { calls, deleted, running }: Family): EngineError | undefined {
+function refusalOf(run: string, { calls, deleted, running }: Family, isKeeping: boolean): EngineError | undefined {
   if (running.length > 0) {
     const message = `${run} cannot be rewound while it waits for ${listOf(running)}: cancel or terminate it first`;
     return new EngineError('refused', message, { reason: 'run-stuck' });
   }
+  const why =
+    deleted.length > 0
+      ? `the run of ${listOf(deleted)} has been deleted. Pass fromStep to start it from the beginning`
+      : (isKeeping ? whyNotKept : whyUndecided)(calls);
+  if (why === undefined) return undefined;
+  return new EngineError('refused', `${run} needs a decision before it is redriven: ${why}`, {
+    reason: 'redrive-undecided',
+  });
+}
+
+function whyUndecided(calls: readonly WorkflowPlannedCall[]): string | undefined {
   const doubts = Object.entries(DOUBTS).flatMap(([reason, doubt]) => {
     const listed = calls.filter((call) => call.isUndecided && call.reason === reason);
     return listed.length === 0 ? [] : `${listOf(listed)} ${doubt}`;
   });
-  if (doubts.length + deleted.length === 0) return undefined;
-  const why =
-    deleted.length > 0
-      ? `the run of ${listOf(deleted)} has been deleted. Pass fromStep to start it from the beginning`
-      : `${doubts.join('; ')}. Pass fromStep, or set afterUndone to 'keep' or to 'repeat' for these calls`;
-  return new EngineError('refused', `${run} needs a decision before it is redriven: ${why}`, {
-    reason: 'redrive-undecided',
-  });
+  if (doubts.length === 0) return undefined;
+  return `${doubts.join('; ')}. Pass fromStep, or set afterUndone to 'keep' or to 'repeat' for these calls`;
+}
+
+function whyNotKept(calls: readonly WorkflowPlannedCall[]): string | undefined {
+  const advice = "Pass fromStep, or set afterUndone to 'repeat'";
+  const shifting = calls.filter(({ isUndecided }) => isUndecided);
+  if (shifting.length > 0)
+    return `${listOf(shifting)} cannot be kept, because calls share a name and a result could go to another call. ${advice}`;
+  // A decision to keep earlier work must not also keep the calls of a `catch` block.
+  const late = calls.filter(({ reason }) => reason === 'after-failure');
+  const hasEarlier = calls.some(({ reason }) => reason === 'after-compensated' || reason === 'before-cleanup');
+  if (late.length === 0 || !hasEarlier) return undefined;
+  return `${listOf(late)} came after the failure, and cannot be kept together with calls that may have been undone. ${advice}`;
 }
 
 /** A name that several calls have needs a number, because rewinding too far would repeat work. */

@@ -154,11 +154,12 @@ export class Deployment {
     this.#logs.clear();
     this.finishers.clear();
     let choice: Choice;
-    const isRedriven = await this.client.redrive(ROOT_ID).catch((error: EngineError) => {
+    const decide = (next: Choice) => (error: EngineError) => {
       if (error.reason !== 'redrive-undecided') throw error;
-      choice = afterUndone;
-      return this.client.redrive(ROOT_ID, { afterUndone });
-    });
+      choice = next;
+      return this.client.redrive(ROOT_ID, { afterUndone: next });
+    };
+    const isRedriven = await this.client.redrive(ROOT_ID).catch(decide(afterUndone)).catch(decide('repeat'));
     if (!isRedriven) throw new Error('redrive() has ignored a failed run');
     this.#safeWrites = this.store.writes;
     return choice;

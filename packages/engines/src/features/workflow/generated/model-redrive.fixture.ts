@@ -7,8 +7,6 @@ const EITHER: Fate = { keeping: 'may', isNew: undefined };
 const KEPT: Fate = { keeping: 'must', isNew: false };
 const RETRIED: Fate = { keeping: 'never', isNew: false };
 const REPEATED: Fate = { keeping: 'never', isNew: true };
-/** The most calls that the manual takes for `catch` and `finally` blocks. */
-const HANDLER_CALLS_MAX = 10;
 
 const isAfter = (call: ModelCall, earlier: ModelCall | undefined): boolean =>
   call.turn >= (earlier?.endTurn ?? Infinity);
@@ -22,37 +20,28 @@ class Ended {
   readonly #failed: readonly ModelCall[];
   /** The call whose error is that of the run. */
   readonly #cause: ModelCall | undefined;
-  /** Whether all calls after the cause are those of `catch` and `finally` blocks, which its error has passed. */
-  readonly #isPlain: boolean;
 
   constructor(model: ModelRun) {
     const { run, calls, state, outcome } = model;
     this.#model = model;
     this.#recorded = calls.filter(({ id }) => run.recorded.has(id));
     this.#failed = this.#recorded.filter(({ id }) => 'error' in run.recorded.get(id)!);
-    const cause = this.#failed.findLast(
+    this.#cause = this.#failed.findLast(
       (call) => state === 'failed' && errorOf(call) === errorOf({ outcome: outcome! }),
     );
-    const later = calls.filter((call) => isAfter(call, cause));
-    const wasAlone = calls.every((call) => later.includes(call) || call.endTurn! <= (cause?.endTurn ?? 0));
-    const isOther = (call: ModelCall): boolean => !this.#failed.includes(call) && call.node.name !== cause?.node.name;
-    this.#cause = cause;
-    this.#isPlain = cause !== undefined && wasAlone && later.length <= HANDLER_CALLS_MAX && later.every(isOther);
   }
 
-  /** "If a kept call came after a compensated one, or a `cleanup` call ran after the failure, it refuses." */
+  /** A redrive is refused if a kept call came after a compensated one, or a call has succeeded after the failure. */
   get mustRefuse(): boolean {
     return this.#recorded.some((call) =>
       isAfter(call, this.#cause)
-        ? call.node.cleanup && 'compensates' in call.node && !this.#isCompensated(call)
+        ? 'compensates' in call.node && (call.node.cleanup ? !this.#isCompensated(call) : this.#isOrdinary(call))
         : this.#isOrdinary(call) && this.#followsCompensated(call, this.#recorded),
     );
   }
 
   get mayRefuse(): boolean {
-    const isInDoubt = (call: ModelCall): boolean =>
-      this.#followsCompensated(call) ||
-      (this.#mayFollowFailure(call) && !(this.#isPlain && isAfter(call, this.#cause)));
+    const isInDoubt = (call: ModelCall): boolean => this.#followsCompensated(call) || this.#mayFollowFailure(call);
     return this.#hasCleanup || this.#recorded.some((call) => !this.#isCompensated(call) && isInDoubt(call));
   }
 
@@ -62,7 +51,6 @@ class Ended {
     // "Every failed call whose error is part of the run's error runs again."
     if (call === this.#cause) return this.#mayFollowFailure(call) ? { ...RETRIED, isNew: undefined } : RETRIED;
     // "Calls that were made because of the failure are never taken for calls of the new path."
-    if (this.#isPlain && isAfter(call, this.#cause)) return REPEATED;
     if (isAfter(call, this.#cause)) return choice === 'keep' ? EITHER : { keeping: 'never', isNew: undefined };
     if (call.node.cleanup) return EITHER;
     if (!this.#isOrdinary(call)) return { keeping: 'may', isNew: false };
