@@ -7,7 +7,7 @@ import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import type { QueueWorld } from './queue-case.ts';
 import { HOUR_MS } from './queue-worker.ts';
-import type { EngineCase } from './subject.ts';
+import { type EngineCase, withClients } from './subject.ts';
 import { workflowCase } from './workflow-case.ts';
 
 const QUICK = { pollMs: 50 };
@@ -51,8 +51,7 @@ const orderCases: readonly EngineCase[] = [
 
   workflowCase('a signal from another process comes before a step that ends later', async (world) => {
     const { client, queue, subject } = world;
-    const sender = await subject.open();
-    try {
+    await withClients(subject, 1, async (sender) => {
       const send = async (): Promise<string> => {
         await sender.shared.admin.workflow(queue.name).signal('1', 'stop', 'signal');
         await sleep(subject.env, 50);
@@ -62,9 +61,7 @@ const orderCases: readonly EngineCase[] = [
       await racing.start('1');
       racing.work({ pollMs: HOUR_MS });
       expectEqual(await racing.result('1'), 'signal', 'the winner');
-    } finally {
-      await sender.close();
-    }
+    });
   }),
 ];
 

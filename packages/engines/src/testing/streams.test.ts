@@ -88,6 +88,6 @@ describe('streams in the sandbox', () => {
     await expect(orders.seek('totals', 'earliest')).rejects.toMatchObject(refusal);
     await expect(orders.seek('totals', new Date(0))).rejects.toMatchObject(refusal);
     await orders.seek('totals', 2);
-    await orders.seek('new', 'earliest');
+    await expect(orders.seek('new', 'earliest')).rejects.toMatchObject(refusal);
   });
 });
