@@ -4,7 +4,6 @@
  */
 import { shownValue } from './shown-value.ts';
 import { objectionToNames } from './unknown-names.ts';
-import { withoutPasswords } from './without-passwords.ts';
 
 /** Marks an option that narrows what a call reads or changes. It may be left out, but not be undefined. */
 export const FILTER = 'filter';
@@ -111,8 +110,9 @@ export function objectionToOptions(
   filters: readonly string[] = NO_FILTERS,
 ): string | undefined {
   if (options === undefined) return undefined;
+  // A string is not shown, because it may be a URL with a password.
   if (typeof options !== 'object' || options === null)
-    return `options must be an object, not ${shownValue(typeof options === 'string' ? withoutPasswords(options) : options)}`;
+    return `options must be an object, not ${typeof options === 'string' ? 'a string' : shownValue(options)}`;
   const given = options as Readonly<Record<string, unknown>>;
   for (const name in given) {
     // Inherited properties are ignored, so that an `AbortController` can be passed as the options.
