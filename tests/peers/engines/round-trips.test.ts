@@ -1,0 +1,92 @@
+/** Bounds the round trips in sequence of the main paths, on each server. */
+import { createPool } from 'mysql2/promise';
+import { afterAll, beforeAll, describe, test } from 'vitest';
+import { ProcessCluster } from '../../chaos/process-cluster.ts';
+import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { countRoundTrips, TRIP_PATHS } from './round-trips.fixture.ts';
+import { openCluster, openMysql, openPostgres, openRedis } from './stalls.fixture.ts';
+
+const [postgres, [mysql], [redis]] = [postgresPrograms(), mysqlPrograms(), redisPrograms()];
+
+type Bounds = Record<keyof typeof TRIP_PATHS, number>;
+
+function testRoundTrips(server: Parameters<typeof countRoundTrips>[0], bounds: Bounds): void {
+  for (const [name, bound] of Object.entries(bounds))
+    test.concurrent(`${name} takes at most ${bound} round trips`, async ({ expect }) => {
+      const count = await countRoundTrips(server, TRIP_PATHS[name as keyof Bounds], bound);
+      expect(count).toBeGreaterThanOrEqual(1);
+      expect(count).toBeLessThanOrEqual(bound);
+    });
+}
+
+describe.skipIf(postgres === undefined)('PostgreSQL', () => {
+  let server: PostgresServer;
+  beforeAll(async () => {
+    server = await PostgresServer.start(postgres!);
+  });
+  afterAll(() => server.stop());
+  testRoundTrips(
+    { address: () => ({ path: server.socketPath }), open: openPostgres },
+    {
+      add: 3,
+      append: 6,
+      signal: 5,
+      run: 17,
+    },
+  );
+});
+
+describe.skipIf(mysql === undefined)('MySQL', () => {
+  let server: MysqlServer;
+  beforeAll(async () => {
+    server = await MysqlServer.start(mysql!);
+    const pool = createPool({ host: server.host, port: server.port, user: 'root' });
+    await pool.query('create database stalls').finally(() => pool.end());
+  });
+  afterAll(() => server.stop());
+  testRoundTrips(
+    { address: () => ({ path: server.socketPath }), open: openMysql, isPolled: true },
+    {
+      add: 5,
+      append: 8,
+      signal: 10,
+      run: 25,
+    },
+  );
+});
+
+describe.skipIf(redis === undefined)('Redis', () => {
+  let server: RedisServer;
+  beforeAll(async () => {
+    server = await RedisServer.start(redis!);
+  });
+  afterAll(() => server.stop());
+  testRoundTrips(
+    { address: () => ({ host: server.host, port: server.port }), open: openRedis },
+    {
+      add: 2,
+      append: 3,
+      signal: 4,
+      run: 15,
+    },
+  );
+});
+
+describe('a Quorate node', () => {
+  let cluster: ProcessCluster;
+  beforeAll(async () => {
+    cluster = await ProcessCluster.start(1);
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+  testRoundTrips(
+    { address: () => ({ host: '127.0.0.1', port: cluster.nodes[0]!.port }), open: openCluster },
+    {
+      add: 4,
+      append: 9,
+      signal: 8,
+      run: 18,
+    },
+  );
+});
