@@ -32,6 +32,7 @@ import { workflowDeploymentCases } from './workflow-deployments.ts';
 import { workflowFindingCases } from './workflow-finding.ts';
 import { workflowListCases } from './workflow-lists.ts';
 import { workflowRuleCases } from './workflow-rules.ts';
+import { workflowSignalCases } from './workflow-signals.ts';
 import { workflowStepCases } from './workflow-steps.ts';
 import { workflowStoppingCases } from './workflow-stopping.ts';
 import { workflowStorageCases } from './workflow-storage.ts';
@@ -89,6 +90,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowWithoutCodeCases,
     ...scheduleCases.workflows,
     ...workflowStepCases,
+    ...workflowSignalCases,
     ...usedIdCases.workflows,
     ...valueCases.workflows,
     fullCases.workflows,

@@ -10,7 +10,11 @@ export const WITHIN: ExposedClass = exposedClass<Within<unknown>>(Within, 'withi
   append: throws(ANY, ANY, { expectedVersion: true, whenUsed: true }),
   send: throws(ANY, REST),
   start: throws(ANY, ANY, ANY, { ...JOB_OPTIONS.start, deadlineMs: true, tags: true }),
-  signal: throws(ANY, ANY, ANY, new Defined('the value of the signal'), { dedupeKey: true, whenUsed: true }),
+  signal: throws(ANY, ANY, ANY, new Defined('the value of the signal'), {
+    dedupeKey: true,
+    whenUsed: true,
+    ifRunning: true,
+  }),
   schedules: throws(ANY),
   once: throws(ANY, ANY, { body: true, keepMs: true }),
   complete: throws(ANY, ANY),

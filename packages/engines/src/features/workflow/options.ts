@@ -57,9 +57,14 @@ export interface WorkflowStartOptions<Tx = never> extends JobOptionsFor<'start'>
 }
 
 /** Options of {@link WorkflowRuns.signal}. */
-export interface WorkflowSignalOptions<Tx = never> extends WhenUsedOptions {
+export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = boolean> extends WhenUsedOptions {
   /** A run receives only the first signal of a name with this key. A repeat with another value is refused. */
   readonly dedupeKey?: string | undefined;
+  /**
+   * Drops the signal if the run does not exist or its function has ended. The call then resolves with false, and
+   * otherwise with true. With `tx` it resolves with undefined, because a worker decides after the commit.
+   */
+  readonly ifRunning?: IfRunning | undefined;
   /** An open transaction of the application. A worker delivers the signal after it has committed. */
   readonly tx?: Tx | undefined;
 }

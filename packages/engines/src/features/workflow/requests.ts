@@ -26,7 +26,7 @@ const WATCH_AFTER_MS = 50;
 export interface RequestTarget {
   readonly store: RunStore;
   readonly reading: Reading;
-  send(signal: Signal): Promise<void>;
+  send(signal: Signal): Promise<unknown>;
   /** Waits for the end of the run. */
   result(options: QueueResultOptions): Promise<unknown>;
 }

@@ -1,15 +1,11 @@
-import { heapSizeOf } from '@quorate/patterns/resilience';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
-import { comparesContent } from '../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
-import { validated, validateSynchronously } from '../queue/schema.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { startAnyVersion } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
@@ -41,17 +37,15 @@ import { Request, type RequestTarget } from './requests.ts';
 import {
   abridged,
   JOB_STATES,
-  stateOf,
   summaryOf,
   timelineOf,
   type WorkflowRunInfo,
   type WorkflowRunState,
   type WorkflowRunSummary,
 } from './run-info.ts';
-import { schemaOf, type WorkflowSignalArguments, type WorkflowSignalInput, type WorkflowSignals } from './schemas.ts';
-import { checkRepeatedSignal } from './storage/first-signals.ts';
-import { cancelMessage, jobIdOf, type RunLimits, type Signal, storable, storableInput } from './storage/format.ts';
-import { isKeyed, withFingerprint } from './storage/generations.ts';
+import type { WorkflowSignalArguments, WorkflowSignalInput, WorkflowSignals } from './schemas.ts';
+import { SignalSender } from './signal-sender.ts';
+import { cancelMessage, jobIdOf, type RunLimits } from './storage/format.ts';
 import type { PostResult } from './storage/inbox-writer.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
 import { snapshotOf } from './storage/snapshot.ts';
@@ -83,6 +77,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   readonly #limits: RunLimits | undefined;
   readonly #signals: Definition['signals'];
   readonly #schema: Definition['schema'];
+  readonly #sender: SignalSender;
 
   /** @internal */
   constructor(
@@ -97,6 +92,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     this.#signals = definition?.signals;
     this.#schema = definition?.schema;
     this.store = context.state(RunStores).of(name, checkAbove('timeoutMs', timeoutMs, 0));
+    this.#sender = new SignalSender(this.store, definition);
   }
 
   /** The stored schedules that start runs of this workflow. Its workers serve them. */
@@ -121,24 +117,25 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    *
    * @example
    * await orders.signal('order-7', 'payment', { amount: 20 }, { dedupeKey: webhook.id });
+   * const isDelivered = await onboarding.signal(userId, 'click', true, { ifRunning: true });
    */
-  signal<Name extends keyof S & string>(
+  signal<Name extends keyof S & string, IfRunning extends boolean = false, Own = undefined>(
     id: string,
     name: Name,
-    ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, WorkflowSignalOptions<Tx>>
-  ): Promise<void>;
+    ...rest: WorkflowSignalArguments<
+      WorkflowSignalInput<S, Name>,
+      WorkflowSignalOptions<Tx, IfRunning> & { readonly tx?: Own }
+    >
+  ): Promise<[IfRunning, Own] extends [true, undefined] ? boolean : void>;
   async signal(
     id: string,
     name: string,
     value: unknown = true,
     options: WorkflowSignalOptions<Tx> = {},
-  ): Promise<void> {
-    const { whenUsed, tx } = options;
-    const jobId = this.jobId(id);
-    const signal = this.#signalMessage(name, value, options);
-    if (this.#signals !== undefined) await this.#validate(signal);
-    if (tx === undefined) return this.#send(id, signal, options);
-    await this.store.signalQueue.add({ id, message: signal, whenUsed }, { tx, key: jobId });
+  ): Promise<unknown> {
+    this.jobId(id);
+    const isDelivered = await this.#sender.signal(id, name, value, options);
+    return options.ifRunning ? isDelivered : undefined;
   }
 
   /**
@@ -163,57 +160,15 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     options: WorkflowRequestOptions = {},
   ): Promise<unknown> {
     this.jobId(id);
-    const signal = this.#signalMessage(name, value, options);
-    if (this.#signals !== undefined) await this.#validate(signal);
+    const signal = this.#sender.message(name, value, options);
+    if (this.#signals !== undefined) await this.#sender.validate(signal);
     const target: RequestTarget = {
       store: this.store,
       reading: this.#limits === undefined ? 'inspect' : 'decode',
-      send: (message) => this.#send(id, message, options),
+      send: (message) => this.#sender.send(id, message, options),
       result: (wait) => this.result(id, wait),
     };
     return new Request(target, id, signal, options).make();
-  }
-
-  /** The schema gets a copy, which it may change. */
-  #validate({ name, value }: Signal): Promise<unknown> {
-    const what = `the signal ${shown(name)}`;
-    return validated(schemaOf(this.#signals, name)!, storable(what, value), what, 'workflow');
-  }
-
-  #send(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>): Promise<void> {
-    return this.#context.pendingCalls.run(heapSizeOf(signal.value), () => this.#deliver(id, signal, options));
-  }
-
-  async #deliver(id: string, signal: Signal, options: WorkflowSignalOptions<unknown>, isFirst = true): Promise<void> {
-    const { store } = this;
-    const jobId = this.jobId(id);
-    const message = { ...signal, atMs: await this.#serverTime() };
-    const [sent, isRepeat] = await store.send(
-      async (again) => [await store.signal(jobId, message, this.#limits), again] as const,
-    );
-    const isStored = sent === 'stored' || sent === 'stuck';
-    const compares = isKeyed(signal) && comparesContent(options);
-    const mayBeKnown = !isStored && (isRepeat || isKeyed(signal));
-    const find = async () => {
-      const found = await store.firstSignals.find(jobId, message);
-      return found && { fingerprint: compares ? found.fingerprint() : undefined };
-    };
-    const first = compares || mayBeKnown ? await store.send(find, isStored || isRepeat) : undefined;
-    checkRepeatedSignal(this.name, id, signal, first?.fingerprint);
-    const result = first === undefined ? sent : 'stored';
-    if (result === 'full') {
-      const text = `${this.#describe(id)} cannot be sent more signals, which may use half of its entriesMax and sizeMaxBytes: raise these limits, or start a new run`;
-      throw new EngineError('refused', text, { reason: 'too-large' });
-    }
-    if (result !== 'ended') return;
-    const job = await this.#job(id);
-    if (job === undefined) throw this.notFound(id);
-    if (isFirst && this.#mayBeFromSql) return this.#deliver(id, signal, options, false);
-    const why =
-      job.state === 'completed' || job.state === 'cancelled' ? `it is ${stateOf(job)}` : 'its function has ended';
-    throw new EngineError('refused', `${this.#describe(id)} cannot receive a signal, because ${why}`, {
-      reason: 'run-finished',
-    });
   }
 
   /** @internal */
@@ -224,24 +179,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     value: unknown,
     options: Omit<WorkflowSignalOptions, 'tx'>,
   ): void {
-    const key = this.jobId(id);
-    const message = this.#signalMessage(name, value, options);
-    const schema = schemaOf(this.#signals, name);
-    const what = `the signal ${shown(name)}`;
-    if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
-    this.store.signalQueue.addWithin(tx, [{ data: { id, message, whenUsed: options.whenUsed }, key }]);
-  }
-
-  #signalMessage(name: string, value: unknown, options: WorkflowSignalOptions<unknown>): Signal {
-    const { dedupeKey } = options;
-    comparesContent(options);
-    return withFingerprint({
-      kind: 'signal',
-      id: dedupeKey === undefined ? randomId(this.#context.env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
-      name: checkName(name, 'the name of a signal'),
-      value: storableInput('the value of a signal', value),
-      atMs: this.#nowMs,
-    });
+    this.jobId(id);
+    this.#sender.signalWithin(tx, id, name, value, options);
   }
 
   /**
@@ -455,10 +394,6 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   /** A run orders its events by their times, so they must not depend on the clock of a process that only sends. */
   async #serverTime(): Promise<number> {
     await this.#context.serverClock.refresh();
-    return this.#nowMs;
-  }
-
-  get #nowMs(): number {
     return Math.round(this.#context.serverClock.now());
   }
 

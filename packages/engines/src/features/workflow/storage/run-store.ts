@@ -78,6 +78,7 @@ export interface Records {
 export interface RelayedSignal extends WhenUsedOptions {
   readonly id: string;
   readonly message: Signal;
+  readonly ifRunning?: boolean | undefined;
 }
 
 /** What has become of a run that was to be started. */

@@ -33,7 +33,8 @@ export interface RelayedStart extends WhenUsedOptions {
 }
 
 /** Handles the job `relayId` of the signal queue. It becomes a dead letter if the run cannot receive its signal. */
-export async function relay(store: RunStore, relayId: string, { id, message, whenUsed }: RelayedSignal): Promise<void> {
+export async function relay(store: RunStore, relayId: string, data: RelayedSignal): Promise<void> {
+  const { id, message, whenUsed, ifRunning } = data;
   const jobId = jobIdOf(store.workflow, id);
   const [job] = await store.request(() => store.port.get(store.signalQueue.name, [relayId], 0));
   if (job === undefined) return;
@@ -43,7 +44,7 @@ export async function relay(store: RunStore, relayId: string, { id, message, whe
   const compares = isKeyed(signal) && whenUsed !== 'ignore';
   const first = compares || !isStored ? await store.firstSignals.find(jobId, signal) : undefined;
   if (compares) checkRepeatedSignal(store.workflow, id, signal, first?.fingerprint());
-  if (isStored || first !== undefined) return;
+  if (isStored || first !== undefined || (ifRunning && result === 'ended')) return;
   const isListed = result === 'ended' && (await store.signal(jobId, signal, STORE_LIMITS, true)) !== 'ended';
   const why = result === 'full' ? 'is at its limit of signals' : isListed ? 'has ended' : 'does not exist';
   const text = `run ${id} of workflow ${store.workflow} ${why}, so it cannot receive the signal ${shown(message.name)}`;

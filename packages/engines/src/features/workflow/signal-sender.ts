@@ -1,0 +1,121 @@
+/** The sender's side of a signal: it validates the value, writes it to the run's inbox, and explains a refusal. */
+import { heapSizeOf } from '@quorate/patterns/resilience';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { comparesContent } from '../../runtime/identity.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
+import { validated, validateSynchronously } from '../queue/schema.ts';
+import { committedRun } from './committed-starts.ts';
+import type { Definition, WorkflowSignalOptions } from './options.ts';
+import { stateOf } from './run-info.ts';
+import { schemaOf } from './schemas.ts';
+import { checkRepeatedSignal } from './storage/first-signals.ts';
+import { jobIdOf, type Signal, storable, storableInput } from './storage/format.ts';
+import { isKeyed, withFingerprint } from './storage/generations.ts';
+import type { RelayedSignal, RunStore } from './storage/run-store.ts';
+
+type Options = Omit<WorkflowSignalOptions, 'tx'>;
+
+export class SignalSender {
+  readonly #store: RunStore;
+  /** Undefined without the workflow's code. */
+  readonly #definition: Definition | undefined;
+
+  constructor(store: RunStore, definition: Definition | undefined) {
+    this.#store = store;
+    this.#definition = definition;
+  }
+
+  /** Returns whether the run has the signal. In a transaction that is not known yet. */
+  async signal(
+    id: string,
+    name: string,
+    value: unknown,
+    options: WorkflowSignalOptions<unknown>,
+  ): Promise<boolean | undefined> {
+    const signal = this.message(name, value, options);
+    if (this.#definition?.signals !== undefined) await this.validate(signal);
+    if (options.tx === undefined) return this.send(id, signal, options);
+    const { data, key } = this.#relayJob(id, signal, options);
+    await this.#store.signalQueue.add(data, { tx: options.tx, key });
+    return undefined;
+  }
+
+  signalWithin(tx: unknown, id: string, name: string, value: unknown, options: Options): void {
+    const signal = this.message(name, value, options);
+    const schema = schemaOf(this.#definition?.signals, name);
+    const what = `the signal ${shown(name)}`;
+    if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
+    this.#store.signalQueue.addWithin(tx, [this.#relayJob(id, signal, options)]);
+  }
+
+  message(name: string, value: unknown, options: Options): Signal {
+    const { dedupeKey, ifRunning = false } = options;
+    const { env, serverClock } = this.#store.context;
+    comparesContent(options);
+    if (typeof ifRunning !== 'boolean') throw invalid(`ifRunning must be true or false, not ${shown(ifRunning)}`);
+    return withFingerprint({
+      kind: 'signal',
+      id: dedupeKey === undefined ? randomId(env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
+      name: checkName(name, 'the name of a signal'),
+      value: storableInput('the value of a signal', value),
+      atMs: Math.round(serverClock.now()),
+    });
+  }
+
+  /** The schema gets a copy, which it may change. */
+  validate({ name, value }: Signal): Promise<unknown> {
+    const what = `the signal ${shown(name)}`;
+    return validated(schemaOf(this.#definition?.signals, name)!, storable(what, value), what, 'workflow');
+  }
+
+  /** Returns false if `ifRunning` is set, and the run does not exist or its function has ended. */
+  send(id: string, signal: Signal, options: Options): Promise<boolean> {
+    return this.#store.context.pendingCalls.run(heapSizeOf(signal.value), () => this.#deliver(id, signal, options));
+  }
+
+  #relayJob(id: string, message: Signal, { whenUsed, ifRunning }: Options): { data: RelayedSignal; key: string } {
+    return { data: { id, message, whenUsed, ifRunning }, key: jobIdOf(this.#store.workflow, id) };
+  }
+
+  async #deliver(id: string, signal: Signal, options: Options, isFirst = true): Promise<boolean> {
+    const store = this.#store;
+    if (await this.#post(id, signal, options)) return true;
+    const mayBeFromSql = isFirst && store.port.hasIntake === true;
+    if (options.ifRunning && !mayBeFromSql) return false;
+    const job = await committedRun(store, jobIdOf(store.workflow, id), this.#definition?.schema);
+    if (job !== undefined && mayBeFromSql) return this.#deliver(id, signal, options, false);
+    if (options.ifRunning) return false;
+    const run = `run ${id} of workflow ${store.workflow}`;
+    if (job === undefined) throw new EngineError('refused', `${run} does not exist`, { reason: 'not-found' });
+    const why =
+      job.state === 'completed' || job.state === 'cancelled' ? `it is ${stateOf(job)}` : 'its function has ended';
+    throw new EngineError('refused', `${run} cannot receive a signal, because ${why}`, { reason: 'run-finished' });
+  }
+
+  /** Returns whether the inbox has the signal, or one that it repeats. */
+  async #post(id: string, signal: Signal, options: Options): Promise<boolean> {
+    const store = this.#store;
+    const { serverClock } = store.context;
+    const jobId = jobIdOf(store.workflow, id);
+    // A run orders its events by their times, so they must not depend on the clock of a process that only sends.
+    await serverClock.refresh();
+    const message = { ...signal, atMs: Math.round(serverClock.now()) };
+    const [sent, isRepeat] = await store.send(
+      async (again) => [await store.signal(jobId, message, this.#definition), again] as const,
+    );
+    const isStored = sent === 'stored' || sent === 'stuck';
+    const compares = isKeyed(signal) && comparesContent(options);
+    const mayBeKnown = !isStored && (isRepeat || isKeyed(signal));
+    const find = async () => {
+      const found = await store.firstSignals.find(jobId, message);
+      return found && { fingerprint: compares ? found.fingerprint() : undefined };
+    };
+    const first = compares || mayBeKnown ? await store.send(find, isStored || isRepeat) : undefined;
+    checkRepeatedSignal(store.workflow, id, signal, first?.fingerprint);
+    if (isStored || first !== undefined) return true;
+    if (sent === 'ended') return false;
+    const text = `run ${id} of workflow ${store.workflow} cannot be sent more signals, which may use half of its entriesMax and sizeMaxBytes: raise these limits, or start a new run`;
+    throw new EngineError('refused', text, { reason: 'too-large' });
+  }
+}
