@@ -7,7 +7,7 @@ import {
   type PoolOptions,
   type RowDataPacket,
 } from 'mysql2/promise';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
 import { prepareOn, testMysqlConformance } from './mysql-conformance.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
@@ -47,6 +47,27 @@ describe.each(variantsOfTier(programs).map((program) => [program.name, program] 
   testLimitRows(() => settings(server.port));
 
   testPlainAppends(() => server.port);
+
+  test('work is refused in a transaction of another database or server, but not of another pool', async () => {
+    const second = await MysqlServer.start(program);
+    const pools: ReturnType<typeof createPromisePool>[] = [];
+    onTestFinished(() => Promise.all(pools.map((pool) => pool.end())).then(() => second.stop()));
+    const open = async (port: number, database: string) => {
+      pools.push(createPromisePool(settings(port)), createPromisePool({ ...settings(port), database }));
+      await mysql(pools.at(-2)!, { database }).prepare();
+      return mysql(pools.at(-1)!);
+    };
+    const [otherDatabase, otherServer] = [await open(server.port, 'there'), await open(second.port, 'here')];
+    const [sameDatabase, shared] = [await open(server.port, 'here'), await open(server.port, 'here')];
+    const add = (tx: MysqlClient) => shared.queue('places').add(1, { tx });
+    await sameDatabase.transaction(add);
+    await expect(otherDatabase.transaction(add)).rejects.toThrow('uses the database there');
+    await expect(otherServer.transaction(add)).rejects.toThrow('on another server');
+    const switched = shared.transaction((tx) => tx.query('use there').then(() => add(tx)));
+    await expect(switched).rejects.toThrow('uses the database there');
+    await otherDatabase.transaction((tx) => mysql(pools.at(-1)!, { database: 'here' }).queue('places').add(2, { tx }));
+    expect(await sameDatabase.queue('places').counts()).toMatchObject({ waiting: 2 });
+  }, 120_000);
 
   test('cleanup of unused names skips a guarded transaction, which blocks no other lock', async () => {
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 3 });

@@ -316,18 +316,18 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await migrated).toBe('DO');
   });
 
-  test('is not repeated after prepare() has added a table, when another schema is first in the search path', async () => {
+  test('is not repeated after prepare() has added a table, when the schema of the role is first in the search path', async () => {
     await postgres(pool).once('pay', () => 'first');
-    await pool.query('create schema tenant; drop table quorate_quota');
-    const other = new pg.Pool({ ...settings(), options: '-c search_path=tenant,public' });
-    onTestFinished(() => other.end());
+    await pool.query('create schema postgres; drop table quorate_quota');
+    const other = new pg.Pool(settings());
+    onTestFinished(() => other.query('drop schema postgres cascade').then(() => other.end()));
     const notices: unknown[] = [];
     other.on('connect', (client) => client.on('notice', ({ message }) => notices.push(message)));
     const shared = postgres(other);
     await shared.prepare();
     expect(await shared.once('pay', () => 'second')).toBe('first');
     await other.query(shared.migration);
-    expect(notices.at(-1)).toContain('in tenant hide those');
+    expect(notices.at(-1)).toContain('in postgres hide those');
   });
 
   test('may roll back to a savepoint, and keeps its connection to the end', async () => {

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { openBackend } from '@quorate/engines';
 import { type PostgresClient, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
-import type postgresJs from 'postgres';
+import postgresJs from 'postgres';
 import postgresJs3 from 'postgres-3';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
@@ -78,6 +78,50 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
     await expect(addWith('tenant')).rejects.toThrow('set the schema option');
     await addWith('public');
     await pool.query('drop schema tenant cascade');
+  });
+
+  test('work is refused in a transaction of another database or server, but not of another pool', async () => {
+    const second = await PostgresServer.start(programs!, []);
+    const own = new pg.Pool(settings());
+    await own.query('create database other');
+    const pools = [
+      own,
+      ...[{}, { database: 'other' }, { port: second.port, host: second.host }].map(
+        (place) => new pg.Pool({ ...settings(), ...place }),
+      ),
+    ];
+    const js = postgresJs({ ...settings(), database: 'other', max: 1 });
+    onTestFinished(async () => {
+      await Promise.all([js, ...pools].map((pool) => pool.end()));
+      await second.stop();
+    });
+    const [prepared, ...others] = pools.map((pool) => postgres(pool as PostgresClient));
+    for (const each of [prepared!, ...others]) await each.prepare();
+    const [sameDatabase, otherDatabase, otherServer] = others;
+    for (const shared of [prepared!, postgres(own as PostgresClient, { schema: 'public' })])
+      for (const write of [
+        (tx: PostgresClient) => shared.queue('places').add(1, { tx }),
+        (tx: PostgresClient) => shared.stream('places').append([{ key: 'k', body: 1 }], { tx }),
+        (tx: PostgresClient) => shared.outbox('places').send(tx, { key: 'k', body: 1 }),
+      ] as ((tx: PostgresClient) => Promise<unknown>)[]) {
+        await sameDatabase!.transaction(write);
+        await expect(otherDatabase!.transaction(write)).rejects.toThrow('in the database other');
+        await expect(js.begin(write)).rejects.toThrow('in the database other');
+        await expect(otherServer!.transaction(write)).rejects.toThrow('on another server');
+      }
+    expect(await otherServer!.queue('places').counts()).toMatchObject({ waiting: 0 });
+  });
+
+  test('a search_path that finds the tables only in a later schema is refused', async () => {
+    const pool = new pg.Pool({ ...settings(), options: '-c search_path=ten,public' });
+    onTestFinished(() => pool.query('drop schema ten cascade').then(() => pool.end()));
+    await postgres(pool, { schema: 'public' }).prepare();
+    await pool.query('create schema ten');
+    await expect(postgres(pool).prepare()).rejects.toThrow("begins with ten, but Quorate's tables are in public");
+    await expect(postgres(pool).queue('ten').add(1)).rejects.toThrow('begins with ten');
+    await postgres(pool, { schema: 'ten' }).prepare();
+    await postgres(pool).queue('ten').add(1);
+    expect(await postgres(pool, { schema: 'public' }).queue('ten').counts()).toMatchObject({ waiting: 0 });
   });
 
   test('the schema in a URL separates applications, and is refused if it would hide existing tables', async () => {

@@ -23,6 +23,7 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, metered } from '../sql/pool.ts';
 import type { Lane } from '../sql/reserved-connection.ts';
+import { PlaceCheck } from '../sql/transaction-place.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
 import { checkBeforeFirstUse } from '../support/newer-format.ts';
@@ -41,6 +42,7 @@ import { MysqlMeters } from './meters/mysql-meters.ts';
 import { checkedVersion, prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { MysqlOutboxes } from './outboxes.ts';
+import { placeQueries } from './place.ts';
 import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
@@ -105,6 +107,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       oneWriter.before(outsideTransactions(client, queryOf(client, 'client', connection.route(lane))));
     const query = queryIn('other');
     const expiry = new MysqlExpiry(env, warnings, query, tables);
+    const place = new PlaceCheck(env, placeQueries(client, uncheckedQuery, database !== undefined));
     this.#query = query;
     this.#connection = connection;
     this.#prepare = async () => {
@@ -113,6 +116,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       await prepareSchema(poolQuery, { env, warnings, database });
       isKnown.isMet = true;
       expiry.recheck();
+      await place.learn();
     };
     this.migration = migrationScript(database);
     this.leases = new MysqlLeases(client, connection, queryIn, tables);
@@ -149,6 +153,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       transactions: ownTransactions,
       wakeups: new LocalWakeups(env, connection),
     });
+    place.protect(this);
     const isKnown = checkBeforeFirstUse(this, () => checkedVersion(query, tables));
     this.#due = new MysqlDue(query, tables);
     this.joined = {

@@ -21,6 +21,7 @@ import { checkKnown, type Names, refuseInherited, refuseMisread } from '../../ru
 import { Warnings } from '../../runtime/warnings.ts';
 import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
+import { PlaceCheck } from '../sql/transaction-place.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
 import { checkBeforeFirstUse } from '../support/newer-format.ts';
@@ -54,10 +55,10 @@ import { checkedVersion } from './migrations/inspection.ts';
 import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { PostgresOutboxes } from './outboxes.ts';
+import { placeQueries } from './place.ts';
 import { PostgresQueues } from './queues/queues.ts';
 import { expiryTableCheck, PostgresRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
-import { SearchPathCheck } from './search-path.ts';
 import { PostgresStreams } from './streams/streams.ts';
 import { PostgresTransactions } from './transactions.ts';
 import { refuseTablesElsewhere, urlSchemaOf } from './url-schema.ts';
@@ -141,12 +142,12 @@ export class PostgresBackend implements Backend<PostgresClient> {
       new PostgresRecords(within(tx), tablesWithin, hasExpiryTable, isPool(client) ? records : undefined);
     this.#query = query;
     this.#connection = connection;
-    const searchPath = new SearchPathCheck(env, within, client, poolQuery);
+    const place = new PlaceCheck(env, placeQueries(client, poolQuery, within, schema !== undefined));
     this.#prepare = async () => {
       if (urlSchema !== undefined) await refuseTablesElsewhere(poolQuery, urlSchema);
       await prepareSchema(poolQuery, { env, warnings, client, schema });
       isKnown.isMet = true;
-      if (schema === undefined) await searchPath.learn();
+      await place.learn();
     };
     this.migration = migrationScript(schema);
     this.leases = new PostgresLeases({ env, warnings, client, connection, tables, prepares, subscriber });
@@ -173,7 +174,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     this.queues = new PostgresQueues({ env, warnings, client, connection, tables, wakeups, prepares });
     const consumerQuery = queryOf(client, 'client', { warnings, route });
     this.streams = new PostgresStreams({ query: unprepared, consumerQuery, within, tables, wakeups });
-    if (schema === undefined) searchPath.protect(this);
+    place.protect(this);
     const isKnown = checkBeforeFirstUse(this, () => checkedVersion(consumerQuery, schema));
     this.#due = new PostgresDue(queryOf(client, 'client', { warnings, route }), tables, wakeups);
     this.#kvStore = new PostgresKvStore({

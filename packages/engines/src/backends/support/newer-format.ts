@@ -30,7 +30,7 @@ export function checkBeforeFirstUse<Tx>(
   const isKnown = new Precondition(async () => {
     await check().catch((error: unknown) => {
       // Missing tables or privileges are for the request itself to report.
-      if (isTransient(error) || Object(error).code === 'unsupported') throw error;
+      if (isTransient(error) || ['unsupported', 'invalid-argument'].includes(Object(error).code)) throw error;
     });
   });
   const protect = (store: object, name: string, txIndex?: number): void => {

@@ -1,5 +1,5 @@
 /** Compares the catalog with what the migrations provide. Its cost does not depend on the stored data. */
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
 import {
   admittedSchema,
   creatingSteps,
@@ -89,12 +89,33 @@ export async function inspect(query: Query, schema: string | undefined): Promise
   };
 }
 
-/** 0 if none is recorded, or this role may not read it. A failed query would abort the application's transaction. */
+/**
+ * `$2` is the unqualified name of a table. `later` is its schema, unless that is the first of the `search_path`. The
+ * schema of the role does not count as first, because every default path begins with it.
+ */
+const ACCESS = `select has_table_privilege(to_regclass($1::text), 'select') as readable, first, (
+  select nspname::text from pg_class join pg_namespace n on n.oid = relnamespace
+  where pg_class.oid = to_regclass($2::text) and nspname not in (first, current_schema())) as later
+from (select (current_schemas(false))[1 + (current_schema() = current_user
+  and current_setting('search_path') like '"$user"%')::int]::text as first) path`;
+
+/**
+ * 0 if none is recorded, or this role may not read it. A failed query would abort the application's transaction.
+ *
+ * Rejects if the `search_path` skips its first schema to find the tables, because they may be another tenant's.
+ */
 export async function checkedVersion(query: Query, schema: string | undefined): Promise<number> {
   const tables = tablesIn(schema);
   const { migration } = tables;
-  const [table] = await query(`select has_table_privilege(to_regclass($1::text), 'select') as readable`, [migration]);
-  if (table?.['readable'] !== true) return 0;
+  const [{ readable, first, later } = {}] = await query(ACCESS, [
+    migration,
+    schema === undefined ? tables.lease : null,
+  ]);
+  if (typeof later === 'string')
+    throw invalid(
+      `PostgreSQL: the search_path begins with ${first}, but Quorate's tables are in ${later}: set the schema option of postgres(), or the prefix of a backend URL, to ${later} to use them, or to ${first} to start with empty ones`,
+    );
+  if (readable !== true) return 0;
   const [row] = await query(`select * from ${migration} order by version desc limit 1`);
   return admittedSchema('PostgreSQL', row, migrationsFor(tables)).version;
 }

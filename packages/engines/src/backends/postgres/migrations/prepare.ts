@@ -69,7 +69,7 @@ async function checkSequences(query: Query, options: PrepareOptions, state: Sche
 }
 
 /**
- * Adds new tables beside the existing ones. In an earlier schema of `search_path`, a new set would hide them. A single
+ * Adds new tables beside the existing ones. In the schema of the role, a new set would hide them. A single
  * connection may be in a transaction of the application, so it gets one statement.
  */
 async function migrate(query: Query, options: PrepareOptions, { home, missing }: SchemaState): Promise<void> {
