@@ -1,6 +1,6 @@
 /** The runtime of a coordinator, for the workspace packages that build on it. Not a subpath of `quorate`. */
 
-export { allowPlainText } from './features/admin/plain-text.ts';
+export { allowPlainText, markAsTool } from './features/admin/plain-text.ts';
 export { featureOfLease, isIntakeQueue, isInternalQueue } from './features/inspection/internal-names.ts';
 export { timeOfList } from './features/inspection/options.ts';
 export {

@@ -60,6 +60,7 @@ const COORDINATOR: Rows = {
   'Coordinator.close': ENDS,
   ...each('Coordinator', 'locks lostLocks cronJobs queues streams outboxes workflows schedules', LISTS),
   ...each('Admin', 'problems streamNames', LISTS),
+  'Admin.forgetCodec': { ...LOCAL, outcomes: 'Its only write is its last request.' },
   ...each('Coordinator', 'stream kv within', LOCAL),
   'Coordinator.queue': {
     ...LOCAL,

@@ -58,9 +58,12 @@ export class Context<Tx> {
     const hasRemoteLeases = isRealTime && backend.isInProcess !== true;
     this.env = env;
     this.warnings = new Warnings(options);
-    this.values = new Values(options.codec, () => this.state(CodecUse).recordSoon());
+    this.values = new Values(options.codec);
+    const codecUse = this.state(CodecUse);
+    codecUse.allowsPlainText = options.unencoded === true;
+    this.values.observer = codecUse;
     this.health = new HealthMonitor(env, backend, this.warnings);
-    this.backend = monitored(backend, this.health, env);
+    this.backend = monitored(backend, this.health, env, codecUse);
     const handlesSignals = hasRemoteLeases && options.handleSignals !== false;
     this.shutdown = handlesSignals ? new Shutdown(env, sigterm, sigint) : new Shutdown(env);
     this.holdings = this.shutdown.holdings;
@@ -77,7 +80,7 @@ export class Context<Tx> {
 
   async prepare(): Promise<void> {
     await this.backend.prepare?.();
-    await this.state(CodecUse).record();
+    await this.state(CodecUse).prepare();
   }
 
   /** Returns this coordinator's instance of a feature's state, which is created on first use. */

@@ -14,6 +14,8 @@ export interface CoordinatorOptions extends WarningOptions {
   readonly handleSignals?: boolean | undefined;
   /** Encodes every stored value of the application, for example to encrypt it. Earlier values can still be read. */
   readonly codec?: Codec | undefined;
+  /** Whether it may store values without a codec, although another coordinator has used one there. Default false. */
+  readonly unencoded?: boolean | undefined;
   /**
    * Whether a second declaration of a cron job, worker, consumer, relay, saga, cache or actor type replaces the first.
    * Otherwise one that differs is refused. For development servers that reload code. Default false.
@@ -33,6 +35,7 @@ export const COORDINATOR_OPTIONS: Names<CoordinatorOptions> = {
   handleSignals: true,
   hotReload: true,
   codec: true,
+  unencoded: true,
 };
 export const BACKEND_OPTIONS: Names<BackendOptions> = { env: true, ...COORDINATOR_OPTIONS };
 
@@ -42,9 +45,10 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): void {
     checkFunction('codec.encode', codec?.encode);
     checkFunction('codec.decode', codec.decode);
   }
+  if (codec !== undefined && options.unencoded === true) throw invalid('set either codec or unencoded, not both');
   if (logger !== undefined) checkFunction('logger.warn', logger?.warn);
   if (onWarning !== undefined) checkFunction('onWarning', onWarning);
-  for (const name of ['handleSignals', 'hotReload'] as const)
+  for (const name of ['handleSignals', 'hotReload', 'unencoded'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       throw invalid(`${name} must be true or false, not ${shown(options[name])}`);
 }

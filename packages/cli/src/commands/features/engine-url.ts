@@ -1,6 +1,6 @@
 /** Opens the backend named by `--engine URL`, with the flags of a command in place of the options of `openBackend`. */
 import { type Coordinator, openBackend, type Warning } from '@quorate/engines';
-import { OpenError, parseBackendUrl } from '@quorate/engines/internal';
+import { markAsTool, OpenError, parseBackendUrl } from '@quorate/engines/internal';
 import { LOCAL_ENDPOINTS } from 'quorate/internal/client/local-endpoints';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { type ClientTlsFlags, clientTlsOf } from 'quorate/internal/config/tls-settings';
@@ -67,6 +67,7 @@ export async function openEngine(access: EngineAccess): Promise<OpenEngine> {
         },
       },
     });
+    markAsTool(shared.context);
     return { shared, close: () => shared.close({ timeoutMs: 0 }) };
   } catch (error) {
     if (error instanceof Error && url.host === LOCAL_URL.host) error.message += NO_BACKEND_ADVICE;

@@ -108,6 +108,8 @@ export class RedisBackend implements Backend {
   readonly #shards: ShardRouter;
   readonly #keys: Keys;
   /** The implementation of shared data, presence and pub/sub. */
+  /** Encodes the values of stores, presence and channels. @internal */
+  readonly values: Values;
   readonly sharing: RedisSharing;
 
   constructor(client: RedisClient, options: RedisOptions = {}) {
@@ -152,10 +154,11 @@ export class RedisBackend implements Backend {
       database.expectKnownScope();
       return ask(...request);
     };
+    this.values = new Values(options.codec);
     this.sharing = new RedisSharing({
       env,
       warnings,
-      values: new Values(options.codec),
+      values: this.values,
       run: checks.keepsKeys.before(publishing),
       runEvictable: checks.inspected.before(publishing),
       prefix,
@@ -247,5 +250,7 @@ export function redis(client: RedisClient, options: RedisOptions = {}): RedisCoo
   const engine = new RedisBackend(client, options);
   // An unhandled error event of ioredis does not end the process, and ioredis prints it itself.
   const clients = [client, options.subscriber].filter((each) => each && !('call' in each));
-  return new RedisCoordinator(engine, options.env ?? processEnv(), listenForErrors(...clients), options);
+  const shared = new RedisCoordinator(engine, options.env ?? processEnv(), listenForErrors(...clients), options);
+  engine.values.observer = shared.context.values.observer;
+  return shared;
 }

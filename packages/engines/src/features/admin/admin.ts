@@ -2,6 +2,7 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { type ControlledJob, requestExtraRun, setPaused } from '../cron/job-control.ts';
 import { JOB_PREFIX, type JobRecord } from '../cron/job-record.ts';
 import { JobStore } from '../cron/job-store.ts';
@@ -142,6 +143,14 @@ export class Admin {
   /** Returns the input and history of an unfinished saga. Returns undefined if it has ended or does not exist. */
   async inspectSaga(name: string, id: string, options?: AdminOptions): Promise<SagaDetails | undefined> {
     return inspectSaga(this.#context, checkName(name), checkName(id, 'id'), timeoutOf(options));
+  }
+
+  /**
+   * Deletes the note that the application uses a codec, so that coordinators without one can store values again. Call
+   * it after the last process with the codec has stopped. Returns false if there was no such note.
+   */
+  async forgetCodec(options?: AdminOptions): Promise<boolean> {
+    return this.#context.state(CodecUse).forget(timeoutOf(options));
   }
 
   async #job(name: string, timeoutMs: number): Promise<ControlledJob> {

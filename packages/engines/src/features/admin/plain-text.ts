@@ -1,7 +1,8 @@
-/** Keeps a tool without the application's codec from storing values in plain text. */
+/** Keeps `shared.admin` from storing plain text. It reads the codec's record for each value, because a tool may be older. */
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { CodecUse } from '../../runtime/values/codec-use.ts';
+import { isTrivial } from '../../runtime/values/values.ts';
 import type { Queue } from '../queue/queue.ts';
 import type { Schedules } from '../schedule/schedules.ts';
 import type { AdminWorkflow } from '../workflow/admin-workflow.ts';
@@ -20,16 +21,14 @@ const WORKFLOW: Writers<AdminWorkflow> = {
 };
 const SCHEDULES: Writers<Schedules> = { put: (_id, definition) => [Object(definition).input] };
 
-/** These reveal hardly more than the name of a signal, which is never encoded. */
-const isTrivial = (value: unknown): boolean => value === undefined || value === null || typeof value === 'boolean';
-
-class Permission {
-  isGiven = false;
+/** Lets a tool retry and move work whose values were stored in plain text. */
+export function markAsTool<Tx>(context: Context<Tx>): void {
+  context.state(CodecUse).isTool = true;
 }
 
 /** Implements `--unencoded`. It applies to the queues and workflows that `shared.admin` returns from now on. */
 export function allowPlainText<Tx>(context: Context<Tx>): void {
-  context.state(Permission).isGiven = true;
+  context.state(CodecUse).allowsPlainText = true;
 }
 
 export class PlainTextGuard {
@@ -40,7 +39,7 @@ export class PlainTextGuard {
   constructor(context: Context<unknown>, timeoutMs: number) {
     this.#use = context.state(CodecUse);
     this.#timeoutMs = timeoutMs;
-    this.#isNeeded = !context.values.hasCodec && !context.state(Permission).isGiven;
+    this.#isNeeded = !context.values.hasCodec && !this.#use.allowsPlainText;
   }
 
   queue(queue: Queue): Queue {
@@ -71,5 +70,5 @@ export class PlainTextGuard {
 function refusal(): EngineError {
   const message =
     'the application uses a codec, and this process would store the value in plain text: use a coordinator with that codec, or on the command line pass --unencoded';
-  return new EngineError('refused', message, { reason: 'codec-required' });
+  return new EngineError('refused', message, { reason: 'codec-required', retryable: false });
 }

@@ -26,6 +26,7 @@ export const ADMIN: ExposedClass = exposedClass<Admin>(
     redriveDeadLetters: rejects(ANY, ANY, OPTIONS),
     dropDeadLetters: rejects(ANY, ANY, OPTIONS),
     retrySaga: rejects(ANY, ANY, OPTIONS),
+    forgetCodec: rejects(OPTIONS),
     inspectSaga: rejects(ANY, ANY, OPTIONS),
   },
   QUEUE,

@@ -152,7 +152,7 @@ export class ProcessDirectory {
     const { env, backend, serverClock } = this.#context;
     const records = withTimeouts(env, backend.records, TIMEOUT_MS);
     // A worker may wait long before it encodes a value.
-    this.#context.state(CodecUse).recordSoon();
+    this.#context.state(CodecUse).prepareSoon();
     this.#key ??= PREFIX + randomId(env);
     if (!this.#isEmpty) await serverClock.refresh();
     const value = this.#isEmpty ? undefined : new TextEncoder().encode(JSON.stringify(this.#report()));

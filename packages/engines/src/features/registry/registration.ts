@@ -12,7 +12,7 @@ import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 import { deserialise, serialise } from '../../runtime/values/format.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
-import type { Values } from '../../runtime/values/values.ts';
+import { type Values, WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import { Election } from '../lock/election.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock } from '../lock/lock.ts';
@@ -267,11 +267,13 @@ export class Registration<V> implements AsyncDisposable {
     const { env, backend, shutdown } = this.#context;
     const records = withTimeouts(env, backend.records);
     const [value, heartbeat] = [valuesOf, heartbeatsOf].map((keysOf) => new OwnRecord(keysOf(this.service) + this.id));
+    // The Consul and DNS gateways can only read plain text, so an application with a codec may register without it.
+    const format = this.#context.values.hasCodec ? this.#context.values : WITHOUT_CODEC;
     const write = (text: string): Promise<boolean> =>
       value!.write(
         records,
         term,
-        this.#context.values.pack<Registered<unknown>>({ value: deserialise(text), ttlMs: this.#ttlMs }, ['value']),
+        format.pack<Registered<unknown>>({ value: deserialise(text), ttlMs: this.#ttlMs }, ['value']),
       );
     const heartbeatMs = this.#ttlMs * HEARTBEAT_FRACTION;
     // The backend may keep a lease that this process considers lost: etcd restarts every TTL when it starts. No other

@@ -65,7 +65,7 @@ export type EngineErrorCode =
  * - `schema-mismatch`: a payload does not match the schema of its queue or stream. The `cause` lists the issues.
  * - `schema-failed`: a schema has thrown instead of returning issues. The `cause` is its exception.
  * - `unencodable`, `undecodable`: the `codec` has failed, or is missing for a value that was stored with one.
- * - `codec-required`: a tool without the application's codec would store a value in plain text.
+ * - `codec-required`: a coordinator without the application's codec would store a value in plain text.
  * - `overloaded`: the request waited too long behind others in this process, or too many are pending. The server may be healthy.
  */
 export type EngineErrorReason =
@@ -113,9 +113,9 @@ export type EngineErrorReason =
 
 const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-progress', 'rate-limited'];
 
-/** The application's codec or schema has failed. That says nothing about the value, so the same call may succeed. */
+/** The application's codec or schema has failed, or is missing. That says nothing about the value, so the same call may succeed. */
 export const isCallbackReason = (reason: unknown): boolean =>
-  reason === 'unencodable' || reason === 'undecodable' || reason === 'schema-failed';
+  reason === 'unencodable' || reason === 'codec-required' || reason === 'undecodable' || reason === 'schema-failed';
 
 /**
  * The error of every coordinator call. Branch on `code` and `reason`, never on the message.

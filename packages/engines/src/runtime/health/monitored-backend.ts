@@ -3,6 +3,7 @@ import type { EngineEnv } from '../async/time.ts';
 import { type Send, wrapMembers, wrapRequests } from '../intercept.ts';
 import { StalledRequests } from '../limiter/stalled-requests.ts';
 import { stateOf } from '../process/shared-state.ts';
+import type { CodecUse } from '../values/codec-use.ts';
 import type { HealthMonitor } from './health-monitor.ts';
 import type { PortName } from './request.ts';
 
@@ -15,8 +16,13 @@ const PORTS: readonly PropertyKey[] = [
   'streams',
 ] satisfies PortName[];
 
-/** Composes the path of each request: it is reported to `health`, and its retries on a pool are bounded. */
-export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor, env: EngineEnv): Backend<Tx> {
+/** Composes the path of each request: it waits for `codecUse`, is reported to `health`, and is bounded on a pool. */
+export function monitored<Tx>(
+  backend: Backend<Tx>,
+  health: HealthMonitor,
+  env: EngineEnv,
+  codecUse?: CodecUse,
+): Backend<Tx> {
   const pool = backend.meters?.pool;
   const size = pool?.connectionsMax;
   const stalled =
@@ -35,7 +41,10 @@ export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor, env: 
     // Rate limiters bound their own requests by the state of the pool.
     if (name === 'meters') return wrapRequests(port, (method, send) => health.observing(name, method, send));
     if (!PORTS.includes(name)) return port;
-    return wrapRequests(port, (method, send) => health.observing(name as PortName, method, bounded(method, send)));
+    return wrapRequests(port, (method, send) => {
+      const observed = health.observing(name as PortName, method, bounded(method, send));
+      return codecUse?.guard(name as PortName, method, observed) ?? observed;
+    });
   };
   return wrapMembers(backend, (name, member) =>
     typeof member === 'function' ? wrapMethod(name, member.bind(backend)) : wrapPort(name, member),

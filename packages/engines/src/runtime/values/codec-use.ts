@@ -1,54 +1,110 @@
 /**
- * Records in a namespace that its application has a codec. A tool without the codec reads that record before it stores
- * a value, because it would store plain text.
+ * Records in a namespace that its application has a codec. A coordinator without the codec reads that record once, and
+ * then refuses to store plain text. One that was already storing values goes on, so a deployment can introduce a codec.
  */
 import type { Backend } from '../../ports/backend.ts';
+import { Precondition } from '../async/precondition.ts';
 import type { EngineEnv } from '../async/time.ts';
-import { withTimeouts } from '../intercept.ts';
+import { isTransient } from '../errors/classify.ts';
+import { EngineError } from '../errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS, type Send, withTimeouts } from '../intercept.ts';
 import { withoutAsyncContext } from '../process/async-context.ts';
 import type { Shutdown } from '../shutdown.ts';
-import type { Values } from './values.ts';
+import type { CodecObserver, Values } from './values.ts';
 
 const KEY = 'values/codec';
 const RETRY_MS = 10_000;
 
+/** The requests that may carry a coordinator's first value, with the position of their argument `tx`, if any. */
+const FIRST_WRITES: Readonly<Record<string, number>> = {
+  'records.put': -1,
+  'logs.append': -1,
+  'queues.add': 2,
+  'queues.post': -1,
+  'streams.append': 2,
+};
+
 interface Runtime {
   readonly env: EngineEnv;
-  readonly backend: Pick<Backend<unknown>, 'records'>;
+  readonly backend: Pick<Backend<unknown>, 'records' | 'joined' | 'isInProcess'>;
   readonly shutdown: Shutdown;
   readonly values: Values;
 }
 
-export class CodecUse {
+export class CodecUse implements CodecObserver {
+  /** Set by the option `unencoded` and the flag `--unencoded`. */
+  allowsPlainText = false;
+  /** A tool copies stored values as they are. `shared.admin` checks those that it adds. */
+  isTool = false;
   readonly #context: Runtime;
-  /** By the monotonic clock. Infinite while the record is being written, and once it exists. */
+  /** By the monotonic clock. Infinite while the record is being written or read, and once that has succeeded. */
   #notBefore = Number.NEGATIVE_INFINITY;
   #reading: Promise<boolean> | undefined;
+  /** Whether the record existed when this coordinator first read it. */
+  #isRequired: boolean | undefined;
+  /** Not met once a value has been turned into plain text before the record was read. */
+  readonly #mayWrite = new Precondition(async () => {
+    await this.prepare();
+    if (this.#isRequired === true) throw refusal();
+  });
 
   constructor(context: Runtime) {
     this.#context = context;
+    this.#mayWrite.isMet = true;
   }
 
-  /** Writes the record if this coordinator has a codec. */
-  async record(): Promise<void> {
+  /** Writes the record if this coordinator has a codec, and otherwise reads it. */
+  async prepare(): Promise<void> {
     const { env, backend, values } = this.#context;
-    if (!values.hasCodec) return;
-    const records = withTimeouts(env, backend.records);
-    if ((await records.get(KEY)) === undefined) await records.put(KEY, new TextEncoder().encode('{"format":1}'), 0n);
+    if (values.hasCodec) {
+      const records = withTimeouts(env, backend.records);
+      if ((await records.get(KEY)) === undefined) await records.put(KEY, new TextEncoder().encode('{"format":1}'), 0n);
+    } else if (this.#isChecked && this.#isRequired === undefined) {
+      // Missing tables or privileges are for the application's own request to report.
+      const isRecorded = await this.isRecorded(REQUEST_TIMEOUT_MS).catch((error: unknown) =>
+        isTransient(error) ? Promise.reject(error) : false,
+      );
+      this.#isRequired ??= isRecorded;
+    }
     this.#notBefore = Number.POSITIVE_INFINITY;
   }
 
-  /** Like `record`, in the background, for an application that does not call `prepare()`. */
-  recordSoon(): void {
+  /** Like `prepare`, in the background, for an application that does not call it. */
+  prepareSoon(): void {
     if (this.#notBefore === Number.POSITIVE_INFINITY) return;
     const { env, shutdown, values } = this.#context;
-    if (!values.hasCodec || env.clock.monotonic() < this.#notBefore || shutdown.closed.aborted) return;
+    if (!(values.hasCodec || this.#isChecked)) return;
+    if (env.clock.monotonic() < this.#notBefore || shutdown.closed.aborted) return;
     this.#notBefore = Number.POSITIVE_INFINITY;
     // The caller may be inside a synchronous transaction, which must end first.
-    const recorded = withoutAsyncContext(() => Promise.resolve().then(() => this.record()));
-    shutdown.track(recorded).catch(() => {
+    const prepared = withoutAsyncContext(() => Promise.resolve().then(() => this.prepare()));
+    shutdown.track(prepared).catch(() => {
       this.#notBefore = env.clock.monotonic() + RETRY_MS;
     });
+  }
+
+  onEncoded(): void {
+    this.prepareSoon();
+  }
+
+  onPlainText(): void {
+    if (this.#isRequired === false || !this.#isChecked) return;
+    if (this.#isRequired) throw refusal();
+    this.#mayWrite.isMet = false;
+    // On a SQL database, the caller's transaction may have the only connection.
+    if (this.#context.backend.joined === undefined) this.prepareSoon();
+  }
+
+  get refusesPlainText(): boolean {
+    return this.#isRequired === true && this.#isChecked;
+  }
+
+  /** Makes a request wait until the record has been read, if it may carry plain text. One with `tx` cannot wait. */
+  guard(port: string, method: string, send: Send): Send {
+    const txIndex = FIRST_WRITES[`${port}.${method}`];
+    if (txIndex === undefined || this.#context.values.hasCodec) return send;
+    const checked = this.#mayWrite.before(send);
+    return (...args) => (txIndex >= 0 && args[txIndex] !== undefined ? send : checked)(...args);
   }
 
   /** Whether any coordinator with a codec has used the namespace. Concurrent calls share a request, and keep their order. */
@@ -62,4 +118,25 @@ export class CodecUse {
       });
     return this.#reading;
   }
+
+  /** Deletes the record, and returns whether it existed. */
+  async forget(timeoutMs: number): Promise<boolean> {
+    const { env, backend } = this.#context;
+    const records = withTimeouts(env, backend.records, timeoutMs);
+    const record = await records.get(KEY);
+    if (record !== undefined) await records.put(KEY, undefined, record.revision);
+    this.#isRequired &&= false;
+    return record !== undefined;
+  }
+
+  /** A backend in the process's memory stores nothing that a codec would protect. */
+  get #isChecked(): boolean {
+    return !this.allowsPlainText && !this.isTool && this.#context.backend.isInProcess !== true;
+  }
+}
+
+function refusal(): EngineError {
+  const message =
+    'the application uses a codec, and this coordinator would store a value in plain text: pass it that codec, or set unencoded: true. If the codec has been removed everywhere, call shared.admin.forgetCodec() and restart';
+  return new EngineError('refused', message, { reason: 'codec-required' });
 }

@@ -27,14 +27,25 @@ export type Reading = 'decode' | 'inspect';
 
 const REFUSAL_MAX_LENGTH = 500;
 
-export class Values {
-  readonly #codec: Codec | undefined;
-  readonly #onEncode: (() => void) | undefined;
+/** Is told how each value of the application will be stored. */
+export interface CodecObserver {
+  readonly refusesPlainText: boolean;
+  onEncoded(): void;
+  /** Throws if the value must not be stored. */
+  onPlainText(): void;
+}
 
-  /** @param onEncode Called before the codec encodes a value. */
-  constructor(codec?: Codec, onEncode?: () => void) {
+/** These reveal hardly more than the name of a signal, which is never encoded. */
+export const isTrivial = (value: unknown): boolean =>
+  value === undefined || value === null || typeof value === 'boolean';
+const TRIVIAL_TEXTS: readonly string[] = ['null', 'true', 'false'];
+
+export class Values {
+  observer: CodecObserver | undefined;
+  readonly #codec: Codec | undefined;
+
+  constructor(codec?: Codec) {
     this.#codec = codec;
-    this.#onEncode = onEncode;
   }
 
   get hasCodec(): boolean {
@@ -91,6 +102,7 @@ export class Values {
 
   /** Encodes a text that is not stored as JSON, such as an error message. Never throws. */
   encodeText(text: string): string {
+    if (this.observer?.refusesPlainText === true) return 'this process has no codec to encode the text';
     try {
       return this.#codec === undefined ? text : this.seal(JSON.stringify(text));
     } catch {
@@ -117,7 +129,10 @@ export class Values {
     for (const field of fields) {
       const value = packed[field];
       if (value === undefined) continue;
-      if (this.#codec === undefined && isPlainJson(value, ACCEPTED.maxBytes, ACCEPTED.depthMax)) continue;
+      if (this.#codec === undefined && isPlainJson(value, ACCEPTED.maxBytes, ACCEPTED.depthMax)) {
+        if (!isTrivial(value)) this.observer?.onPlainText();
+        continue;
+      }
       const text = this.#textOf(field, value, ACCEPTED);
       if (isEnvelope(text)) packed = { ...packed, [field]: undefined, [`$${field}`]: envelopeIn(text) };
     }
@@ -138,8 +153,11 @@ export class Values {
   /** Applies the codec, if there is one, to a result of `serialise`. */
   seal(text: string): string {
     const codec = this.#codec;
-    if (codec === undefined) return text;
-    this.#onEncode?.();
+    if (codec === undefined) {
+      if (!TRIVIAL_TEXTS.includes(text)) this.observer?.onPlainText();
+      return text;
+    }
+    this.observer?.onEncoded();
     try {
       return envelopeText({
         encodedValue: checkText(
