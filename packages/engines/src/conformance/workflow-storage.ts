@@ -1,6 +1,7 @@
 /** Cases for what a workflow's store accepts: after a failover, at the end of a run, at its limits and under a lock. */
 import { newJob } from '../features/queue/new-jobs.ts';
 import type { InboxSignals } from '../ports/journal-store.ts';
+import type { Ending } from '../ports/queue-store.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
@@ -119,6 +120,49 @@ const failoverCases: readonly EngineCase[] = [
         expectThat(length === records.length && last === records.at(-1), `the end of the ${list} is wrong`);
       }
     expectEqual(jobs[0]!.lists!.isWithoutKeyJobs, false, 'isWithoutKeyJobs with a job of that key');
+  }),
+
+  listCase('a release stores the record that it carries', async (worker, lists, { queue }) => {
+    await queue.add('a');
+    const [job] = await worker.claim({ versions: [1] });
+    await lists.append([job, 0, 0]);
+    const release = (journal: number, record: string) =>
+      worker.settle(job, { kind: 'release', delayMs: 0, follows: { journal }, record });
+    const accepted = [await release(2, '"gap"'), await release(1, '"é"'), await release(2, '"late"')];
+    expectEqual(accepted, [false, true, false], 'the accepted settlements');
+    expectEqual(await lists.read(job!.id, 'journal'), [0, 'é'], 'the journal');
+    const [again] = await worker.claim({ versions: [1] });
+    expectEqual(await lists.append([again, 2, 2]), [0], 'the next record');
+  }),
+
+  listCase('an announced result is one that has been stored', async (worker, _, { queue, subject, until }) => {
+    const stop = new AbortController();
+    const endings = worker.store.endings?.(queue.name, stop.signal);
+    if (endings === undefined) return;
+    const heard: (readonly Ending[] | undefined)[] = [];
+    const listening = (async () => {
+      for await (const named of endings) heard.push(named ?? undefined);
+    })();
+    try {
+      await queue.addMany(['refused', 'small', 'large'].map((data) => ({ data })));
+      const [refused, small, large] = await worker.claim({ versions: [1] });
+      // A store that cannot listen never yields.
+      await sleep(subject.env, 100);
+      if (heard.length === 0) return;
+      const complete = { kind: 'complete', payloadDigest: 7, follows: { journal: 0 } } as const;
+      await worker.settle(refused, { ...complete, result: '1', follows: { journal: 1 } });
+      const before = heard.length;
+      await worker.settle(small, { ...complete, result: JSON.stringify('é\n😀') });
+      await worker.settle(large, { ...complete, result: JSON.stringify('é'.repeat(9000)) });
+      const isLast = (named?: readonly Ending[]): boolean => named?.includes(large!.id) ?? true;
+      await until('the announcements', async () => heard.slice(before).some(isLast));
+      for (const each of heard.flat())
+        if (typeof each === 'object')
+          expectEqual([each.id, each.payloadDigest, JSON.parse(each.result!)], [small!.id, 7, 'é\n😀'], 'a result');
+    } finally {
+      stop.abort();
+      await listening.catch(() => {});
+    }
   }),
 
   listCase('a claim is not drained while another would find a job', async (worker, lists, { queue }) => {

@@ -126,6 +126,8 @@ export type QueueOutcome = {
       readonly hasFailed?: boolean | undefined;
       /** The worker keeps no finished jobs, so the store may delete this one instead of leaving that to `maintain`. */
       readonly isDiscarded?: boolean | undefined;
+      /** Lets `endings` yield the result with this number. It is set only if no other job has had the same payload. */
+      readonly payloadDigest?: number | undefined;
     }
   | { readonly kind: 'retry'; readonly error: string; readonly delayMs: number }
   | {
@@ -145,6 +147,11 @@ export type QueueOutcome = {
       readonly dedupeKey?: string | undefined;
       /** The delay is ignored if the job's inbox has more records than this. Set only for a {@link JournalStore}. */
       readonly inboxSeen?: number | undefined;
+      /**
+       * A record of up to 2,048 characters, which is stored as by `append` at the position `follows.journal`, and no
+       * later than the release. Set only for a {@link JournalStore}, and never with `restart`.
+       */
+      readonly record?: string | undefined;
       /** Applied atomically with the release. Set only for a {@link JournalStore}, and together with `follows`. */
       readonly restart?: JobRestart | undefined;
     }
@@ -299,8 +306,12 @@ export interface KeyedJobs {
   readonly next: string | undefined;
 }
 
-/** Yields when jobs may have changed, with their ids if the store knows them. */
-export type AnnouncementStream = AsyncIterable<void> | AsyncIterable<readonly string[] | undefined>;
+/** The id of a job that may have finished, or the fields of a completion with `payloadDigest` that has been applied. */
+export type Ending =
+  string | { readonly id: string; readonly payloadDigest: number; readonly result: string | undefined };
+
+/** Yields when jobs may have changed, and names them if the store knows them. */
+export type AnnouncementStream = AsyncIterable<void> | AsyncIterable<readonly Ending[] | undefined>;
 
 /** The number of jobs in each state, and whether the queue is paused. */
 export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly isPaused: boolean };
@@ -417,7 +428,7 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   wakeups?(queue: string, signal: AbortSignal): AsyncIterable<void>;
   /**
    * Yields once it is listening, and then when jobs may have finished, until `signal` aborts. These are hints. If the
-   * store cannot listen, it never yields. If it yields ids, the hint concerns only those jobs.
+   * store cannot listen, it never yields. If it names jobs, the hint concerns only those.
    */
   endings?(queue: string, signal: AbortSignal): AnnouncementStream;
 }

@@ -7,13 +7,16 @@
  * directly, which saves them a round trip.
  */
 import { Batcher, nextMicrotask, repeat } from '@quorate/env/async';
+import type { MergeDetails } from '../../runtime/async/notifier.ts';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import type { LeaseConnection } from '../sql/lease-connection.ts';
 import { ChannelProof, ECHO, ECHO_MS } from '../support/channel-proof.ts';
+import { ENDINGS_MAX_LENGTH, joinedEndings } from '../support/ending-lines.ts';
 import type { PostgresClient, Query } from './client.ts';
 import type { Listener } from './leases/subscriber.ts';
+import { notificationOf } from './notifications.ts';
 import type { Tables } from './schema.ts';
 
 /** One statement renews all registrations at this interval, and sends an echo. They last three times as long. */
@@ -42,10 +45,18 @@ export interface WakeupOptions {
 /** Lock notifications carry only hexadecimal digits, so they cannot be mistaken for this. */
 const payloadOf = (topic: string): string => `queue/${topic}`;
 
+interface Pending {
+  /** The delays before the notifications still to be sent. */
+  delays: number[];
+  /** The calls since the last notification, and their combined `endings`. */
+  calls: number;
+  endings?: string | undefined;
+}
+
 export class Wakeups {
   readonly #options: WakeupOptions;
-  /** By cause and topic: the delays before the notifications still to be sent, and the calls since the last one. */
-  readonly #pending = new Map<string, { delays: number[]; calls: number }>();
+  /** By cause and topic. */
+  readonly #pending = new Map<string, Pending>();
   /** By the same ids: the delay that is running. A new transaction must not wait for the long last one of another. */
   readonly #delays = new Map<string, { readonly until: number; readonly skip: AbortController }>();
   #connected = new AbortController();
@@ -77,8 +88,9 @@ export class Wakeups {
     return this.#registered.has(topic) && this.#proof.holdsFor(this.#listener?.subscription);
   }
 
-  notify(topic: string): void {
-    void this.#send(`now ${topic}`, topic, [0]);
+  /** @param endings The text of `ending-lines.ts`. It is dropped if the notification would be too large. */
+  notify(topic: string, endings?: string): void {
+    void this.#send(`now ${topic}`, topic, [0], endings);
   }
 
   notifyAfterTransaction(topic: string, delaysMs: readonly number[] = AFTER_TRANSACTION_MS): void {
@@ -91,12 +103,13 @@ export class Wakeups {
     this.#connected = new AbortController();
   }
 
-  async #send(id: string, topic: string, delays: number[]): Promise<void> {
+  async #send(id: string, topic: string, delays: number[], endings?: string): Promise<void> {
     const isSending = this.#pending.has(id);
-    const pending = this.#pending.get(id) ?? { delays, calls: 0 };
+    const pending: Pending = this.#pending.get(id) ?? { delays, calls: 0 };
     this.#pending.set(id, pending);
     pending.delays = delays;
-    pending.calls++;
+    const joined = pending.calls++ === 0 ? endings : joinedEndings(pending.endings, endings);
+    pending.endings = joined !== undefined && joined.length <= ENDINGS_MAX_LENGTH ? joined : undefined;
     const { env, tables } = this.#options;
     const running = this.#delays.get(id);
     if (running !== undefined && running.until > env.clock.monotonic() + delays[0]!) running.skip.abort();
@@ -111,9 +124,9 @@ from ${tables.queueListener} where queue = $1 and until > now() and channel <> $
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_PER_CALL_MS * pending.calls);
       pending.calls = 0;
       const own = this.#listener;
-      const woken = own?.subscription.deliver(payloadOf(topic)) === true ? own.channel : '';
+      const woken = own?.subscription.deliver(payloadOf(topic), pending.endings) === true ? own.channel : '';
       // Workers find the jobs by polling if this fails.
-      await this.#query(statement, [topic, payloadOf(topic), woken]).catch(() => {});
+      await this.#query(statement, [topic, notificationOf(payloadOf(topic), pending.endings), woken]).catch(() => {});
       await sleepUnlessAborted(env, pauseMs, signal);
     }
     this.#pending.delete(id);
@@ -143,14 +156,23 @@ from ${tables.queueListener} where queue = $1 and until > now() and channel <> $
   }
 
   /** Also keeps the pool's reserved connection, so that handlers cannot starve the renewal of their own claims. */
-  async *listen(topic: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  listen(topic: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    return this.detailsOf(topic, signal) as AsyncGenerator<void, void>;
+  }
+
+  /** Like `listen`, and yields the details of the notifications. */
+  async *detailsOf(
+    topic: string,
+    signal: AbortSignal,
+    merge?: MergeDetails<string>,
+  ): AsyncGenerator<string | undefined, void> {
     if (signal.aborted) return;
     const close = this.#open(topic);
     signal.addEventListener('abort', close);
     try {
       while (!signal.aborted) {
         try {
-          yield* this.#listenOnce(topic, signal);
+          yield* this.#listenOnce(topic, signal, merge);
         } catch {
           // The worker polls until the next attempt succeeds.
         }
@@ -192,7 +214,11 @@ from ${tables.queueListener} where queue = $1 and until > now() and channel <> $
     await repeat(env, REGISTER_MS, renew, signal);
   }
 
-  async *#listenOnce(topic: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  async *#listenOnce(
+    topic: string,
+    signal: AbortSignal,
+    merge?: MergeDetails<string>,
+  ): AsyncGenerator<string | undefined, void> {
     const listener = this.#options.listener();
     if (listener === undefined) return;
     this.#listener = listener;
@@ -200,8 +226,8 @@ from ${tables.queueListener} where queue = $1 and until > now() and channel <> $
     if (signal.aborted) return;
     await this.#registrations.add(topic);
     // Jobs may have been added before the registration.
-    yield;
-    yield* listener.subscription.of(payloadOf(topic), signal);
+    yield undefined;
+    yield* listener.subscription.detailsOf(payloadOf(topic), signal, merge);
   }
 
   async #register(topics: readonly string[]): Promise<void> {

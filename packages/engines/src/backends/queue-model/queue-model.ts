@@ -8,6 +8,7 @@
 import type {
   AddedIds,
   CancelledJobs,
+  ClaimedQueueJob,
   EndedJobState,
   FinishedJobState,
   NewQueueJob,
@@ -19,6 +20,7 @@ import type {
   QueueRetention,
   QueueSettlement,
 } from '../../ports/queue-store.ts';
+import { listsOf } from '../support/claimed-lists.ts';
 import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queue-limits.ts';
 import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queue-stages.ts';
 import { admit, idsToAdmit } from './admission.ts';
@@ -61,14 +63,12 @@ export class QueueModel extends QueueReader {
     this.assignSlots();
     let claimed = claim?.isRepeat === true ? this.#reclaim(claim) : [];
     if (claim !== undefined && claimed.length === 0) claimed = this.#claim(claim);
-    const jobs = claimed.map(({ id, options, key, attempt, crashes }) => ({
-      id,
-      options,
-      key,
-      attempt,
-      crashes,
-      data: this.table.value(id, 'data')!,
-    }));
+    const jobs = claimed.map((job): ClaimedQueueJob => {
+      const { id, options, key, attempt, crashes } = job;
+      const found = { id, options, key, attempt, crashes, data: this.table.value(id, 'data')! };
+      if (claim!.keyQueue === undefined) return found;
+      return { ...found, lists: listsOf(job, (list, position) => this.table.record(id, list, position)) };
+    });
     return { jobs, rejected, dueInMs: this.dueInMs };
   }
 
@@ -168,6 +168,8 @@ export class QueueModel extends QueueReader {
     const values = settlement.kind === 'complete' ? { result: settlement.result } : undefined;
     const job = before && this.save(before, transitions.settled(before, settlement, this.moment()), values);
     if (job === undefined) return false;
+    const record = transitions.recordOf(before!, settlement);
+    if (record !== undefined) this.table.putRecord(job.id, 'journal', job.journal! - 1, record);
     const restart = transitions.restartOf(settlement);
     if (restart !== undefined) {
       this.table.put(job, { data: restart.data });

@@ -144,6 +144,10 @@ const restarted = (job: Job, { data, journalFrom, inboxFrom, signals }: JobResta
 export const restartOf = (settlement: QueueSettlement): JobRestart | undefined =>
   settlement.kind === 'release' ? settlement.restart : undefined;
 
+/** Returns the record that a settlement adds to the journal of a job, unless its position is taken. */
+export const recordOf = (job: Job, settlement: QueueSettlement): string | undefined =>
+  settlement.kind === 'release' && (job.journal ?? 0) === settlement.follows?.journal ? settlement.record : undefined;
+
 export function settled(before: Job, settlement: QueueSettlement, at: Moment): Job | undefined {
   if (before.claim !== settlement.claimId) return undefined;
   const { follows } = settlement;
@@ -152,6 +156,7 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
   const restart = restartOf(settlement);
   const job: Job = {
     ...(restart === undefined ? before : restarted(before, restart)),
+    ...(recordOf(before, settlement) !== undefined && { journal: follows!.journal + 1, crashes: 0 }),
     progress: settlement.progress ?? before.progress,
     options: settlement.options ?? before.options,
     attempt: before.attempt - (settlement.kind === 'release' ? 1 : 0),

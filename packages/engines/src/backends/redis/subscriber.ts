@@ -149,8 +149,8 @@ export function listenOnShard(subscriber: RedisSubscriber, channel: string): voi
   const { receivers, shardChannels } = stateOf(subscriber, SubscriberState);
   if (shardChannels.has(channel) || !(isIoredis || (client.masters !== undefined && 'sSubscribe' in client))) return;
   const receive = (text: string): void => {
-    const [ordinary, message] = text.split('\0');
-    if (message !== undefined) receivers.get(ordinary!)?.(message);
+    const at = text.indexOf('\0');
+    if (at >= 0) receivers.get(text.slice(0, at))?.(text.slice(at + 1));
   };
   if (isIoredis && shardChannels.size === 0) client.on('smessage', (_from: string, text: string) => receive(text));
   shardChannels.add(channel);

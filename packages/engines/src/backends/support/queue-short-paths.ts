@@ -32,7 +32,7 @@ export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean =>
   jobs.length === 1 && TESTS.every((isUnused) => isUnused(jobs[0]!));
 
 /** The fields that the short paths handle or can do without. */
-type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed';
+type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed' | 'payloadDigest';
 type Completion = Extract<QueueSettlement, { kind: 'complete' }>;
 
 /** Whether the settlement completes its job, and stores nothing else. */

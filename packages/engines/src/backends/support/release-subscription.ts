@@ -1,7 +1,7 @@
 /** Notifies a waiter when a lease has been handed to it, over a connection that listens for such messages. */
 import { reasonOf } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
-import { Notifier } from '../../runtime/async/notifier.ts';
+import { type MergeDetails, Notifier } from '../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 
@@ -90,15 +90,19 @@ export class ReleaseSubscription {
   }
 
   /** Like `of`, and yields the text that follows a NUL in the latest message. */
-  async *detailsOf(attempt: string, signal: AbortSignal): AsyncGenerator<string | undefined, void> {
+  async *detailsOf(
+    attempt: string,
+    signal: AbortSignal,
+    merge?: MergeDetails<string>,
+  ): AsyncGenerator<string | undefined, void> {
     await this.start();
     if (this.#early.delete(attempt)) yield undefined;
-    yield* this.#notifier.listen(attempt, signal);
+    yield* this.#notifier.listen(attempt, signal, merge);
   }
 
   /** Delivers a message within this process, without the server. Returns whether it had a listener. */
-  deliver(attempt: string): boolean {
-    return this.#notifier.notify(attempt);
+  deliver(attempt: string, detail?: string): boolean {
+    return this.#notifier.notify(attempt, detail);
   }
 
   async #begin(): Promise<void> {

@@ -1,7 +1,7 @@
 /** Lets the callers of one coordinator wait for changes that a store announces, such as the end of a job. */
 import { WakeableWait } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import type { AnnouncementStream } from '../../ports/queue-store.ts';
+import type { AnnouncementStream, Ending } from '../../ports/queue-store.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { followWakeups } from '../../runtime/async/wakeups.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -32,7 +32,7 @@ export interface AnnouncementOptions {
   /** Opens the store's stream, which yields once it is listening. Returns undefined if the store has none. */
   open(signal: AbortSignal): AnnouncementStream | undefined;
   /** Is called instead of the listeners for an announcement that names its jobs. */
-  onNamed?(ids: readonly string[]): void;
+  onNamed?(endings: readonly Ending[]): void;
   /** If an announcement names no job, all listeners read. Each adds this to the pause between two rounds. */
   readonly gapPerListenerMs: number;
   /** Called when it has neither a listener nor a subscription. */
@@ -91,9 +91,9 @@ export class Announcements {
       return this.#options.open(signal);
     };
     const { onNamed } = this.#options;
-    const onWakeup = (ids: unknown): void => {
+    const onWakeup = (endings: unknown): void => {
       if (signal.aborted) return;
-      if (onNamed !== undefined && Array.isArray(ids)) onNamed(ids);
+      if (onNamed !== undefined && Array.isArray(endings)) onNamed(endings);
       else void this.#wakeAll();
     };
     void followWakeups(this.#context.env, { open, onWakeup, retryMs: RESUBSCRIBE_MS, signal });

@@ -60,7 +60,15 @@ export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>
 
 export type HeldJob = Pick<
   Attempt<never>,
-  'job' | 'claimId' | 'claimedAt' | 'renewedAt' | 'progress' | 'interruption' | 'onInterrupt' | 'prepareTransaction'
+  | 'job'
+  | 'claimId'
+  | 'claimedAt'
+  | 'receivedAt'
+  | 'renewedAt'
+  | 'progress'
+  | 'interruption'
+  | 'onInterrupt'
+  | 'prepareTransaction'
 >;
 
 /** What a worker and its attempts share. */
@@ -97,6 +105,8 @@ export class Attempt<Tx> implements HandlerRun {
   readonly claimId: string;
   /** When the request that granted the claim was sent. */
   readonly claimedAt: Instant;
+  /** When its response arrived. */
+  receivedAt: Instant;
   /** When the request that last granted or extended the claim was sent. The claim lasts `ttlMs` from then at least. */
   renewedAt: Instant;
   /** When the job was received, and once it has started, when that was. */
@@ -139,6 +149,7 @@ export class Attempt<Tx> implements HandlerRun {
     this.job = job;
     this.claimId = claimId;
     this.claimedAt = claimedAt;
+    this.receivedAt = claimedAt;
     this.renewedAt = claimedAt;
     this.since = claimedAt;
     this.#options = historyIn(config.context.values, job.options);

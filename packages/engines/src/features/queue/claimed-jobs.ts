@@ -96,7 +96,7 @@ export class ClaimedJobs<Tx> {
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
     const now = this.#now;
     for (const attempt of attempts) {
-      attempt.since = now;
+      attempt.since = attempt.receivedAt = now;
       this.#prefetched.add(attempt);
     }
     const crashed = this.#config.settings.isInternal ? [] : attempts.filter(({ job }) => job.crashes > 0);

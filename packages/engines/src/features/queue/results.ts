@@ -1,8 +1,12 @@
 /**
  * Waits for the results of jobs. A worker of the same coordinator hands a result over directly. For other jobs, the
  * store announces when some have finished, or is polled if it cannot. Callers that wait on one queue share requests.
+ *
+ * An announcement can carry a small result. It may be late, and the id may belong to another job by then. So it counts
+ * only if the caller has read a job with the same payload.
  */
-import type { StoredQueueJob } from '../../ports/queue-store.ts';
+import { hashKey } from '@quorate/patterns/partitioning';
+import type { Ending, StoredQueueJob } from '../../ports/queue-store.ts';
 import { Coalescer } from '../../runtime/async/coalescer.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
@@ -29,6 +33,12 @@ const PAGE_MAX = 100;
  */
 const POLLED_MAX_BYTES = 512;
 const BATCHED_MAX_BYTES = 65_536;
+/** A read of few jobs divides this size among them instead. */
+const POLL_MAX_BYTES = 4096;
+
+/** Returns undefined for a payload that is too large for the callers to have read it. */
+export const payloadDigestOf = (data: string): number | undefined =>
+  data.length > POLL_MAX_BYTES ? undefined : hashKey(data);
 
 export interface ResultRequest {
   readonly queue: string;
@@ -43,13 +53,23 @@ export interface ResultRequest {
 }
 
 /** What the callers need of a job. The payload is left out, because thousands of jobs may be awaited. */
-export type Status = Pick<StoredQueueJob, 'state'> & Partial<Pick<StoredQueueJob, 'result' | 'error' | 'options'>>;
+export interface Status
+  extends Pick<StoredQueueJob, 'state'>,
+    Partial<Pick<StoredQueueJob, 'result' | 'error' | 'options'>> {
+  readonly payloadDigest?: number | undefined;
+}
 
 interface Waiter {
   readonly pacer: ReadPacer;
   /** Set by a worker of this coordinator. */
   status?: Status | undefined;
+  /** The latest result that has been announced for its id, and the digest of the payload that it has read. */
+  announced?: Exclude<Ending, string>;
+  payloadDigest?: number | undefined;
 }
+
+const hasAnnouncedResult = ({ announced, payloadDigest }: Waiter): boolean =>
+  announced !== undefined && announced.payloadDigest === payloadDigest;
 
 export const cancellation = (queue: string, id: string): EngineError =>
   new EngineError('refused', `job ${id} of queue ${queue} was cancelled`, { reason: 'job-cancelled' });
@@ -99,11 +119,14 @@ export class Results {
         if (status.state === 'completed') return status.result;
         if (status.state === 'cancelled') throw cancellation(queue, id);
         if (status.state === 'dead') throw failure(this.#context.values, job, status);
+        waiter.payloadDigest = status.payloadDigest;
       }
+      if (hasAnnouncedResult(waiter)) return waiter.announced!.result;
       const isSkipping = this.#context.sandbox?.isSkipping === true;
       const leftMs = isSkipping && request.isDefaultWait === true ? Infinity : waitMaxMs - pacer.waitedMs;
       if (leftMs <= 0) throw new EngineError('timed-out', `${job} has not finished within ${waitMaxMs} ms`);
       await pacer.pause(status !== 'unknown', leftMs);
+      if (hasAnnouncedResult(waiter)) return waiter.announced!.result;
       if (waiter.status?.state !== 'completed') this.#context.shutdown.closing.throwIfAborted();
     }
   }
@@ -123,8 +146,12 @@ export class Results {
       this.#byQueue.get(queue) ??
       new Announcements(this.#context, {
         open: (signal) => this.#context.backend.queues?.endings?.(queue, signal),
-        onNamed: (ids) => {
-          for (const id of ids) for (const { pacer } of this.#byJob.get(id) ?? []) pacer.wake();
+        onNamed: (named) => {
+          for (const ending of named)
+            for (const waiter of this.#byJob.get(typeof ending === 'string' ? ending : ending.id) ?? []) {
+              if (typeof ending !== 'string') waiter.announced = ending;
+              waiter.pacer.wake();
+            }
         },
         gapPerListenerMs: GAP_PER_CALLER_MS,
         onUnused: () => this.#byQueue.delete(queue),
@@ -163,14 +190,16 @@ export class Results {
     /** Returns the jobs whose results were left out. */
     const take = async (some: readonly string[], valueMaxBytes?: number): Promise<string[]> => {
       const abridged: string[] = [];
-      for (const { id, state, result, error, options, isAbridged } of await read(some, valueMaxBytes)) {
+      for (const { id, state, data, result, error, options, isAbridged } of await read(some, valueMaxBytes)) {
+        const payloadDigest = isAbridged === true || state === 'completed' ? undefined : payloadDigestOf(data);
         if (isAbridged === true && state === 'completed') abridged.push(id);
-        else found.set(id, { state, result, error, options: state === 'dead' ? options : undefined });
+        else found.set(id, { state, result, error, options: state === 'dead' ? options : undefined, payloadDigest });
       }
       return abridged;
     };
     for (let start = 0; start < ids.length; start += PAGE_MAX) {
-      let left = await take(ids.slice(start, start + PAGE_MAX), POLLED_MAX_BYTES);
+      const page = ids.slice(start, start + PAGE_MAX);
+      let left = await take(page, Math.max(POLLED_MAX_BYTES, Math.floor(POLL_MAX_BYTES / ids.length)));
       if (left.length > 1) left = await take(left, BATCHED_MAX_BYTES);
       for (const id of left) await take([id]);
     }

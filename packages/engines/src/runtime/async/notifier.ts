@@ -1,3 +1,6 @@
+/** Combines the details of two notifications that are coalesced. */
+export type MergeDetails<Detail> = (earlier: Detail | undefined, later: Detail | undefined) => Detail | undefined;
+
 /** Wakes the listeners of a name. Notifications are dropped without a listener, and coalesced while one is pending. */
 export class Notifier<Detail = never> {
   readonly #listeners = new Map<string, Set<(detail?: Detail) => void>>();
@@ -17,16 +20,23 @@ export class Notifier<Detail = never> {
     for (const name of this.#listeners.keys()) this.notify(name);
   }
 
-  /** Yields the detail of the latest notification, from the first `next()` until the signal aborts or `end` is called. */
-  async *listen(name: string, signal: AbortSignal): AsyncGenerator<Detail | undefined, void> {
+  /**
+   * Yields the detail of the latest notification, from the first `next()` until the signal aborts or `end` is called.
+   * With `merge`, it yields the combined details of all notifications since the previous yield.
+   */
+  async *listen(
+    name: string,
+    signal: AbortSignal,
+    merge?: MergeDetails<Detail>,
+  ): AsyncGenerator<Detail | undefined, void> {
     const ends = this.#ends;
     const isOver = (): boolean => signal.aborted || this.#ends !== ends;
     let isNotified = false;
     let wake: () => void = () => {};
     let latest: Detail | undefined;
     const listener = (detail?: Detail): void => {
+      latest = isNotified && merge !== undefined ? merge(latest, detail) : detail;
       isNotified = true;
-      latest = detail;
       wake();
     };
     const onAbort = (): void => listener();

@@ -15,6 +15,7 @@ import type { Row } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
+import { listColumns, listsIn } from './claimed-lists.ts';
 import { lockTwins } from './duplicates.ts';
 import { byId, bySeq, GIVEN_MAX_BYTES, type Given, type JobTable, type Selection } from './job-table.ts';
 import { dropRecords, follows } from './journals.ts';
@@ -31,6 +32,7 @@ const SETTLEMENT_COLUMNS = [
   'keeps_slot',
   'new_version',
   'inbox_seen',
+  'has_record',
   'journal_length',
   'inbox_length',
   'new_error',
@@ -87,6 +89,7 @@ export async function settle(
     Number(keepsSlot(each)),
     each.kind === 'release' ? (each.version ?? 0) : 0,
     each.kind === 'release' ? each.inboxSeen : undefined,
+    Number(each.kind === 'release' && each.record !== undefined),
     each.follows?.journal ?? 0,
     each.follows?.inbox,
     // As JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
@@ -194,13 +197,13 @@ export async function claimNext(table: JobTable, claim?: QueueClaimRequest): Pro
     if (count === 0) continue;
     const rows = await select(
       table,
-      `seq, ${CLAIMED}`,
+      `seq, ${CLAIMED}${claim.keyQueue === undefined ? '' : `, ${listColumns(table, claim.keyQueue)}`}`,
       given,
       `stage = 'running' and last_claim = ?`,
       [bytes(claim.claimId)],
       count,
     );
-    const jobs = new Map(rows.map((row) => [Number(row['seq']), claimedOf(row)]));
+    const jobs = new Map(rows.map((row) => [Number(row['seq']), { ...claimedOf(row), ...listsIn(row) }]));
     return { jobs: seqs.flatMap((seq) => jobs.get(seq) ?? []), dueInMs: Math.min(dueInMs ?? claim.ttlMs, claim.ttlMs) };
   }
   // All candidates were locked. This makes the worker come back soon.

@@ -12,6 +12,7 @@ import type {
   JournalRead,
   JournalWrite,
 } from '../../../ports/journal-store.ts';
+import type { QueueSettlement } from '../../../ports/queue-store.ts';
 import { inboxResultOf, isStored } from '../../support/inbox-results.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
@@ -41,7 +42,7 @@ export const endOf = ({ tables }: JobTable, list: List): string =>
   `ifnull((select position + 1 from ${tables.queueList} ${BY_KEY} where job = id and list = '${list}' order by position desc limit 1), 0)`;
 
 /** The length of the inbox of the current job, including messages that were dropped or are not acknowledged yet. */
-const inboxEnd = (table: JobTable): string => `greatest(inbox, ${endOf(table, 'inbox')})`;
+export const inboxEnd = (table: JobTable): string => `greatest(inbox, ${endOf(table, 'inbox')})`;
 
 /**
  * Whether a settlement follows what is stored, by the columns `journal_length` and `inbox_length` of `given`. The
@@ -142,6 +143,25 @@ from ${table.joined(given)} and ${isAccepted} ${ALL}`,
   const renewed = { crashes: '0', due_at: `greatest(due_at, ${NOW} + ${microseconds(ttlMs)})` };
   await table.update({ given: claimsOf(due), where: HELD }, renewed);
   return writes.map(({ id }) => (held.has(id) ? Number(held.get(id)!['inbox_end']) : undefined));
+}
+
+/**
+ * Stores the records that settlements carry, because no statement can both insert one and change its job. Returns
+ * settlements that follow those records.
+ */
+export async function withStoredRecords(
+  table: JobTable,
+  settlements: readonly QueueSettlement[],
+): Promise<readonly QueueSettlement[]> {
+  const writes: JournalWrite[] = [];
+  const following = settlements.map((each) => {
+    if (each.kind !== 'release' || each.record === undefined) return each;
+    const { id, claimId, record, follows } = each;
+    writes.push({ id, claimId, position: follows!.journal, record });
+    return { ...each, follows: { ...follows, journal: follows!.journal + 1 } };
+  });
+  await insertAll(table, writes, `stage = 'running' and last_claim = claim`);
+  return following;
 }
 
 export async function appendWithin(table: JobTable, write: JournalWrite): Promise<boolean> {

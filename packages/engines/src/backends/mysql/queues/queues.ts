@@ -104,7 +104,11 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
     const table = this.#table(queue, this.#workerQuery);
-    const rejected = await settle(table, settlements, randomId(this.#options.env));
+    const rejected = await settle(
+      table,
+      await journals.withStoredRecords(table, settlements),
+      randomId(this.#options.env),
+    );
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
     const jobs = claim?.isRepeat === true ? await reclaim(table, claim) : [];

@@ -81,6 +81,7 @@ export function reported(items: readonly object[], names: readonly string[]): As
 }
 
 const HAS_UNSEEN = 'if(inbox_seen is null, false, inbox > inbox_seen)';
+const SETTLED_CRASHES = 'if(has_record, 0, crashes)';
 const SETTLED_VERSION = 'if(new_version > 0, new_version, version)';
 
 /** Reads the columns of a settlement from the table `given`. The caller adds what is `reported`. */
@@ -95,12 +96,13 @@ export const SETTLED: Assignments = {
     scheduled(
       `if(kind = 'release' and (delay = 0 or ${HAS_UNSEEN}), added_at, ${NOW} + delay)`,
       `(keeps_slot or key_slots = 1 or ${HAS_UNSEEN})`,
-      'crashes',
+      SETTLED_CRASHES,
       'priority',
       SETTLED_VERSION,
     ),
   ),
   version: SETTLED_VERSION,
+  crashes: SETTLED_CRASHES,
   attempt: `attempt - (kind = 'release')`,
   settled_by: 'request',
 };

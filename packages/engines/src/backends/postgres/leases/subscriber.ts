@@ -6,6 +6,7 @@ import { randomId } from '../../../runtime/random-id.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { ReleaseSubscription, type Subscribe } from '../../support/release-subscription.ts';
 import { isUnconnected } from '../client.ts';
+import { messageIn } from '../notifications.ts';
 
 /** A connected `pg.Client` that is used for nothing else. */
 export interface PgSubscriber {
@@ -49,7 +50,8 @@ export function listenerOn(subscriber: PostgresSubscriber, env: EngineEnv, warni
 
 export function subscribeBy(subscriber: PostgresSubscriber, channel: string): Subscribe {
   const { listen } = (subscriber ?? {}) as Partial<PostgresJsSubscriber>;
-  if (typeof listen === 'function') return (notify) => (subscriber as PostgresJsSubscriber).listen(channel, notify);
+  if (typeof listen === 'function')
+    return (notify) => (subscriber as PostgresJsSubscriber).listen(channel, (payload) => notify(messageIn(payload)));
   if (typeof subscriber !== 'function') checkClient(subscriber, 'subscriber');
   return async (notify, ended) => {
     const client = typeof subscriber === 'function' ? await (subscriber as () => PgSubscriber)() : subscriber;
@@ -57,7 +59,7 @@ export function subscribeBy(subscriber: PostgresSubscriber, channel: string): Su
     // The listeners are added once, and report the end to the latest subscription.
     const latest = stateOf(client, channel, () => {
       const state = { ended };
-      client.on('notification', ({ channel: from, payload }) => from === channel && notify(payload ?? ''));
+      client.on('notification', ({ channel: from, payload }) => from === channel && notify(messageIn(payload ?? '')));
       const events = client as unknown as { on(event: 'end' | 'error', listener: () => void): unknown };
       events.on('end', () => state.ended());
       // Without a listener, this event would end the process. Waiters fall back to polling.

@@ -1,10 +1,8 @@
 /** The ends of a job's lists, as a claim returns them. */
 import type { ClaimedLists } from '../../../ports/journal-store.ts';
+import { LAST_MAX_BYTES } from '../../support/claimed-lists.ts';
 import type { Tables } from '../schema.ts';
 import { lacksKeyJobs } from './fragments.ts';
-
-/** A larger record is left out, so that a claim of many jobs stays small. */
-const LAST_MAX_BYTES = 2048;
 
 export type ListsRow = [
   id: string,

@@ -9,6 +9,7 @@ import type {
   QueuePin,
   QueueSettlement,
 } from '../../../ports/queue-store.ts';
+import { endingsTextOf } from '../../support/ending-lines.ts';
 import { CLAIM_MAX } from '../../support/queue-limits.ts';
 import type { Query, Row } from '../client.ts';
 import type { BatchQuery } from '../driver/automatic-prepares.ts';
@@ -131,9 +132,10 @@ export class PostgresClaims {
     const query = floors === undefined ? this.#batchQuery(lookups) : this.#query;
     const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
     const [row = {}] = await query(statement, [queue, given, ...(wanted ?? [])]);
-    if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
     const settledIds = fieldsIn(row['settled']);
     const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
+    if (row['awaited'] === true)
+      this.#wakeups.notify(ENDINGS + queue, settled === undefined ? endingsTextOf(settlements) : undefined);
     const isSettled = ({ id }: QueueClaim): boolean => settled?.has(id) ?? true;
     if (settling === 'mixed') await this.#restoreDedupeKeys(queue, settlements.filter(isSettled));
     const claimed = await this.#claimedJobs(queue, row, claim?.keyQueue);

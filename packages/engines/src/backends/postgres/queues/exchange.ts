@@ -179,6 +179,7 @@ export class ExchangeStatements {
     ];
     const parts = [
       shape.checksLists ? this.#settleMixed(this.#follows(), shape.restarts) : this.#settle(settling),
+      shape.checksLists && this.#storeRecords(),
       shape.restarts && this.#dropRecords(),
       passesSlots && this.#heirs(shape),
       hasClaim && this.#claim(shape),
@@ -228,6 +229,14 @@ export class ExchangeStatements {
     return `and ${hasRecords(this.#tables, `coalesce(${length('journal')}, 0)`)} and (inbox > ${length('inbox')}) is not true`;
   }
 
+  #storeRecords(): string {
+    return `recorded as (
+  insert into ${this.#tables.queueList} (id, list, position, record)
+  select id, 'journal', (${PARSED} -> id -> 'follows' ->> 'journal')::int, ${PARSED} -> id ->> 'record' from settled
+  where ${PARSED} -> id -> 'record' is not null on conflict do nothing
+)`;
+  }
+
   #dropRecords(): string {
     return `dropped as (
   delete from ${this.#tables.queueList} where id = any (array(select id from settled where ${PARSED} -> id -> 'restart' is not null))
@@ -238,14 +247,15 @@ export class ExchangeStatements {
   #settleMixed(condition: string = '', restarts: boolean = false): string {
     return `${PARSING}, settled as (
   update ${this.#tables.queueJob} job set ${restarts ? RESTARTED : ''} ${claimWritten(this.#tables, MIXED_CLAIMS.claimOf('id'))},
-    (state, due_at, attempt, result, error, progress, options, version, keeps_slot, ending) = (
+    (state, due_at, attempt, result, error, progress, options, version, keeps_slot, ending, crashes) = (
     select next.state,
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
       ${ATTEMPT} - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
       coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options),
-      coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_slots = 1, given.ending
+      coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_slots = 1, given.ending,
+      case when given.record is null then job.crashes else 0 end
     from jsonb_to_record(${PARSED} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, keeps boolean, version bigint,
-        result text, error text, progress text, options text, ending text),
+        result text, error text, progress text, options text, ending text, record text),
       lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_slots > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)

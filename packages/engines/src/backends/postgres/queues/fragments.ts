@@ -2,6 +2,8 @@
 import type { Tables } from '../schema.ts';
 import { HAS_SLOT, QUEUE_NAME, RANK, TURN } from './tables.ts';
 
+export { ascii } from '../../support/ascii-json.ts';
+
 /** Unlike `clock_timestamp()`, it can bound an index scan. Unlike `now()`, it advances within a transaction. */
 export const NOW = 'statement_timestamp()';
 export const after = (ms: string): string => `${NOW} + ${ms}::float8 * interval '1 millisecond'`;
@@ -50,10 +52,6 @@ export const lengthOf = (column: string): string => `coalesce(octet_length(${col
 /** When a job is due, given expressions for its delay and for its earliest time since the Unix epoch. */
 export const dueAt = (delayMs: string, runAtMs: string): string =>
   `greatest(${after(delayMs)}, to_timestamp(${runAtMs}::float8 / 1000))`;
-
-/** Escapes JSON text to ASCII. A character that the database's encoding lacks would fail a whole batch, forever. */
-export const ascii = (json: string | undefined): string | undefined =>
-  json?.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** Whether the journal of the row `job` has at least `count` records. Unlike `exists`, it always uses the index. */
 export const hasRecords = ({ queueList }: Tables, count: string): string =>

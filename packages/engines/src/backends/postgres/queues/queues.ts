@@ -14,6 +14,7 @@ import type {
   AddedIds,
   CancelledJobs,
   EndedJobState,
+  Ending,
   FinishedJobState,
   KeyedJobs,
   NewQueueJob,
@@ -38,6 +39,7 @@ import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs
 import { termPrefixOf } from '../../sql/job-index.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
+import { endingsIn, joinedEndings } from '../../support/ending-lines.ts';
 import { checkCursor, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
@@ -380,8 +382,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return this.#wakeups.listen(queue, signal);
   }
 
-  endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
-    return this.#wakeups.listen(ENDINGS + queue, signal);
+  endings(queue: string, signal: AbortSignal): AsyncIterable<readonly Ending[] | undefined> {
+    return endingsIn(this.#wakeups.detailsOf(ENDINGS + queue, signal, joinedEndings));
   }
 
   outputs(queue: string, signal: AbortSignal): AsyncIterable<void> {

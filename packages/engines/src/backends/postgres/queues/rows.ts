@@ -117,6 +117,7 @@ export function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string 
       ending: 'kind' in each ? endingOf(each) : undefined,
       restart: 'restart' in each ? fieldsOf(each.restart) : undefined,
       follows: 'follows' in each ? each.follows : undefined,
+      record: 'record' in each ? ascii(each.record) : undefined,
       seen: 'inboxSeen' in each ? each.inboxSeen : undefined,
       wanted: 'delayMs' in each ? each.delayMs : undefined,
       result: 'result' in each ? ascii(each.result) : undefined,

@@ -1,13 +1,16 @@
 /** Makes and ends claims. */
+import type { ClaimedLists } from '../../../ports/journal-store.ts';
 import type { ClaimedQueueJob, QueueClaimRequest, QueueSettlement } from '../../../ports/queue-store.ts';
 import { type Job, versionSpans } from '../../queue-model/job.ts';
 import { fitting } from '../../queue-model/reading.ts';
-import { claimed, renewed, restartOf, settled, withDedupeKey } from '../../queue-model/transitions.ts';
+import { claimed, recordOf, renewed, restartOf, settled, withDedupeKey } from '../../queue-model/transitions.ts';
+import { CLAIMED_LISTS, lastPositionOf, listsOf } from '../../support/claimed-lists.ts';
+import { resultLineOf } from '../../support/ending-lines.ts';
 import { CLAIM_MAX } from '../../support/queue-limits.ts';
 import type { Operation } from '../client.ts';
 import { type CopiedJob, copiedIn } from './copies.ts';
 import { CONFLICTS_MAX, contended, type JobTable, type UpdateOptions } from './job-table.ts';
-import { restarting } from './journals.ts';
+import { recordKey, restarting } from './journals.ts';
 import { dedupeKey, idIn, stagePrefix } from './layout.ts';
 import { type Choice, chooseReady, scanClaimable } from './reservations.ts';
 
@@ -27,12 +30,15 @@ export async function settle(
   isLast: boolean,
 ): Promise<Job[]> {
   const byId = new Map(settlements.map((settlement) => [settlement.id, settlement]));
-  const values = ({ id }: Job): Operation[] => {
+  const values = ({ id }: Job, before: Job): Operation[] => {
     const settlement = byId.get(id)!;
     const restart = restartOf(settlement);
     if (restart !== undefined) return restarting(table, id, restart);
-    const value = settlement.kind === 'complete' ? settlement.result : undefined;
-    return value === undefined ? [] : [table.directory.put(`result/${id}`, value)];
+    const record = recordOf(before, settlement);
+    if (record !== undefined) return [table.directory.put(recordKey(id, 'journal', before.journal ?? 0), record)];
+    const [result, line] = [settlement.kind === 'complete' ? settlement.result : undefined, resultLineOf(settlement)];
+    const writes = result === undefined ? [] : [table.directory.put(`result/${id}`, result)];
+    return line === undefined ? writes : [...writes, table.directory.put(`ended/${id}`, line)];
   };
   const done = await table.update(
     [...byId.keys()],
@@ -139,14 +145,34 @@ async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Ch
   return ids.flatMap((id) => byId.get(id) ?? []);
 }
 
-/** Reads the payloads that are still missing. */
-export async function withPayloads({ directory }: JobTable, claims: readonly Claim[]): Promise<ClaimedQueueJob[]> {
-  const payloads = await Promise.all(
-    claims.map(({ job, data }) => data ?? directory.get(`data/${job.id}`).then((entry) => entry?.value)),
+/** The record of a job has the lengths of its lists, and the records before them never change. */
+async function readLists({ directory }: JobTable, job: Job): Promise<ClaimedLists> {
+  const [journal, inbox] = await Promise.all(
+    CLAIMED_LISTS.map((list) => {
+      const position = lastPositionOf(job, list);
+      return position === undefined ? undefined : directory.get(recordKey(job.id, list, position));
+    }),
   );
+  return listsOf(job, (list) => ({ journal, inbox })[list]?.value);
+}
+
+/** Reads the payloads that are still missing, and the ends of the lists if the claim asks for them. */
+export async function withPayloads(
+  table: JobTable,
+  claims: readonly Claim[],
+  hasLists: boolean,
+): Promise<ClaimedQueueJob[]> {
+  const [payloads, lists] = await Promise.all([
+    Promise.all(
+      claims.map(({ job, data }) => data ?? table.directory.get(`data/${job.id}`).then((entry) => entry?.value)),
+    ),
+    hasLists ? Promise.all(claims.map(({ job }) => readLists(table, job))) : undefined,
+  ]);
   return claims.flatMap(({ job: { id, options, key, attempt, crashes } }, index) => {
     const data = payloads[index];
     // This process has been paused for so long that the job has run elsewhere and been deleted.
-    return data === undefined ? [] : { id, data, options, key, attempt, crashes };
+    return data === undefined
+      ? []
+      : { id, data, options, key, attempt, crashes, ...(lists && { lists: lists[index] }) };
   });
 }

@@ -29,7 +29,7 @@ export interface UpdateOptions {
   /** Set if no job goes behind others. The cluster's revision is then not read for their positions. */
   readonly keepsOrder?: boolean;
   /** Further writes that belong to the change of a job. */
-  readonly also?: (job: Job) => readonly Operation[];
+  readonly also?: (job: Job, before: Job) => readonly Operation[];
   /** Writes that go with the last request. */
   readonly last?: readonly Operation[];
   /** Conditions for the change of each job, besides that it is unchanged. */
@@ -168,7 +168,7 @@ export class JobTable {
     const edits: Edit[] = [];
     for (const before of jobs) {
       const after = transition(before.job, before.at);
-      if (after !== undefined) edits.push({ before, after, also: also?.(after) ?? [] });
+      if (after !== undefined) edits.push({ before, after, also: also?.(after, before.job) ?? [] });
     }
     const { directory } = this;
     const ended = edits.filter(({ after }) => isFinished(after!.stage)).map(({ after }) => after!.id);
@@ -214,10 +214,11 @@ export class JobTable {
   }
 
   /** Deletes the payload, the result and the lists of a job. */
-  valueDeletions({ id, journal, inbox, output }: Job): Operation[] {
+  valueDeletions({ id, journal, inbox, output, named }: Job): Operation[] {
     const { directory } = this;
     const lists = (journal ?? inbox ?? output) === undefined ? [] : [directory.deleteAll(listsPrefix(id))];
-    return [directory.delete(`data/${id}`), directory.delete(`result/${id}`), ...lists];
+    const announced = named ? [directory.delete(`ended/${id}`)] : [];
+    return [directory.delete(`data/${id}`), directory.delete(`result/${id}`), ...announced, ...lists];
   }
 
   get wakeUp(): Operation {

@@ -32,6 +32,9 @@ const SCANS_AT_ONCE = 16;
 const positionKey = (position: number): string => hex(position, 8);
 const prefixOf = (id: string, list: JournalRead['list']): string => `${listsPrefix(id)}${list}/`;
 
+export const recordKey = (id: string, list: JournalRead['list'], position: number): string =>
+  prefixOf(id, list) + positionKey(position);
+
 /** Only a write confirms a remembered record, so a repeated call, which writes nothing, must read its job. */
 function remembered(
   { running }: JobTable,
@@ -54,7 +57,7 @@ export async function append(table: JobTable, writes: readonly JournalWrite[]): 
   };
   const also = ({ id }: Job): Operation[] => {
     const { position, record } = byId.get(id)!;
-    return [table.directory.put(prefixOf(id, 'journal') + positionKey(position), record)];
+    return [table.directory.put(recordKey(id, 'journal', position), record)];
   };
   const known = remembered(table, byId, 'journal');
   const changed = await table.update([...byId.keys()], transition, { wakes: false, keepsOrder: true, also }, known);
@@ -93,7 +96,11 @@ export const restarting = ({ directory }: JobTable, id: string, restart: JobRest
 export async function reopen(table: JobTable, reopening: JobReopening): Promise<boolean> {
   const { directory } = table;
   const { id, before, data } = reopening;
-  const also = (): Operation[] => [directory.put(`data/${id}`, data), directory.delete(`result/${id}`)];
+  const also = (): Operation[] => [
+    directory.put(`data/${id}`, data),
+    directory.delete(`result/${id}`),
+    directory.delete(`ended/${id}`),
+  ];
   for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
     const jobs = await table.load([id]);
     if ((await directory.get(`data/${id}`))?.value !== before) return false;
@@ -111,7 +118,7 @@ export async function post(table: JobTable, writes: readonly InboxWrite[]): Prom
     return posted(job, byId.get(job.id)!, at);
   };
   const also = ({ id, inbox }: Job): Operation[] => [
-    table.directory.put(prefixOf(id, 'inbox') + positionKey(inbox! - 1), byId.get(id)!.record),
+    table.directory.put(recordKey(id, 'inbox', inbox! - 1), byId.get(id)!.record),
   ];
   // One attempt, so that a job that keeps changing cannot delay or fail the others.
   const { lost } = await table.tryUpdate(await table.load([...byId.keys()]), transition, { wakes: true, also });

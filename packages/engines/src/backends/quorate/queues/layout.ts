@@ -15,6 +15,7 @@
  * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. `reserved/` is written with each of them.
  *   They are only advice. See `reservations.ts`.
  * - `ended`: written when jobs may have finished, with their ids unless they are many. Callers of `result()` watch it.
+ * - `ended/<id>`: announces the small result of a run to those callers. It is written and deleted with the result.
  * - `emitted`: written with each record of an output. Readers watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
  * - `paused`: exists while the queue is paused.

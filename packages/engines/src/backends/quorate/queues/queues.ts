@@ -19,6 +19,7 @@ import type {
   AddedIds,
   CancelledJobs,
   EndedJobState,
+  Ending,
   FinishedJobState,
   KeyedJobs,
   NewQueueJob,
@@ -45,6 +46,7 @@ import {
   updated,
 } from '../../queue-model/transitions.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
+import { endingIn } from '../../support/ending-lines.ts';
 import { ENDED_STATES } from '../../support/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
@@ -107,7 +109,7 @@ export class QuorateQueues implements QueueStore {
     await Promise.allSettled([nextDue, claiming]);
     const rejected = without(settlements, await settling);
     const due = await nextDue;
-    const jobs = await withPayloads(table, await claiming);
+    const jobs = await withPayloads(table, await claiming, claim?.keyQueue !== undefined);
     return { jobs, rejected, dueInMs: jobs.length === 0 ? due : Math.min(due ?? Infinity, claim!.ttlMs) };
   }
 
@@ -244,7 +246,7 @@ export class QuorateQueues implements QueueStore {
     for await (const _ of this.#watch(queue, 'wake', signal)) yield;
   }
 
-  endings(queue: string, signal: AbortSignal): AsyncIterable<readonly string[] | undefined> {
+  endings(queue: string, signal: AbortSignal): AsyncIterable<readonly Ending[] | undefined> {
     return this.#watch(queue, 'ended', signal);
   }
 
@@ -252,13 +254,14 @@ export class QuorateQueues implements QueueStore {
     for await (const _ of this.#watch(queue, 'emitted', signal)) yield;
   }
 
-  /** Yields the ids in the values of the key, or undefined if a write has named none. */
-  async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<string[] | undefined, void> {
+  /** Yields the jobs in the values of the keys with a prefix, or undefined if a write has named none. */
+  async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<Ending[] | undefined, void> {
     const { directory } = this.#table(queue);
-    const { revision } = await directory.scan(key, { limit: 0 });
+    const { revision } = await directory.scan('paused', { limit: 0 });
     // The key may have been written before this revision.
     yield undefined;
+    const named = (value: string): Ending[] => (value.includes(' ') ? [endingIn(value)] : value.split(','));
     for await (const values of directory.values(key, revision, signal))
-      yield values.includes('') ? undefined : values.flatMap((value) => value.split(','));
+      yield values.includes('') ? undefined : values.flatMap(named);
   }
 }

@@ -1,4 +1,5 @@
 /** The scripts that make, extend and end claims. */
+import { LAST_MAX_BYTES } from '../../support/claimed-lists.ts';
 import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import type { Script } from '../client.ts';
 import { ID_DIGITS, SEQ_DIGITS } from './layout.ts';
@@ -25,7 +26,7 @@ end
 /**
  * Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false
  * equals the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and
- * the other fields, or false if those have their defaults.
+ * the other fields, or false if those have their defaults. `endings` is the text that announces the settlements.
  */
 export const EXCHANGE: Script = queueScript(`${CLAIMS}
 local function restart(job, new)
@@ -44,6 +45,10 @@ local function settle(job, outcome)
   if outcome.result then write(RESULTS, idOf(job.ref), textOf(outcome.result)) end
   if kind == 'complete' then return finish(job, outcome.ending and 'cancelled' or 'completed', false, outcome.ending) end
   if outcome.restart then restart(job, outcome.restart) end
+  if outcome.record and (job.journal or 0) == outcome.follows.journal then
+    write(LISTS, recordField(idOf(job.ref), 'journal', outcome.follows.journal), outcome.record)
+    job.journal, job.crashes = outcome.follows.journal + 1, nil
+  end
   if outcome.inboxSeen and (job.inbox or 0) > outcome.inboxSeen then outcome.delayMs = 0 end
   if job.cancelling then return finish(job, 'cancelled') end
   if kind == 'fail' then return finish(job, 'dead', outcome.keepsSlot and job.limit == 1) end
@@ -118,6 +123,12 @@ local function claimNext(claim)
   return jobs
 end
 
+local function endOf(job, list)
+  local length = job[list] or 0
+  local last = length > 0 and readField(LISTS, recordField(idOf(job.ref), list, length - 1))
+  return {length = length, last = last and #last <= ${LAST_MAX_BYTES} and last or nil}
+end
+
 allowWhenFull()
 local rejected, claimed, claim, settlement = {}, {}, input.claim, nil
 local settled = load(input.ids)
@@ -126,6 +137,7 @@ for i = 1, #settled do
   settlement = input.settlements[i] or settlement
   if fence(job, settlement) then settle(job, settlement) else rejected[#rejected + 1] = input.ids[i] end
 end
+local endings = not rejected[1] and input.endings
 if claim then
   assignSlots()
   local jobs = claim.isRepeat and reclaim(claim) or {}
@@ -137,18 +149,20 @@ if claim then
   for i = 1, #jobs do
     local job, data = jobs[i], payloads[i]
     if data then
-      local isUnusual = job.options or job.key or job.crashes or job.attempt > 1
+      local lists = claim.keyQueue and (job.journal or job.inbox) and {journal = endOf(job, 'journal'), inbox = endOf(job, 'inbox')}
+      local isUnusual = job.options or job.key or job.crashes or job.attempt > 1 or lists
       claimed[length + 1] = ids[i]
       claimed[length + 2] = attach(data)
-      claimed[length + 3] = isUnusual and {options = job.options, key = job.key, attempt = job.attempt, crashes = job.crashes} or false
+      claimed[length + 3] = isUnusual and {options = job.options, key = job.key, attempt = job.attempt, crashes = job.crashes, lists = lists} or false
       length = length + 3
     else
       job.error = '"Redis has evicted the payload of this job"'
       finish(job, 'dead')
+      endings = false
     end
   end
 end
-commit()
+commit(endings)
 local due = math.min(firstScore('delayed') or math.huge, firstScore('running') or math.huge)
 return reply({jobs = claimed[1] and claimed, rejected = rejected[1] and rejected, dueInMs = due < math.huge and math.max(0, due - now) or nil})`);
 

@@ -9,6 +9,7 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { UsedIdsError } from '../../../ports/used-ids.ts';
 import { timeKey } from '../../queue-model/job.ts';
+import { listsOf } from '../../support/claimed-lists.ts';
 import type { EveryField } from '../../support/every-field.ts';
 import { endingOf, entryOf, termsText } from '../../support/job-index.ts';
 import { jobStopping } from '../../support/queue-limits.ts';
@@ -109,7 +110,7 @@ export function inputOfSettlement(
     return false;
   if (settlement.kind === 'complete') {
     const result = settlement.result && attach(settlement.result);
-    return { ...settlement, id: undefined, result, ending: endingOf(settlement) };
+    return { ...settlement, id: undefined, payloadDigest: undefined, result, ending: endingOf(settlement) };
   }
   return {
     ...settlement,
@@ -123,12 +124,15 @@ export function inputOfSettlement(
 export const inputOfRecords = (writes: readonly { readonly record: string }[], attach: Attach): object =>
   writes.map((write) => ({ ...write, record: attach(write.record) }));
 
+const EMPTY_LISTS = listsOf({}, () => undefined);
+
 /** Reads the `jobs` that `EXCHANGE` returns. */
-export function claimedIn(entries: readonly unknown[]): ClaimedQueueJob[] {
+export function claimedIn(entries: readonly unknown[], hasLists: boolean): ClaimedQueueJob[] {
   const jobs: ClaimedQueueJob[] = [];
   for (let at = 0; at < entries.length; at += 3) {
-    const { options, key, attempt = 1, crashes = 0 } = (entries[at + 2] || {}) as Partial<ClaimedQueueJob>;
-    jobs.push({ id: entries[at] as string, data: entries[at + 1] as string, options, key, attempt, crashes });
+    const { options, key, attempt = 1, crashes = 0, lists } = (entries[at + 2] || {}) as Partial<ClaimedQueueJob>;
+    const job = { id: entries[at] as string, data: entries[at + 1] as string, options, key, attempt, crashes };
+    jobs.push(hasLists ? { ...job, lists: { ...EMPTY_LISTS, ...lists } } : job);
   }
   return jobs;
 }

@@ -50,9 +50,10 @@ end`;
  * key. If this user may not publish, or the server has no sharded pub/sub, the call fails harmlessly.
  */
 export const ANNOUNCE = `
-local function announce(channel)
-  if FORWARDS and (tonumber(redis.pcall('spublish', META, channel .. '\\0' .. ARGV[2])) or 0) > 0 then return end
-  redis.pcall('publish', channel, ARGV[2])
+local function announce(channel, detail)
+  local message = detail and ARGV[2] .. '\\0' .. detail or ARGV[2]
+  if FORWARDS and (tonumber(redis.pcall('spublish', META, channel .. '\\0' .. message)) or 0) > 0 then return end
+  redis.pcall('publish', channel, message)
 end`;
 
 const STORAGE = `
@@ -433,14 +434,14 @@ local function assignSlots()
 end
 
 -- Ends a script that changes jobs. Workers that are busy come back by themselves, so most changes publish nothing.
-local function commit()
+local function commit(endings)
   assignSlots()
   flush()
   for prefix, hadNone in pairs(hadNoOffer) do wakes = wakes or (hadNone and firstIn(OFFERS, prefix, 1)[1]) end
   if wakes or (hadNoneReady and redis.call('exists', STAGE.ready) == 1) or (earliest and earliest == firstScore('delayed')) then
     announce(ARGV[1])
   end
-  if hasFinished then announce(ARGV[1] .. '${ENDINGS}') end
+  if hasFinished then announce(ARGV[1] .. '${ENDINGS}', endings) end
 end
 `;
 

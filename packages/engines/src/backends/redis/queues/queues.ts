@@ -14,6 +14,7 @@ import type {
   AddedIds,
   CancelledJobs,
   EndedJobState,
+  Ending,
   FinishedJobState,
   KeyedJobs,
   NewQueueJob,
@@ -34,6 +35,7 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { shardNamed } from '../../queue-shards/shard-store.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
+import { endingsIn, endingsTextOf, joinedEndings } from '../../support/ending-lines.ts';
 import { isCancelled, keyRangeOf, positionIn, termsText } from '../../support/job-index.ts';
 import { pageOf } from '../../support/journal-pages.ts';
 import { CLAIM_MAX, checkCursor, invalidCursor } from '../../support/queue-limits.ts';
@@ -143,6 +145,7 @@ export class RedisQueues implements QueueStore {
     const reply = await this.#call<Reply>(EXCHANGE, queue, (attach) => ({
       ids: settlements.map(({ id }) => id),
       settlements: settlements.map((each, at) => inputOfSettlement(each, settlements[at - 1], attach)),
+      endings: endingsTextOf(settlements),
       claim: claim && {
         ...claim,
         limit: Math.min(claim.limit, CLAIM_MAX),
@@ -152,7 +155,8 @@ export class RedisQueues implements QueueStore {
     }));
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
-    return { jobs: claimedIn(reply.jobs ?? []), rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
+    const jobs = claimedIn(reply.jobs ?? [], claim?.keyQueue !== undefined);
+    return { jobs, rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
   }
 
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
@@ -305,20 +309,20 @@ export class RedisQueues implements QueueStore {
     yield* this.#subscription.of(queue, signal);
   }
 
-  endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
-    return this.#listen(ENDINGS, queue, signal);
+  endings(queue: string, signal: AbortSignal): AsyncIterable<readonly Ending[] | undefined> {
+    return endingsIn(this.#listen(ENDINGS, queue, signal));
   }
 
   outputs(queue: string, signal: AbortSignal): AsyncIterable<void> {
-    return this.#listen(OUTPUTS, queue, signal);
+    return this.#listen(OUTPUTS, queue, signal) as AsyncIterable<void>;
   }
 
-  async *#listen(suffix: string, queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  async *#listen(suffix: string, queue: string, signal: AbortSignal): AsyncGenerator<string | undefined, void> {
     if (this.#subscriber === undefined) return;
     const subscription = this.#announcements.get(suffix) ?? turnsOn(this.#subscriber, this.#channel + suffix);
     this.#announcements.set(suffix, subscription);
     await subscription.start();
-    yield;
-    yield* subscription.of(queue, signal);
+    yield undefined;
+    yield* subscription.detailsOf(queue, signal, joinedEndings);
   }
 }

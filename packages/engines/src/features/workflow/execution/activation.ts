@@ -11,12 +11,12 @@ import {
   type WorkflowReplay,
   workflowCallKey,
 } from '@quorate/patterns/transactions';
+import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
-import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
 import type { Definition } from '../options.ts';
 import { OutputWriter } from '../output/writer.ts';
@@ -24,14 +24,7 @@ import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children, KeyDeadlock, type ParentRun } from './children.ts';
-import {
-  callbackOutcome,
-  finishedOutcome,
-  postponedOutcome,
-  reportDefect,
-  stuckOutcome,
-  warnOfLeftovers,
-} from './endings.ts';
+import { callbackOutcome, finishedOutcome, postponedOutcome, stuckOutcome, warnOfLeftovers } from './endings.ts';
 import { checkParent, earlyRelease, Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
 import {
   cancellationOf,
@@ -52,9 +45,8 @@ import { restartOutcome } from './restart.ts';
 import type { RunCache } from './run-cache.ts';
 import { StepGate } from './step-gate.ts';
 import { StepAttempt, type StepRun } from './steps.ts';
+import { SHORT_WAIT_MS, suspend, waitsBegunBy } from './suspension.ts';
 
-/** A parent checks its children this often, in case one has ended without a message. */
-const CHILD_CHECK_MS = 86_400_000;
 /** Longer than any claim that is ending. */
 const LEFT_MS = 86_400_000;
 /** A replay lets other work run after this many outcomes. */
@@ -73,6 +65,8 @@ export interface WorkerState {
 }
 
 type Effect = WorkflowEffect<ErrorDetails>;
+/** An outcome, if the claim should end. */
+type Next = QueueOutcome | Promise<QueueOutcome | undefined> | undefined;
 type Progress<Kind> = WorkflowProgress<ErrorDetails> & { readonly kind: Kind };
 
 export class Activation implements StepRun, ParentRun {
@@ -218,8 +212,7 @@ export class Activation implements StepRun, ParentRun {
 
   append(entry: Entry): Promise<void> {
     const written = this.journal.append(entry, this.#host.restart !== undefined);
-    this.#writes++;
-    this.#track(written, () => this.#writes--);
+    this.#trackWrite(written);
     if (entry.kind === 'abandoned' && this.#host.taskOf(entry.call)?.limits) this.#track(this.gate.abandon(entry.call));
     // A step that is given up between its attempts may have emitted chunks under an earlier claim.
     if ('call' in entry && entry.call.type === 'step')
@@ -306,11 +299,7 @@ export class Activation implements StepRun, ParentRun {
     }
   }
 
-  /** Returns an outcome if the claim should end. */
-  #advance(
-    progress: WorkflowProgress<ErrorDetails>,
-    isIdle: boolean,
-  ): QueueOutcome | Promise<QueueOutcome | undefined> | undefined {
+  #advance(progress: WorkflowProgress<ErrorDetails>, isIdle: boolean): Next {
     if (progress.kind === 'stuck') return progress.isPause ? this.#paused(progress) : this.#stuck(progress);
     if (this.#repeats && isIdle && this.journal.hasWritten) return RELEASE;
     const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
@@ -320,7 +309,8 @@ export class Activation implements StepRun, ParentRun {
     if (deliveries.length > 0) return this.#deliver(deliveries);
     this.#checkLimits();
     if (this.#halt !== undefined && isIdle) return this.#halt();
-    if (progress.kind === 'effects') return void this.#act(progress.effects);
+    if (progress.kind === 'effects')
+      return isIdle ? this.#beginWaits(progress.effects) : void this.#act(progress.effects);
     if (progress.untilMs !== undefined && progress.untilMs <= this.#nowMs) this.journal.isStale = true;
     if (this.journal.isStale) return undefined;
     return isIdle && progress.kind === 'waiting' ? this.#suspend(progress.untilMs) : this.#waitUntil(progress.untilMs);
@@ -396,6 +386,11 @@ export class Activation implements StepRun, ParentRun {
     });
   }
 
+  #trackWrite(written: Promise<void>): void {
+    this.#writes++;
+    this.#track(written, () => this.#writes--);
+  }
+
   #checkLimits(): void {
     const { context, name } = this.definition;
     if (this.journal.usage > 1) this.#halt ??= () => this.#oversized();
@@ -433,22 +428,25 @@ export class Activation implements StepRun, ParentRun {
     for (const step of this.#steps.values()) step.announce(pollMs);
   }
 
-  async #suspend(untilMs: number = Number.POSITIVE_INFINITY): Promise<QueueOutcome> {
-    const { definition, store, journal, jobId } = this;
-    const host = this.#host;
-    const { cache } = this.#worker;
+  /** Usually the run has nothing more to do, and its settlement carries the entries. */
+  #beginWaits(effects: readonly Effect[]): Next {
+    const { journal, kernel } = this;
+    const isPlain = !kernel.hasChildren && !journal.isStale && journal.continued === undefined && !this.#repeats;
+    const entries = isPlain ? waitsBegunBy(effects) : undefined;
+    const unsent = entries && journal.anticipate(entries);
+    if (unsent === undefined) return void this.#act(effects);
+    const next = kernel.next(this.#nowMs);
+    this.#checkLimits();
+    const isResting = next.kind === 'waiting' && (next.untilMs ?? Infinity) > this.#nowMs + SHORT_WAIT_MS;
+    if (isResting && this.#halt === undefined) return this.#suspend(next.untilMs, unsent);
+    this.#trackWrite(journal.send(unsent));
+    return next.kind === 'effects' ? this.#advance(next, false) : undefined;
+  }
+
+  #suspend(untilMs: number | undefined, unsent?: JournalWrite): Promise<QueueOutcome> {
     this.#gate?.close();
-    host.onDefect = defectReporter({ definition, store, cache }, jobId, journal.count);
-    // A claim that has brought nothing new may be the one that was scheduled to check all children.
-    const isRoutine = !journal.hasWritten && journal.seen <= this.#seenBefore;
-    const all = isRoutine || journal.lostSenders.needsCheck ? host.kernel.children : undefined;
-    journal.lostSenders.needsCheck = false;
-    await this.#children.reconcile((call) => host.kernel.isOpen(call), all);
-    const follows = await journal.suspend();
-    if (!this.#repeats) cache.add(jobId, { data: this.#claim.job.data, host, journal });
-    const leftMs = Math.max(0, Math.ceil(untilMs - definition.context.serverClock.now()));
-    const delayMs = clampDuration(Math.min(leftMs, host.kernel.hasChildren ? CHILD_CHECK_MS : Infinity));
-    return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows };
+    const run = { data: this.#claim.job.data, host: this.#host, journal: this.journal, children: this.#children };
+    return suspend(this, { ...run, cache: this.#worker.cache, seenBefore: this.#seenBefore, untilMs, unsent });
   }
 
   async #finish(finished: Progress<'finished'>): Promise<QueueOutcome> {
@@ -477,16 +475,4 @@ export class Activation implements StepRun, ParentRun {
   #stuck(defect: Defect): QueueOutcome {
     return { ...stuckOutcome(this, defect), follows: this.journal?.follows };
   }
-}
-
-/** A function that acts while its run is waiting has awaited something else, such as a timer. */
-function defectReporter(
-  worker: Pick<WorkerState, 'definition' | 'store' | 'cache'>,
-  jobId: string,
-  position: number,
-): (defect: Defect) => void {
-  return (defect) => {
-    worker.cache.take(jobId);
-    reportDefect(worker, jobId, position, defect);
-  };
 }

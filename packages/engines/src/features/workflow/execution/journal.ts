@@ -78,6 +78,9 @@ export const claimLost = (): EngineError => new EngineError('lease-lost', 'this 
 /** Each child reads the record that its proof names, so a longer one is not used. */
 const PROOF_MAX_LENGTH = 2000;
 
+/** The longest record that a settlement may carry. */
+const CARRIED_MAX_LENGTH = 2048;
+
 /** The entries that say that the function has ended. */
 const ENDINGS: readonly string[] = ['aborted', 'returned'];
 
@@ -263,6 +266,22 @@ export class Journal {
         seen: record.timeout?.seen ?? this.seen,
       };
     return written;
+  }
+
+  /**
+   * Applies entries that deliver nothing to the function before they are durable. No write may be in flight. The caller
+   * must pass the result to `send` or to the settlement. It is undefined if the entries need an `append`.
+   */
+  anticipate(entries: readonly Entry[]): JournalWrite | undefined {
+    const write = this.#writeOf(`[${entries.map((entry) => this.#textOf(entry))}]`);
+    if (write.lastRead !== undefined || write.record.length > CARRIED_MAX_LENGTH) return undefined;
+    this.#written(write);
+    return write;
+  }
+
+  send(write: JournalWrite): Promise<void> {
+    this.#tail = this.#tail.then(() => this.#send(() => this.#run.store.append(write, this.#run.ttlMs), write));
+    return this.#tail;
   }
 
   /** Records that these children are about to be added, so that `terminate()` finds them whenever it is called. */

@@ -5,26 +5,27 @@ import type { HeldJob } from '../../queue/attempt.ts';
 import type { Records } from '../storage/run-store.ts';
 
 /**
- * A run that has waited longer for a slot reads its inbox again, because it may have been cancelled meanwhile. Only the
- * holder of the claim can change the journal.
+ * A run that has waited longer for a slot reads its inbox again, because it may have been cancelled meanwhile. The time
+ * counts from the claim's response, because that of a read would be delayed just as much. Only the holder of the claim
+ * can change the journal.
  */
-const AGE_MAX_MS = 20;
+const WAIT_MAX_MS = 20;
 
 export class ListsAtClaim {
   readonly #context: Context<unknown>;
-  readonly #claimedAt: number;
+  readonly #claim: Pick<HeldJob, 'claimedAt' | 'receivedAt'>;
   #lists: ClaimedLists | undefined;
   readonly #taken = new Set<JournalRead['list']>();
 
-  constructor(context: Context<unknown>, { job, claimedAt }: Pick<HeldJob, 'job' | 'claimedAt'>) {
+  constructor(context: Context<unknown>, claim: Pick<HeldJob, 'job' | 'claimedAt' | 'receivedAt'>) {
     this.#context = context;
-    this.#claimedAt = claimedAt;
-    this.#lists = job.lists;
+    this.#claim = claim;
+    this.#lists = claim.job.lists;
   }
 
   /** How much older than a new request the next read of the inbox may be. */
   get inboxAgeMs(): number {
-    return this.#has('inbox') ? this.#ageMs : 0;
+    return this.#has('inbox') ? this.#now - this.#claim.claimedAt : 0;
   }
 
   /** Call this when the lists are known to have changed. */
@@ -43,10 +44,11 @@ export class ListsAtClaim {
   }
 
   #has(list: JournalRead['list']): boolean {
-    return this.#lists !== undefined && !this.#taken.has(list) && (list === 'journal' || this.#ageMs <= AGE_MAX_MS);
+    if (this.#lists === undefined || this.#taken.has(list)) return false;
+    return list === 'journal' || this.#now - this.#claim.receivedAt <= WAIT_MAX_MS;
   }
 
-  get #ageMs(): number {
-    return this.#context.env.clock.monotonic() - this.#claimedAt;
+  get #now(): number {
+    return this.#context.env.clock.monotonic();
   }
 }

@@ -6,6 +6,7 @@ import type { Declaration, Running } from '../../../runtime/declarations.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
 import { withCompanions } from '../../queue/companions.ts';
+import { payloadDigestOf } from '../../queue/results.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
 import { ANY_VERSION, assignVersion } from '../any-version.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
@@ -82,8 +83,11 @@ function runWorker(
     // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
     if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };
     const outcome = await new Activation(state, claim, data).run(run);
-    if (outcome?.kind === 'complete' && data.deadline !== undefined) await store.timers.remove(claim.job);
-    return outcome;
+    if (outcome?.kind !== 'complete') return outcome;
+    if (data.deadline !== undefined) await store.timers.remove(claim.job);
+    // The token and the number of redrives make the payload unique.
+    const isAnnounced = outcome.isAbandoned !== true && data.token !== undefined;
+    return isAnnounced ? { ...outcome, payloadDigest: payloadDigestOf(claim.job.data) } : outcome;
   };
 
   const receive = (id: string, data: RelayedSignal | RelayedStart): Promise<void> =>

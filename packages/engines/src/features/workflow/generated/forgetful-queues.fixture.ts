@@ -5,8 +5,6 @@ import type { Job } from '../../../backends/queue-model/job.ts';
 import type { JobValues } from '../../../backends/queue-model/job-table.ts';
 import { ModelQueues } from '../../../backends/queue-model/model-queues.ts';
 import { QueueModel } from '../../../backends/queue-model/queue-model.ts';
-import type { ClaimedLists, ListEnd } from '../../../ports/journal-store.ts';
-import type { QueueClaimRequest, QueueExchange, QueueSettlement } from '../../../ports/queue-store.ts';
 import { TICKET_QUEUE } from '../storage/format.ts';
 
 interface Change {
@@ -76,26 +74,6 @@ export class ForgetfulQueues extends ModelQueues {
 
   result(id: string): string | undefined {
     return this.#table.value(id, 'result');
-  }
-
-  /** Like PostgreSQL, it returns the ends of the lists with a claim. */
-  override async exchange(
-    queue: string,
-    settlements: readonly QueueSettlement[],
-    claim?: QueueClaimRequest,
-  ): Promise<QueueExchange> {
-    const endOf = (id: string, list: 'journal' | 'inbox'): ListEnd => {
-      const length = this.#table.get(id)?.[list] ?? 0;
-      return { length, last: length === 0 ? undefined : this.record(id, list, length - 1) };
-    };
-    const { writes } = this;
-    const response = super.exchange(queue, settlements, claim);
-    // A failover may come before the response.
-    const lists = new Map<string, ClaimedLists>();
-    for (const { id } of this.#writes.slice(writes).flat())
-      lists.set(id, { journal: endOf(id, 'journal'), inbox: endOf(id, 'inbox'), isWithoutKeyJobs: true });
-    const exchange = await response;
-    return { ...exchange, jobs: exchange.jobs.map((job) => ({ ...job, lists: lists.get(job.id) })) };
   }
 
   /** Keeps only the first `writes`, like a replica that is promoted while it lags. */

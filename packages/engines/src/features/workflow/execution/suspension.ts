@@ -1,0 +1,68 @@
+/** Ends the claim of a run that only waits, and keeps its function for the next claim. */
+import { type WorkflowEffect, workflowTraitsOf } from '@quorate/patterns/transactions';
+import type { JournalWrite } from '../../../ports/journal-store.ts';
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { clampDuration } from '../../../runtime/validation/arguments.ts';
+import type { Entry } from '../storage/format.ts';
+import type { Children } from './children.ts';
+import { reportDefect } from './endings.ts';
+import type { Defect } from './function-host.ts';
+import type { ClaimedRun } from './journal.ts';
+import type { RunCache, SuspendedRun } from './run-cache.ts';
+
+/** A parent checks its children this often, in case one has ended without a message. */
+const CHILD_CHECK_MS = 86_400_000;
+
+/** A shorter wait may be over by the time its entry is stored, and the run then keeps its claim. */
+export const SHORT_WAIT_MS = 100;
+
+export interface Suspension extends SuspendedRun {
+  readonly cache: RunCache;
+  readonly children: Children;
+  /** How many records of the inbox the run had read when it was last suspended, if that is known. */
+  readonly seenBefore: number;
+  readonly untilMs: number | undefined;
+  /** The last write of the journal, if the settlement is to carry it. */
+  readonly unsent: JournalWrite | undefined;
+}
+
+/** Returns the entries of effects that only begin sleeps and receives. These deliver nothing to the function. */
+export function waitsBegunBy(effects: readonly WorkflowEffect<ErrorDetails>[]): Entry[] | undefined {
+  const entries: Entry[] = [];
+  for (const effect of effects) {
+    if (effect.kind !== 'record' || effect.entry.kind !== 'waiting') return undefined;
+    if (workflowTraitsOf(effect.entry.call).work !== 'wait') return undefined;
+    entries.push(effect.entry);
+  }
+  return entries;
+}
+
+export async function suspend({ definition, store, jobId }: ClaimedRun, suspension: Suspension): Promise<QueueOutcome> {
+  const { data, host, journal, cache, children, seenBefore, untilMs = Infinity, unsent } = suspension;
+  host.onDefect = defectReporter({ definition, store }, cache, jobId, journal.count);
+  // A claim that has brought nothing new may be the one that was scheduled to check all children.
+  const isRoutine = !journal.hasWritten && journal.seen <= seenBefore;
+  const all = isRoutine || journal.lostSenders.needsCheck ? host.kernel.children : undefined;
+  journal.lostSenders.needsCheck = false;
+  await children.reconcile((call) => host.kernel.isOpen(call), all);
+  const follows = unsent === undefined ? await journal.suspend() : { journal: unsent.position };
+  // If the record is never stored, the next claim finds that the journal differs, and replays it.
+  if (definition.context.sandbox?.repeats !== true) cache.add(jobId, { data, host, journal });
+  const leftMs = Math.max(0, Math.ceil(untilMs - definition.context.serverClock.now()));
+  const delayMs = clampDuration(Math.min(leftMs, host.kernel.hasChildren ? CHILD_CHECK_MS : Infinity));
+  return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows, record: unsent?.record };
+}
+
+/** A function that acts while its run is waiting has awaited something else, such as a timer. */
+function defectReporter(
+  run: Pick<ClaimedRun, 'definition' | 'store'>,
+  cache: RunCache,
+  jobId: string,
+  position: number,
+): (defect: Defect) => void {
+  return (defect) => {
+    cache.take(jobId);
+    reportDefect(run, jobId, position, defect);
+  };
+}
