@@ -43,6 +43,7 @@ export type {
   QueueJobInfo,
   QueueLogLine,
 } from './features/queue/job.ts';
+export type { QueueTriggerAction } from './features/queue/job-trigger.ts';
 export type {
   QueueAddManyOptions,
   QueueAddOptions,
@@ -65,6 +66,7 @@ export type {
 } from './features/queue/options.ts';
 export type { Queue } from './features/queue/queue.ts';
 export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue/schema.ts';
+export type { StreamReference, TriggerFunction, TriggerOptions } from './features/queue/triggers.ts';
 export type { QueueWorker } from './features/queue/worker.ts';
 export type { QueueWorkerInfo } from './features/queue/worker-directory.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
@@ -113,6 +115,7 @@ export type {
   StreamAppendOptions,
   StreamBlockOptions,
   StreamConsumeOptions,
+  StreamGroupOwner,
   StreamOptions,
   StreamReadOptions,
   StreamStart,
@@ -128,6 +131,7 @@ export type {
 export type { Stream, StreamAdmin } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
 export type { AdminWorkflow } from './features/workflow/admin-workflow.ts';
+export type { WorkflowTriggerAction } from './features/workflow/events/trigger.ts';
 export type { WorkflowRedriveAllOptions } from './features/workflow/finding/bulk.ts';
 export type {
   WorkflowCountOptions,

@@ -36,7 +36,7 @@ const PREFIXES: readonly (readonly [RegExp, string])[] = [
 const CALLED_BY_QUORATE = [
   /engines\/dist\/ports\/(?!sharing)/,
   /engines\/dist\/(backends|integrations|runtime)\/.*#(?!RedisCoordinator$)[A-Z]/,
-  /#(Step|WorkflowReference|CellHooks|CellStore|KvStore|KvStoreSnapshot)$/,
+  /#(Step|WorkflowReference|StreamReference|CellHooks|CellStore|KvStore|KvStoreSnapshot)$/,
 ];
 /** Errors and value types, and a type that only narrows the methods of `Coordinator`. */
 const WITHOUT_CALLS = /#(\w+Error|KvU64|TypedCoordinator)$/;

@@ -1,4 +1,5 @@
 /** The rows of queues, schedules, streams and outboxes. */
+import type { Coordinator, StreamConsumer } from '@quorate/engines';
 import { type Cell, carriedBy, ENDS, each, inContract, LOCAL, type Row, type Rows, testedIn } from './cells.fixture.ts';
 import { OUTBOX, PAUSED_QUEUE, QUEUE, STREAM, YEARLY } from './scenes.fixture.ts';
 import { promisesOnce, reads, stores, writes, writesAll } from './storage-checks.fixture.ts';
@@ -28,6 +29,19 @@ export const handles = (feature: string, carrier: string, cells: Partial<Row> = 
   ...cells,
 });
 
+const inTriggerCases = (title: string) => testedIn(`${CONFORMANCE}/triggers.ts`, title);
+
+/** The row of an `on()`, whose function runs as the handler of a consumer group. */
+export const triggers = (
+  on: (shared: Coordinator, name: string, decide: () => void, options?: object) => StreamConsumer,
+): Row =>
+  handles('streams', 'events', {
+    arguments: { call: (options, { shared }) => on(shared, 'triggered', () => {}, options) },
+    identity: inTriggerCases('a repeated delivery changes nothing'),
+    order: inTriggerCases('the events of a key take effect in order'),
+    declarations: oneHandler('workflows', on),
+  });
+
 const KEPT_IN_MEMORY = 'It changes the running attempt, which the worker then stores.';
 const OF_ATTEMPT: Row = { ...LOCAL, outcomes: KEPT_IN_MEMORY };
 const RESULT = { mayBeUndefined: { result: 'A job may have no result.' } };
@@ -56,6 +70,7 @@ const QUEUES: Rows = {
     namespaces: refusesInternalName((shared) => shared.queue('workflow/orders').workBatches(() => {}), 'queues'),
     declarations: oneHandler('queues', (shared, name, handler) => shared.queue(name).workBatches(handler)),
   }),
+  'Queue.on': triggers((shared, name, decide, options) => shared.queue(name).on(shared.stream(name), decide, options)),
   'Queue.get': reads(QUEUE, (queue) => queue.get('waiting')),
   'Queue.result': { ...reads(QUEUE, (queue) => queue.result('done')), values: carriedBy('job results') },
   'Queue.list': { ...reads(QUEUE, (queue) => queue.list('dead')), order: holdsKeyUntil(async () => {}, []) },

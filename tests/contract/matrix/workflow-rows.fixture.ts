@@ -2,7 +2,7 @@
 import type { Coordinator, Within, WorkflowScope } from '@quorate/engines';
 import { expect } from 'vitest';
 import { type Check, carriedBy, each, inContract, LOCAL, type Row, type Rows } from './cells.fixture.ts';
-import { handles, IN_TRANSACTION, SMALL_HEAP } from './queue-rows.fixture.ts';
+import { handles, IN_TRANSACTION, SMALL_HEAP, triggers } from './queue-rows.fixture.ts';
 import { ONCE, QUEUE, SAGAS, STREAM, WORKFLOW } from './scenes.fixture.ts';
 import { promisesOnce, reads, stores, writes, writesAll } from './storage-checks.fixture.ts';
 
@@ -30,6 +30,9 @@ const RUNS: Rows = {
     memory: SMALL_HEAP,
   },
   'Workflow.work': handles('workflows', 'workflow inputs, steps and results', { order: FAILED_RUNS }),
+  'Workflow.on': triggers((shared, name, decide, options) =>
+    shared.workflow(name, async () => {}).on(shared.stream(name), decide, options),
+  ),
   'Workflow.history': reads(WORKFLOW, (workflow) => workflow.history('done')),
   'Workflow.replay': reads(WORKFLOW, (workflow) => workflow.replay()),
   'WorkflowRuns.signal': {

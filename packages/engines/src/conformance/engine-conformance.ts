@@ -25,6 +25,7 @@ import { storeCases } from './stores.ts';
 import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
+import { triggerCases } from './triggers.ts';
 import { usedIdCases } from './used-ids.ts';
 import { valueCases } from './values.ts';
 import { workflowContinuationCases } from './workflow-continuation.ts';
@@ -91,6 +92,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...scheduleCases.workflows,
     ...workflowStepCases,
     ...workflowSignalCases,
+    ...triggerCases,
     ...usedIdCases.workflows,
     ...valueCases.workflows,
     fullCases.workflows,

@@ -18,6 +18,7 @@ import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { Schedules } from '../schedule/schedules.ts';
+import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
 import { BulkChange, type BulkTarget, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
 import { withCompanions } from './companions.ts';
@@ -25,6 +26,7 @@ import { Intake } from './intake.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
 import { JOB_OPTIONS } from './job-options.ts';
+import { jobTargetOf, type QueueTriggerAction } from './job-trigger.ts';
 import { KEYED_STATES, listKeyed } from './keyed-jobs.ts';
 import { addedId, BATCH_MAX, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import {
@@ -57,6 +59,7 @@ import { Results } from './results.ts';
 import { storeKeepMs } from './retention.ts';
 import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
 import { declareShards, lacks, queueStoreOf } from './store.ts';
+import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from './triggers.ts';
 import { withContent } from './used-ids.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
@@ -216,6 +219,20 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       batchSettings(this.#context.env, options as QueueBatchOptions),
       options,
     );
+  }
+
+  /**
+   * Starts a trigger in this process: a consumer group that adds the jobs which `decide` returns for each event.
+   *
+   * @example
+   * receipts.on(events, ({ body }) => (body.type === 'order.paid' ? { data: body } : undefined));
+   */
+  on<E>(
+    stream: StreamReference<E>,
+    decide: TriggerFunction<E, QueueTriggerAction<In>>,
+    options: TriggerOptions = {},
+  ): StreamConsumer {
+    return startTrigger(jobTargetOf(this.#context, this, this.#schema), stream, decide, options);
   }
 
   /** @internal */

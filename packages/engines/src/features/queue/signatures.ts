@@ -6,6 +6,7 @@ import { inSteps } from '../../runtime/validation/in-steps.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { JOB_OPTIONS } from './job-options.ts';
 import { Queue } from './queue.ts';
+import { TRIGGER_OPTIONS } from './triggers.ts';
 
 const BULK = { onProgress: true, signal: true } as const;
 const DELAY = { delayMs: true, runAt: true } as const;
@@ -39,6 +40,7 @@ export const QUEUE: ExposedClass = exposedClass<Queue>(
     addMany: rejects(ANY, { tx: true }),
     work: throws(ANY, WORK),
     workBatches: throws(ANY, { ...WORK, sizeMax: true }),
+    on: throws(ANY, ANY, TRIGGER_OPTIONS),
     get: rejects(ANY),
     result: rejects(ANY, RESULT_OPTIONS),
     cancel: rejects(ANY),

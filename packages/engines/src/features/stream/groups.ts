@@ -4,7 +4,7 @@ import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { deadLetterOf } from './events.ts';
-import type { StreamBlockOptions, StreamStart } from './options.ts';
+import type { OwnedStart, StreamBlockOptions, StreamStart } from './options.ts';
 import { Handles } from './storage/handle.ts';
 import { type Log, trimmedError } from './storage/log.ts';
 import {
@@ -34,11 +34,38 @@ export interface StreamSeekResult {
 }
 
 /** Creates the group unless it exists, and returns it. Without `from`, it starts at the first event that is left. */
-export function join<Tx>(log: Log<Tx>, name: string, from: StreamStart | undefined): Promise<Group> {
-  return create(log, name, async (snapshot) => {
-    if (from !== undefined) checkNotTrimmed(log.name, snapshot.header.value, from);
-    return (await placed(log, snapshot, name, from ?? 'earliest')).group;
+export function join<Tx>(log: Log<Tx>, name: string, from: StreamStart | OwnedStart | undefined): Promise<Group> {
+  if (typeof from === 'object' && 'owner' in from) return joinAsOwner(log, name, from);
+  return create(log, name, (snapshot) => newGroup(log, snapshot, name, from));
+}
+
+async function newGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, from?: StreamStart): Promise<Group> {
+  if (from !== undefined) checkNotTrimmed(log.name, snapshot.header.value, from);
+  return (await placed(log, snapshot, name, from ?? 'earliest')).group;
+}
+
+/** A group without an owner is taken over, so that a trigger can replace a consumer and continue at its position. */
+async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declaredAt }: OwnedStart): Promise<Group> {
+  const ageMs = Math.floor(log.context.env.clock.monotonic() - declaredAt);
+  const subject = `${owner.kind} ${owner.name}`;
+  const group = await create(log, name, async (snapshot) => {
+    const { header, state } = snapshot;
+    if (from === undefined && state.head > 0) {
+      const [first] = header.value.trimmed > 0 ? [] : await log.peek([{ after: 0 }]);
+      if (first === undefined || first.timeMs <= state.nowMs - ageMs)
+        throw invalid(
+          `the trigger of ${subject} is new, but stream ${log.name} already has events: pass { from: 'latest' } to ignore them, or { from: 'earliest' } to act on them`,
+        );
+    }
+    return { ...(await newGroup(log, snapshot, name, from)), owner };
   });
+  if (group.owner === undefined)
+    await log.changeHeader((snapshot) => withGroup(log, snapshot, { owner, ...existing(log, snapshot, name) }));
+  else if (group.owner.kind !== owner.kind || group.owner.name !== owner.name)
+    throw invalid(
+      `the group ${name} of stream ${log.name} belongs to ${group.owner.kind} ${group.owner.name}: pass another group to the trigger of ${subject}`,
+    );
+  return group;
 }
 
 /**
@@ -78,7 +105,8 @@ export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Pro
     checkNotTrimmed(log.name, snapshot.header.value, to);
     const { group, position } = await placed(log, snapshot, name, to);
     result = { position, lag: snapshot.state.head - position };
-    return withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused: former?.isPaused });
+    const { isPaused, owner } = former ?? {};
+    return withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused, owner });
   });
   // A transaction checks only its cursor, so the batches of the former epoch are fenced by these writes.
   await changeCursors(log, name, (cursor, snapshot) => {

@@ -114,6 +114,24 @@ export interface StreamConsumeOptions extends StopOptions {
   readonly pollMs?: number | undefined;
 }
 
+/** The workflow or queue that a consumer group works for. */
+export interface StreamGroupOwner {
+  /** Whether it is a workflow or a queue. */
+  readonly kind: 'workflow' | 'queue';
+  /** Its name. */
+  readonly name: string;
+  /** A `trigger` comes from `on()`. A group with `waits` wakes the runs that are in `wf.waitFor()`. */
+  readonly role: 'trigger' | 'waits';
+}
+
+/** The start of a group that has an owner. */
+export interface OwnedStart {
+  readonly owner: StreamGroupOwner;
+  /** Without it, the stream must have had no events at `declaredAt`, a time on the monotonic clock. */
+  readonly from: StreamStart | undefined;
+  readonly declaredAt: number;
+}
+
 export const PARTITIONS_DEFAULT = 16;
 export const PARTITIONS_MAX = 256;
 /** A repeated `append` is recognised by its first event, which must outlive the retries. */
@@ -168,7 +186,7 @@ export function checkBlockOptions(options: StreamBlockOptions): StreamBlockOptio
 export interface ConsumeSettings {
   /** Whether the handler gets several events at once. */
   readonly isBatched: boolean;
-  readonly from: StreamStart | undefined;
+  readonly from: StreamStart | OwnedStart | undefined;
   readonly concurrentMax: number;
   readonly sizeMax: number;
   readonly attemptsMax: number;
@@ -186,8 +204,10 @@ export function consumeSettings(
   env: EngineEnv,
   call: 'consume' | 'consumeBatches',
   options: StreamConsumeOptions,
+  owner?: StreamGroupOwner,
 ): ConsumeSettings {
-  const { whenPoisoned = 'stop', concurrentMax = call === 'consume' ? 10 : 1 } = options;
+  const { whenPoisoned = 'stop', concurrentMax = call === 'consume' || owner !== undefined ? 10 : 1 } = options;
+  const from = options.from == null ? undefined : checkStart('from', options.from);
   if (whenPoisoned !== 'stop' && whenPoisoned !== 'skip')
     throw invalid(`whenPoisoned must be 'stop' or 'skip', not ${shown(whenPoisoned)}`);
   const defaultDelayMs = backoff(env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } });
@@ -195,7 +215,7 @@ export function consumeSettings(
   checkFunction('retryDelayMs', retryDelayMs);
   return {
     isBatched: call === 'consumeBatches',
-    from: options.from == null ? undefined : checkStart('from', options.from),
+    from: owner === undefined ? from : { owner, from, declaredAt: env.clock.monotonic() },
     concurrentMax: checkInteger('concurrentMax', concurrentMax, 1),
     sizeMax: checkInteger('sizeMax', options.sizeMax ?? 100, 1, STREAM_PAGE_MAX),
     attemptsMax: checkInteger('attemptsMax', options.attemptsMax ?? 20, 1),

@@ -6,6 +6,7 @@ import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { inspectedEvent, type StreamEvent } from './events.ts';
 import { existing } from './groups.ts';
+import type { StreamGroupOwner } from './options.ts';
 import { LISTED_MAX, listingStore } from './storage/listing-store.ts';
 import { Log, streamStoreOf, trimmedError } from './storage/log.ts';
 import {
@@ -64,6 +65,8 @@ export interface StreamGroupStatus extends StreamProgress {
   readonly stopped: number;
   /** Whether `pause()` has paused it. */
   readonly paused: boolean;
+  /** Set if it serves a trigger, or the runs that wait for events. */
+  readonly owner?: StreamGroupOwner;
   /** Every partition, in order. */
   readonly partitions: readonly StreamPartitionStatus[];
 }
@@ -185,6 +188,7 @@ function groupStatus(group: Group, partitions: readonly StreamPartitionStatus[])
     lagMs: Math.max(...partitions.map(({ lagMs }) => lagMs)),
     stopped: stopped.length,
     paused: group.isPaused === true,
+    ...(group.owner && { owner: group.owner }),
     error,
     errorAt,
     errorDetails,

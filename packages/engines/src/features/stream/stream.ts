@@ -43,6 +43,7 @@ import {
 } from './options.ts';
 import { browse, type StreamBrowseOptions, type StreamPage } from './reading/browse.ts';
 import { readEvents } from './reading/pages.ts';
+import type { OwnedConsumer, StreamSource } from './source.ts';
 import {
   blockedOf,
   type StreamBlockedPartition,
@@ -210,16 +211,24 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return this.#consume('consumeBatches', group, { kind: 'batch', run: handler }, options);
   }
 
+  /** @internal */
+  get source(): StreamSource {
+    const consume = (owned: OwnedConsumer): StreamConsumer =>
+      this.#consume('consumeBatches', owned.group, { kind: 'batch', run: owned.handle }, owned.options, owned);
+    return { log: this.#handle.log as StreamSource['log'], schema: this.#schema, consume };
+  }
+
   #consume(
     call: 'consume' | 'consumeBatches',
     group: string,
     handler: { readonly kind: 'single' | 'batch'; readonly run: unknown },
     options: StreamConsumeOptions,
+    owned?: OwnedConsumer,
   ): StreamConsumer {
     checkShortName(group, 'group');
     checkFunction('handler', handler.run);
     const context = this.#context;
-    const settings = consumeSettings(context.env, call, options);
+    const settings = consumeSettings(context.env, call, options, owned?.owner);
     context.shutdown.closing.throwIfAborted();
     expectUsable(context);
     const { log, upkeep, appender } = this.#handle;
@@ -227,13 +236,13 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const consumer = context.declarations.start(
       {
         subject: `group ${JSON.stringify(group)} of stream ${this.name}`,
-        identity: [handler.run],
+        identity: owned?.identity ?? [handler.run],
         advice: 'each event goes to only one handler of a group, so stop the first consumer, or use another group',
       },
       () => outsideAll(() => new Consumer({ ...config, asyncContext: new OwnContext() })),
     );
     // Otherwise an append that follows this call would usually be stored before the group, which would never get it.
-    if (settings.from === 'latest') appender.waitFor(consumer.started);
+    if (owned !== undefined || settings.from === 'latest') appender.waitFor(consumer.started);
     const task = { kind: 'consumer', name: this.name, part: group } as const;
     context.state(ProcessDirectory).addTask(consumer.stopping, () => task);
     return stopOnAbort(context, options.signal, consumer);
@@ -367,7 +376,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 /** A stream for tools, from `shared.admin.stream()`. It has every method that needs no application code. */
 export type StreamAdmin = Omit<
   Stream,
-  'append' | 'appendWithin' | 'consume' | 'consumeBatches' | 'read' | 'deadLetters'
+  'append' | 'appendWithin' | 'consume' | 'consumeBatches' | 'read' | 'deadLetters' | 'source'
 > & {
   /** Returns the dead letters of a group. */
   deadLetters(group: string): StreamAdmin;

@@ -64,6 +64,8 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly tags: readonly string[];
   /** The run that started it as a child. */
   readonly parent: { readonly workflow: string; readonly id: string } | undefined;
+  /** The event that has started it, if a trigger has. */
+  readonly trigger?: { readonly stream: string; readonly position: number };
   /** When `start()` was called. */
   readonly startedAt: Date;
   /** When its `deadlineMs` ends. */
@@ -131,7 +133,8 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
 }
 
 export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQueueJob): WorkflowRunSummary<I, R> {
-  const { id = job.id, version = 0, input, tags = [], parent, deadline, restart } = runDataOf(values, job, 'inspect');
+  const data = runDataOf(values, job, 'inspect');
+  const { id = job.id, version = 0, input, tags = [], parent, origin, deadline, restart } = data;
   const outcome = outcomeOf(values, workflow, id, job);
   const defect = job.state === 'dead' ? stuckOf(values.inspectText(job.error)) : undefined;
   const errorDetails = outcome?.kind === 'failed' ? outcome.error : defect?.error;
@@ -143,6 +146,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     key: job.key,
     tags,
     parent: parent && { workflow: parent.workflow, id: parent.id },
+    ...(origin?.event && { trigger: origin.event }),
     startedAt: new Date(job.addedAtMs),
     deadlineAt: deadline && new Date(deadline.atMs),
     restarts: restart?.count ?? 0,

@@ -5,6 +5,7 @@ import { type ExposedClass, exposedClass } from '../../runtime/validation/argume
 import { inSteps } from '../../runtime/validation/in-steps.ts';
 import { JOB_OPTIONS } from '../queue/job-options.ts';
 import { PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
+import { TRIGGER_OPTIONS } from '../queue/triggers.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { AdminWorkflow } from './admin-workflow.ts';
 import { WorkflowRuns } from './runs.ts';
@@ -49,6 +50,7 @@ export const WORKFLOW: ExposedClass = exposedClass<Omit<Workflow, keyof Workflow
     startVersion: INTERNAL,
     startWithin: INTERNAL,
     work: throws({ concurrentMax: true, ttlMs: true, pollMs: true, keepMs: true, signal: true }),
+    on: throws(ANY, ANY, TRIGGER_OPTIONS),
     history: rejects(ANY),
     replay: rejects(new Defined('runs')),
   },

@@ -5,10 +5,13 @@ import { comparesContent } from '../../runtime/identity.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { declareShards } from '../queue/store.ts';
+import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from '../queue/triggers.ts';
 import type { QueueWorker } from '../queue/worker.ts';
+import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import { newestVersion } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
 import { deadlineOf } from './deadline.ts';
+import { RunTrigger, type WorkflowTriggerAction } from './events/trigger.ts';
 import { checkPromise } from './execution/call-promises.ts';
 import { startWorker } from './execution/worker.ts';
 import {
@@ -22,7 +25,7 @@ import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport 
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowFunction } from './scope.ts';
-import { type RunLimits, runJob, storable, storableInput, storedLimits } from './storage/format.ts';
+import { type Origin, type RunLimits, runJob, storable, storableInput, storedLimits } from './storage/format.ts';
 import { snapshotOf } from './storage/snapshot.ts';
 
 /**
@@ -94,10 +97,11 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     input: unknown,
     options: Omit<WorkflowStartOptions, 'tx'>,
     version: number = this.version,
+    origin?: Origin,
   ): NewQueueJob {
     this.jobId(checkName(id, 'id'));
     const deadline = deadlineOf(this.#definition.context.serverClock.now(), options);
-    const data = { id, version, limits: this.limits, deadline, input };
+    const data = { id, version, limits: this.limits, deadline, origin, input };
     return runJob(this.#definition.context, this.name, data, options);
   }
 
@@ -114,6 +118,34 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
       async (id, input, own) =>
         void (await this.startVersion(await newestVersion(this.#definition), id, input as I, own)),
     );
+  }
+
+  /**
+   * Starts a trigger in this process: a consumer group that starts, signals or cancels runs as `decide` returns. Each
+   * event takes effect once, in the order of its key. A start whose id is in use does nothing, and neither does a
+   * signal or a cancellation without an unfinished run.
+   *
+   * @example
+   * onboarding.on(events, ({ key, body }) => (body.type === 'user.signed_up' ? { start: key, input: body } : undefined));
+   */
+  on<E>(
+    stream: StreamReference<E>,
+    decide: TriggerFunction<E, WorkflowTriggerAction<I, S>>,
+    options: TriggerOptions = {},
+  ): StreamConsumer {
+    const { context, schema } = this.#definition;
+    const trigger = new RunTrigger({
+      store: this.store,
+      schema,
+      signal: (id, name, value, own) => (this as WorkflowRuns<I, R, Tx> as WorkflowRuns).signal(id, name, value, own),
+      newRun: async (id, input, own, origin) => {
+        const copy = storableInput('the input', input);
+        if (schema !== undefined) await validated(schema, storable('the input', copy), 'the input', 'workflow');
+        if (own.deadlineMs !== undefined) await context.serverClock.refresh();
+        return this.#newRun(id, copy, own, this.version, origin);
+      },
+    });
+    return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
   }
 
   /**

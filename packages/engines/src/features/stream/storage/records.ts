@@ -21,7 +21,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { asciiJson } from '../../../runtime/values/ascii-json.ts';
 import { readableError, type Values } from '../../../runtime/values/values.ts';
-import { hasRetention } from '../options.ts';
+import { hasRetention, type StreamGroupOwner } from '../options.ts';
 
 export const FORMAT = 2;
 export const REMOVED = 'removed';
@@ -57,6 +57,7 @@ export interface Group {
   /** It was moved to this time while that was in the future, and passes over older events. */
   readonly notBeforeMs?: number | undefined;
   readonly isPaused?: true | undefined;
+  readonly owner?: StreamGroupOwner | undefined;
 }
 
 /** Tells a group from an earlier or later one of the same name. */

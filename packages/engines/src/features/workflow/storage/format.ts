@@ -47,7 +47,11 @@ export type Message = (
   | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'ignored' | 'signal' }>
   | Signal
   | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number }
-) & { readonly proof?: Proof | undefined };
+) & {
+  readonly proof?: Proof | undefined;
+  /** For the cancellation of a trigger: identifies its event. */
+  readonly actionId?: string | undefined;
+};
 export type Cancellation = Extract<Message, { kind: 'cancel' }>;
 export type Outcome = WorkflowOutcome<ErrorDetails>;
 
@@ -140,6 +144,13 @@ export interface Redrive extends Epoch, RedriveChoices {
   readonly messages: number;
 }
 
+/** Where a run begins among the events of streams, unless that is the time at which its job was added. */
+export interface Origin {
+  readonly atMs: number;
+  /** The event that has triggered it. */
+  readonly event?: { readonly stream: string; readonly position: number } | undefined;
+}
+
 export interface RunData {
   readonly format: number;
   readonly id: string;
@@ -155,6 +166,7 @@ export interface RunData {
   readonly tags?: readonly string[] | undefined;
   /** The run that waits for this one, and its call. */
   readonly parent?: Parent | undefined;
+  readonly origin?: Origin | undefined;
   /** When it is cancelled, and the `deadlineMs` from which that follows. */
   readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
   /** The latest `wf.restart()`. */

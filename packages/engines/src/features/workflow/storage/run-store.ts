@@ -337,6 +337,11 @@ export class RunStore {
     return (await this.call(() => this.port.get(this.queue, [id])))[0];
   }
 
+  /** Returns the payload of a job. Concurrent calls share their requests. */
+  payload(id: string): Promise<string | undefined> {
+    return this.#payloads.add(id);
+  }
+
   /** Returns the jobs that exist, by id. */
   async jobs(ids: readonly string[]): Promise<Map<string, StoredQueueJob>> {
     const found = new Map<string, StoredQueueJob>();

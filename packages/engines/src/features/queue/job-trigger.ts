@@ -1,0 +1,62 @@
+/** `queue.on()`. A job's id is derived from its event, so a repeated delivery adds nothing. */
+import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
+import type { Context } from '../../runtime/context.ts';
+import { checkKnown } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
+import { PAGE_MAX } from './bulk.ts';
+import { JOB_OPTIONS } from './job-options.ts';
+import { newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
+import type { QueueEntry } from './options.ts';
+import { type QueueSchema, validated } from './schema.ts';
+import type { TriggerTarget } from './triggers.ts';
+import { type RequestedJob, UsedJobIds, withContent } from './used-ids.ts';
+
+/** A job that the function of {@link Queue.on} returns. It adds nothing if its `id` is in use. */
+export type QueueTriggerAction<D = unknown> = Omit<QueueEntry<D>, 'whenUsed'>;
+
+const { whenUsed: _whenUsed, ...FIELDS } = { ...JOB_OPTIONS.add, data: true } as const;
+/** The payloads of one request stop at this many characters. */
+const LENGTH_MAX = 2 ** 21;
+
+interface Owner {
+  readonly name: string;
+  addJobs(jobs: readonly NewQueueJob[]): Promise<AddedIds>;
+}
+
+/** Splits jobs into consecutive parts that each fit into a request. */
+export function* inRequests<Job extends NewQueueJob>(jobs: readonly Job[]): Generator<Job[]> {
+  for (let next = 0; next < jobs.length;) {
+    const first = next;
+    for (let length = 0; next < jobs.length && next - first < PAGE_MAX && length < LENGTH_MAX; next++)
+      length += jobs[next]!.data.length;
+    yield jobs.slice(first, next);
+  }
+}
+
+export function jobTargetOf(
+  { env, values }: Context<unknown>,
+  queue: Owner,
+  schema: QueueSchema | undefined,
+): TriggerTarget<QueueTriggerAction, RequestedJob> {
+  const name = refuseReserved('queue', queue.name);
+  const usedIds = new UsedJobIds(values, name);
+  return {
+    kind: 'queue',
+    name,
+    async prepare(action, cause) {
+      checkKnown('the result of a trigger', action, FIELDS);
+      const data = values.encode('data', action.data, VALUE_MAX_BYTES);
+      if (schema !== undefined) await validated(schema, values.decode(data), 'data');
+      if (action.dedupeKey !== undefined) return newJob(env, data, action, name);
+      const job = newJob(env, data, { ...action, id: action.id ?? cause.id() }, name);
+      // A repeat must not bring back a job that has been cancelled meanwhile.
+      return withContent(values, { ...job, replacesCancelled: false }, action.data, { whenUsed: 'ignore' });
+    },
+    async apply(jobs, signal) {
+      for (const some of inRequests(toBatch(jobs, usedIds).distinct)) {
+        signal.throwIfAborted();
+        await queue.addJobs(some);
+      }
+    },
+  };
+}

@@ -1,0 +1,22 @@
+/** What triggers and `wf.waitFor()` use of a stream. */
+import type { QueueSchema } from '../queue/schema.ts';
+import type { StreamConsumer } from './consuming/stream-consumer.ts';
+import type { StreamBatchHandler } from './events.ts';
+import type { StreamConsumeOptions, StreamGroupOwner } from './options.ts';
+import type { Log } from './storage/log.ts';
+
+export interface OwnedConsumer {
+  readonly group: string;
+  readonly owner: StreamGroupOwner;
+  /** As in a `Declaration`. */
+  readonly identity: readonly unknown[];
+  readonly options: StreamConsumeOptions;
+  readonly handle: StreamBatchHandler<unknown, unknown>;
+}
+
+export interface StreamSource {
+  readonly log: Log<unknown>;
+  readonly schema: QueueSchema | undefined;
+  /** Like `consumeBatches()`, with the defaults of `consume()`. */
+  consume(consumer: OwnedConsumer): StreamConsumer;
+}
