@@ -38,15 +38,33 @@ export function testPlainAppends(port: () => number): void {
       const { shared, tx, append } = await open('alone');
       await tx.beginTransaction();
       await shared.stream('alone too', { versioned: true }).append(ENTRIES, { tx });
-      // The first append after a pause checks again.
+      // The first append after a pause checks the marks, and can meet that transaction's lock.
       await expect.poll(append, { interval: 1, timeout: 10_000 }).toBe(0);
     });
 
-    test('checks again after a pause, in case a versioned first append has committed late', async () => {
+    test('takes one request after a pause too', async () => {
       const { append } = await open('paused');
       await delay(110);
-      expect(await append()).toBe(1);
+      expect(await append()).toBe(0);
     });
+
+    test.each(['free', 'locked'])(
+      'finds the %s mark of a versioned first append that has committed late',
+      async (how) => {
+        const name = `late ${how}`;
+        const { tx, stream, append } = await open(name);
+        const table = 'appends.quorate_stream_mark';
+        await tx.query(`insert into ${table} (stream, kind, name, version) values (?, 'key', 'cyd', 1)`, [name]);
+        await tx.beginTransaction();
+        if (how === 'locked')
+          await tx.query(`select 1 from ${table} where stream = ? and kind = 'key' and name = 'cyd' for update`, [
+            name,
+          ]);
+        await delay(110);
+        await append();
+        expect((await stream.browse()).events.map(({ version }) => version)).toEqual([0, 0, 0, 0, 1, 1]);
+      },
+    );
 
     test('does not wait for a paused process that has locked the earlier events', async () => {
       const { tx, append } = await open('locked');

@@ -31,7 +31,7 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
     { address: () => ({ path: server.socketPath }), open: openPostgres },
     {
       add: 3,
-      append: 6,
+      append: 4,
       signal: 5,
       run: 17,
     },
@@ -50,7 +50,7 @@ describe.skipIf(mysql === undefined)('MySQL', () => {
     { address: () => ({ path: server.socketPath }), open: openMysql, isPolled: true },
     {
       add: 5,
-      append: 8,
+      append: 4,
       signal: 10,
       run: 25,
     },
@@ -84,7 +84,7 @@ describe('a Quorate node', () => {
     { address: () => ({ host: '127.0.0.1', port: cluster.nodes[0]!.port }), open: openCluster },
     {
       add: 4,
-      append: 9,
+      append: 3,
       signal: 8,
       run: 18,
     },

@@ -1,5 +1,5 @@
 /** Cases for event streams: first the port, then the feature on top of it. */
-import type { NewStreamEvent } from '../ports/stream-store.ts';
+import type { NewStreamEvent, StoredStreamEvent } from '../ports/stream-store.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { randomId } from '../runtime/random-id.ts';
 import { expectEqual, expectThat } from './expect.ts';
@@ -195,6 +195,36 @@ const storeCases: readonly EngineCase[] = [
     };
     expectEqual(await exchange(1), [false, false, [2, 1], []], 'with another header');
     expectEqual(await exchange(0), [[3], false, [2, 1], [5]], 'with the expected header');
+  }),
+
+  streamCase('a numbering from a load gives its events the planned places, and applies only once', async (world) => {
+    const { store, name, subject } = world;
+    await put(world, [0, 1]);
+    const append = (hash: number, body: string) => {
+      const events = [{ id: randomId(subject.env), key: 'key', hash, body, headers: '' }];
+      return store.append(name, { id: randomId(subject.env), mayRepeat: false, partitions: 2, events });
+    };
+    await append(1, '"first"');
+    await append(1, '"second"');
+    const { numbering } = await store.load(name, [], true);
+    if (numbering === undefined) return;
+    expectEqual([numbering.after, numbering.head, numbering.offsets], [2, 4, [1, 3]], 'the plan');
+    await append(0, '"later"');
+    const range = { partition: 1, after: 1, limit: 9 };
+    const apply = async (slot: number): Promise<unknown> => {
+      if (store.exchange === undefined) return (await store.number!(name, numbering, [range]))?.[0];
+      const writes = [{ set: 's', slot, expected: 0, version: 5, value: 'x', thenRead: range }];
+      return (await store.exchange(name, { numbering, headerVersion: 0, writes, wakes: false, selections: [] }))
+        .results[0];
+    };
+    const returned = (await apply(0)) as readonly StoredStreamEvent[];
+    const stored = await store.read(name, [range], ANY_SIZE);
+    expectEqual(stored.map(({ position, body }) => position + body).join(), '3"first",4"second"', 'the stored events');
+    const fieldsOf = (event: StoredStreamEvent): unknown => Object.entries(event).sort();
+    expectEqual(returned.map(fieldsOf), stored.map(fieldsOf), 'the returned events');
+    await apply(1);
+    const { head, hasUnsequenced } = await store.load(name, []);
+    expectEqual([head, hasUnsequenced], [4, true], 'the counters after a repetition');
   }),
 
   streamCase('trimming deletes the oldest events, and the numbers continue', async (world) => {

@@ -130,6 +130,20 @@ export interface StreamWrite extends Omit<StreamRecord, 'value'> {
   readonly value: string | undefined;
 }
 
+/**
+ * The positions that the oldest committed events without one would get. A consumer claims those events in the round
+ * trip that numbers them. It passes the object back unchanged, so the store can add what it needs to apply it.
+ */
+export interface StreamNumbering {
+  /** The head that it continues. */
+  readonly after: number;
+  /** The counters once it has been applied. */
+  readonly head: number;
+  readonly offsets: readonly number[];
+  /** Whether further events may be waiting. */
+  readonly hasMore: boolean;
+}
+
 /** The result of {@link StreamStore.load}. */
 export interface StreamState {
   /** The store's time in whole milliseconds since the Unix epoch. */
@@ -142,12 +156,16 @@ export interface StreamState {
   readonly isVersioned: boolean;
   /** Whether committed events are waiting for {@link StreamStore.sequence}. */
   readonly hasUnsequenced: boolean;
+  /** For those events. It is optional, and needs {@link StreamStore.exchange} or {@link StreamStore.number}. */
+  readonly numbering?: StreamNumbering | undefined;
   /** The selected records, in any order. They can exist without the stream. */
   readonly records: readonly StreamRecord[];
 }
 
 /** The argument of {@link StreamStore.exchange}. */
 export interface StreamExchange {
+  /** It is applied first, unless it is outdated. The writes do not depend on that. */
+  readonly numbering?: StreamNumbering | undefined;
   /** Nothing is written unless the header has this version. */
   readonly headerVersion: number;
   /** They concern different records. */
@@ -166,8 +184,11 @@ export interface StreamExchange {
 /** Whether a write was applied. If so, it can be the first events of its range instead of true. */
 export type StreamWriteResult = boolean | readonly StoredStreamEvent[];
 
-/** The place of a new event. It is a hint, which can be outdated or concern another stream of the same name. */
-export type StreamNews = Pick<StoredStreamEvent, 'partition' | 'offset'>;
+/**
+ * The place of a new event, or the places that new events would get. It is a hint, which can be outdated or concern
+ * another stream of the same name.
+ */
+export type StreamNews = Pick<StoredStreamEvent, 'partition' | 'offset'> | StreamNumbering;
 
 /** A time at which some process should look whether a stream has something to delete. */
 export interface StreamReminder {
@@ -194,8 +215,23 @@ export interface StreamStore<Tx = never> {
    * this method.
    */
   sequence?(stream: string): Promise<boolean>;
-  /** Returns the counters and some records. It creates nothing. */
-  load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState>;
+  /**
+   * Applies a numbering from `load`, for a store without `exchange`. Returns undefined if it is outdated. Otherwise it
+   * returns the first events of each range, or none if reading them would take another round trip.
+   *
+   * @param ranges Each is in a different partition.
+   */
+  number?(
+    stream: string,
+    numbering: StreamNumbering,
+    ranges: readonly StreamRange[],
+  ): Promise<readonly (readonly StoredStreamEvent[])[] | undefined>;
+  /**
+   * Returns the counters and some records. It creates nothing.
+   *
+   * @param plans Whether the caller can use {@link StreamState.numbering}.
+   */
+  load(stream: string, selections: readonly StreamSelection[], plans?: boolean): Promise<StreamState>;
   /** Like `load` for up to 100 streams. A store needs it unless concurrent requests share a round trip. */
   loadMany?(
     calls: readonly { readonly stream: string; readonly selections: readonly StreamSelection[] }[],
@@ -223,8 +259,8 @@ export interface StreamStore<Tx = never> {
    */
   swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]>;
   /**
-   * Does the work of `swap`, `read` and then `load` in one request. With this method, a consumer plans its claims from
-   * the previous response and from the {@link StreamNews} of its wake-ups.
+   * Does the work of `number`, `swap`, `read` and then `load` in one request. With this method, a consumer plans its
+   * claims from the previous response and from the {@link StreamNews} of its wake-ups.
    */
   exchange?(
     stream: string,

@@ -43,6 +43,8 @@ export const ALL = 'limit 18446744073709551615';
 /** Chooses SQL by server. Each treats the other's part as a comment. */
 export const either = (mariadb: string, mysql: string): string => `/*M! ${mariadb} */ /*!80001 ${mysql} */`;
 
+/** The spelling of a shared lock after which both servers accept `nowait` or `skip locked`. */
+export const SHARED_LOCK: string = either('lock in share mode', 'for share');
+
 /** Ends a `select` that takes shared locks. Unless it `waits`, it leaves out locked rows. */
-export const sharedLock = (waits: boolean): string =>
-  waits ? 'lock in share mode' : `${either('lock in share mode', 'for share')} skip locked`;
+export const sharedLock = (waits: boolean): string => (waits ? 'lock in share mode' : `${SHARED_LOCK} skip locked`);

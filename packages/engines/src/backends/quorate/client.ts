@@ -45,12 +45,10 @@ interface RangeOptions {
   readonly maxCreateRevision?: number;
 }
 
-export interface Compare {
-  readonly key: Uint8Array;
-  readonly target: 'create' | 'mod';
-  readonly result: 'equal' | 'greater';
-  readonly operand: number;
-}
+export type Compare = { readonly key: Uint8Array; readonly result: 'equal' | 'greater' | 'less' } & (
+  | { readonly target: 'create' | 'mod'; readonly operand: number }
+  | { readonly target: 'value'; readonly operand: Uint8Array }
+);
 
 export type Operation =
   | {

@@ -5,6 +5,7 @@ import type {
   NewStreamEvent,
   StoredStreamEvent,
   StreamAppend,
+  StreamNumbering,
   StreamRange,
   StreamRefusal,
 } from '../../ports/stream-store.ts';
@@ -78,6 +79,36 @@ export function numbered<Event extends { readonly hash: number }>(
     return { position: ++head, partition, offset: ++offsets[partition]!, timeMs };
   });
   return { places, tail: { head, timeMs, offsets } };
+}
+
+/** A numbering, with the counters that it was computed from and the place of each of its events. */
+export interface Plan<Event> extends StreamNumbering {
+  readonly seen: Tail;
+  readonly tail: Tail;
+  readonly events: readonly Event[];
+  readonly places: readonly Place[];
+}
+
+export function planned<Event extends { readonly hash: number; readonly timeMs: number }>(
+  seen: Tail,
+  events: readonly Event[],
+  hasMore: boolean,
+): Plan<Event> {
+  const { places, tail } = numbered(seen, events, ({ timeMs }) => timeMs);
+  return { after: seen.head, head: tail.head, offsets: tail.offsets, hasMore, seen, tail, events, places };
+}
+
+/** Returns the indexes of a plan's events in each range. A range that begins with earlier events has none. */
+export function indexesIn({ seen, places }: Plan<unknown>, ranges: readonly StreamRange[]): number[][] {
+  const found = ranges.map((): number[] => []);
+  const rangeAt = new Map(ranges.map(({ partition }, at) => [partition, at]));
+  for (const [index, { partition, offset }] of places.entries()) {
+    const at = rangeAt.get(partition);
+    if (at === undefined) continue;
+    const { after, limit } = ranges[at]!;
+    if (after >= seen.offsets[partition]! && offset > after && offset <= after + limit) found[at]!.push(index);
+  }
+  return found;
 }
 
 /** Returns the first of `found` whose bodies fit into `sizeMax`. */

@@ -1,13 +1,17 @@
 /** A simulated SQL database: the memory store, with transactions that stay invisible until they commit. */
 import type { Clock } from '@quorate/env';
 import { MemoryStreams } from '../../backends/memory/memory-streams.ts';
-import { admit } from '../../backends/support/stream-log.ts';
-import type {
-  StreamAppend,
-  StreamRefusal,
-  StreamSelection,
-  StreamState,
-  StreamWrite,
+import { admit, numbered } from '../../backends/support/stream-log.ts';
+import {
+  STREAM_READ_MAX_BYTES,
+  type StoredStreamEvent,
+  type StreamAppend,
+  type StreamNumbering,
+  type StreamRange,
+  type StreamRefusal,
+  type StreamSelection,
+  type StreamState,
+  type StreamWrite,
 } from '../../ports/stream-store.ts';
 
 /**
@@ -31,6 +35,10 @@ interface Row {
   readonly stream: string;
   readonly append: StreamAppend;
   readonly tx: Transaction | undefined;
+}
+
+interface Numbering extends StreamNumbering {
+  readonly seqs: readonly number[];
 }
 
 export class LateCommits extends MemoryStreams {
@@ -78,19 +86,40 @@ export class LateCommits extends MemoryStreams {
   }
 
   async sequence(stream: string): Promise<boolean> {
-    const visible = this.#visible(stream);
-    this.#rows = this.#rows.filter((row) => !visible.includes(row));
-    for (const { seq, append } of visible) {
+    this.#number(stream, this.#visible(stream));
+    return false;
+  }
+
+  #number(stream: string, rows: readonly Row[]): void {
+    this.#rows = this.#rows.filter((row) => !rows.includes(row));
+    for (const { seq, append } of rows) {
       this.overtaken += Number(seq < this.#numbered);
       this.#numbered = Math.max(this.#numbered, seq);
       void super.append(stream, append);
     }
-    return false;
   }
 
-  override async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
-    const hasUnsequenced = this.#visible(stream).length > 0;
-    return { ...(await super.load(stream, selections)), hasUnsequenced };
+  async number(
+    stream: string,
+    numbering: StreamNumbering,
+    ranges: readonly StreamRange[],
+  ): Promise<(readonly StoredStreamEvent[])[] | undefined> {
+    const { seqs } = numbering as Numbering;
+    const { head } = await super.load(stream, []);
+    const rows = this.#rows.filter(({ seq }) => seqs.includes(seq));
+    if (head !== numbering.after || rows.length < seqs.length) return undefined;
+    this.#number(stream, rows);
+    return Promise.all(ranges.map((range) => this.read(stream, [range], STREAM_READ_MAX_BYTES)));
+  }
+
+  override async load(stream: string, selections: readonly StreamSelection[], plans?: boolean): Promise<StreamState> {
+    const rows = this.#visible(stream);
+    const state = { ...(await super.load(stream, selections)), hasUnsequenced: rows.length > 0 };
+    if (!plans || rows.length === 0 || state.offsets.length === 0) return state;
+    const events = rows.flatMap(({ append }) => append.events);
+    const { head, offsets } = numbered({ ...state, timeMs: 0 }, events, () => 0).tail;
+    const numbering: Numbering = { after: state.head, head, offsets, hasMore: false, seqs: rows.map(({ seq }) => seq) };
+    return { ...state, numbering };
   }
 
   #isLocked({ set, slot }: StreamWrite): boolean {

@@ -6,8 +6,8 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { type Admission, admit } from '../../support/stream-log.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin, ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
-import { isDuplicateKey, isOutOfRange } from '../errors.ts';
-import { ALL, BY_KEY, bytes, INSERT, NOW, sharedLock, withoutSafeUpdates } from '../expressions.ts';
+import { isDuplicateKey, isLocked, isOutOfRange } from '../errors.ts';
+import { ALL, BY_KEY, bytes, INSERT, NOW, SHARED_LOCK, sharedLock, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
 
@@ -21,8 +21,8 @@ const WITNESS_MS = 100;
 interface Witness {
   /** One of its events. */
   readonly seq: number;
-  /** A monotonic time. */
-  readonly validUntil: number;
+  /** The monotonic time from which the marks are checked again. */
+  validUntil: number;
 }
 
 /** An expression that is 0 or fails its statement, and its parameters. */
@@ -66,26 +66,34 @@ export class MysqlAppends {
   async #appendIfWitnessed(stream: string, append: StreamAppend): Promise<boolean> {
     const witness = this.#witnesses.get(stream);
     if (witness === undefined || append.isVersioned !== false || hasIds(append)) return false;
-    if (this.#env.clock.monotonic() >= witness.validUntil) return false;
-    const statements = this.#insertions(stream, append, append, this.#existenceGuard(stream, witness));
+    const now = this.#env.clock.monotonic();
+    const checksMarks = now >= witness.validUntil;
+    const statements = this.#insertions(stream, append, append, this.#unversionedGuard(stream, witness, checksMarks));
     if (statements.length > 1) return false;
     try {
       await this.#query(...statements[0]!);
-      return true;
     } catch (error) {
-      if (isOutOfRange(error)) return false;
+      if (isOutOfRange(error) || (checksMarks && isLocked(error))) return false;
       throw error;
     }
+    if (checksMarks) witness.validUntil = now + WITNESS_MS;
+    return true;
   }
 
   /**
    * Overflows if the event is gone or locked. A subquery of an insert locks what it reads until the commit, so this one
    * reads a single row by its primary key, and a transaction of the application cannot use it.
+   *
+   * @param checksMarks Whether it also overflows if a key has a version, and fails if it meets a locked mark. That locks
+   * a gap in which other streams insert their marks, so only the first append in each `WITNESS_MS` does it.
    */
-  #existenceGuard(stream: string, { seq }: Witness): Guard {
+  #unversionedGuard(stream: string, { seq }: Witness, checksMarks: boolean): Guard {
+    const { streamEvent, streamMark } = this.#tables;
     // After a restart or a failover, another event can have the same `seq`.
-    const event = `select 0 from ${this.#tables.streamEvent} w where seq = ? and stream = ? and version = 0`;
-    return [`(~0 + ((${event} ${sharedLock(false)}) is null)) = 0`, seq, bytes(stream)];
+    const isGone = `((select 0 from ${streamEvent} w where seq = ? and stream = ? and version = 0 ${sharedLock(false)}) is null)`;
+    if (!checksMarks) return [`(~0 + ${isGone}) = 0`, seq, bytes(stream)];
+    const mark = `select 0 from ${streamMark} ${BY_KEY} where stream = ? and kind = 'key' limit 1 ${SHARED_LOCK} nowait`;
+    return [`(~0 + ${isGone} + ((${mark}) is not null)) = 0`, seq, bytes(stream), bytes(stream)];
   }
 
   async #append(stream: string, append: StreamAppend, tx?: MysqlClient): Promise<StreamRefusal | undefined> {

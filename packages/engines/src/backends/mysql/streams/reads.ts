@@ -60,6 +60,11 @@ export function stateOf(rows: readonly Row[]): StreamState {
   };
 }
 
+/** The columns for `parseRow`. `place` has expressions for the position, the partition and the offset. */
+export const eventColumns = (place: string, bodyMax: number): string =>
+  `concat_ws(_binary' ', length(body), ${place}, time_ms, version, id, event_key) as fields, headers,
+  if(length(body) <= ${bodyMax}, body, '') as body`;
+
 /** A body is empty if it is larger than `bodyMax`. */
 export function selectEvents(
   { streamEvent }: Tables,
@@ -73,15 +78,14 @@ export function selectEvents(
       ? `pos between ${after + 1} and ${after + limit}`
       : `part = ${partition} and part_pos between ${after + 1} and ${after + limit}`,
   );
-  const sql = `${at} as call_at, concat_ws(_binary' ', length(body), pos, part, part_pos, time_ms, version, id, event_key) as fields, headers,
-  if(length(body) <= ${bodyMax}, body, '') as body
+  const sql = `${at} as call_at, ${eventColumns('pos, part, part_pos', bodyMax)}
 from ${streamEvent} force index (${ranges[0]!.partition === undefined ? 'by_pos' : 'by_part'})
 where stream = ? and (${conditions.join(' or ')})`;
   return { sql, values: [bytes(stream)] };
 }
 
 /** Parses `size position partition offset time version id key`. One column costs the driver much less than eight. */
-function parseRow(row: Row): { event: StoredStreamEvent; size: number } {
+export function parseRow(row: Row): { event: StoredStreamEvent; size: number } {
   const fields = String(row['fields']);
   let end = -1;
   const next = (): string => {

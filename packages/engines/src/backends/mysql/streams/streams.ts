@@ -10,6 +10,7 @@ import {
   type StoredStreamEvent,
   type StreamAppend,
   type StreamKeySearch,
+  type StreamNumbering,
   type StreamRange,
   type StreamRefusal,
   type StreamReminder,
@@ -20,16 +21,16 @@ import {
 } from '../../../ports/stream-store.ts';
 import type { Transactions } from '../../../ports/transactions.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
-import { emptyTail, numbered, type Tail } from '../../support/stream-log.ts';
+import { emptyTail } from '../../support/stream-log.ts';
 import type { MysqlClient, Query, Row } from '../client.ts';
-import { underCounter } from '../counter-update.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { ALL, BY_KEY, bytes, INSERT, SELECT_BY_KEYS, withoutSafeUpdates } from '../expressions.ts';
-import { bySeq, type Given, parametersOf, tableOf } from '../queues/job-table.ts';
+import { bySeq, parametersOf, tableOf } from '../queues/job-table.ts';
 import type { Tables } from '../schema.ts';
 import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import type { LocalWakeups } from '../wakeups.ts';
 import { MysqlAppends, NOW_MS } from './appends.ts';
+import { apply, type MysqlPlan, planOf, readPlanned, selectUnnumbered } from './numbering.ts';
 import { inOrderOf, readBounded, type Select, selectEvents, selectState, stateOf } from './reads.ts';
 import { swapRecords } from './records.ts';
 
@@ -75,47 +76,32 @@ export class MysqlStreams implements StreamStore<MysqlClient> {
   }
 
   async sequence(stream: string): Promise<boolean> {
-    const { stream: counters, streamEvent } = this.#tables;
-    const name = bytes(stream);
-    // One statement, so that the counter and the events come from the same snapshot.
-    const fresh = `${SELECT_BY_KEYS} * from (select 0 as seq, last as hash, last_ms as time_ms, 0 as partitions, part_ends as offsets from ${counters} where name = ?
-union all (select seq, hash, time_ms, partitions, null from ${streamEvent} force index (by_pos) where stream = ? and pos is null order by seq limit ${STREAM_PAGE_MAX})
-) found order by seq ${ALL}`;
-    const [counter, ...rows] = (await this.#query(fresh, [name, name])).rows;
-    if (counter !== undefined && Number(counter['seq']) !== 0) {
-      // There is no counter, so this is the first event.
-      await this.create(stream, Number(counter['partitions']));
-      return true;
-    }
-    if (rows.length === 0) return false;
-    const events = rows.map((row) => ({
-      seq: Number(row['seq']),
-      hash: Number(row['hash']),
-      ms: Number(row['time_ms']),
-    }));
-    const seen = tailOf(counter!['hash'], counter!['time_ms'], counter!['offsets']);
-    const { places, tail } = numbered(seen, events, ({ ms }) => ms);
-    const given: Given = {
-      by: 'seq',
-      columns: ['new_pos', 'new_part', 'new_offset', 'new_ms'],
-      rows: places.map((place, at) => [events[at]!.seq, place.position, place.partition, place.offset, place.timeMs]),
-    };
-    const sql = `update ${underCounter(counters, `${tableOf(given)} straight_join ${streamEvent} ${BY_KEY} on seq = wanted`)}
-set pos = new_pos, part = new_part, part_pos = new_offset, time_ms = new_ms, n.last = ?, n.last_ms = ?, n.part_ends = ?`;
-    const values = [
-      name,
-      seen.head,
-      ...parametersOf(given),
-      tail.head,
-      tail.timeMs,
-      bytes(JSON.stringify(tail.offsets)),
-    ];
-    const { count } = await this.#query(withoutSafeUpdates(sql), values);
-    return count === 0 || rows.length === STREAM_PAGE_MAX;
+    const [rows] = await this.#selectAll([selectUnnumbered(this.#tables, 0, stream)]);
+    const plan = planOf(rows!);
+    if (plan === undefined) return false;
+    if (typeof plan === 'object') return !(await apply(this.#query, this.#tables, stream, plan)) || plan.hasMore;
+    await this.create(stream, plan);
+    return true;
   }
 
-  async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
-    return (await this.loadMany([{ stream, selections }]))[0]!;
+  async number(
+    stream: string,
+    numbering: StreamNumbering,
+    ranges: readonly StreamRange[],
+  ): Promise<StoredStreamEvent[][] | undefined> {
+    const [isApplied, events] = await Promise.all([
+      apply(this.#query, this.#tables, stream, numbering as MysqlPlan),
+      readPlanned(this.#query, this.#tables, numbering as MysqlPlan, ranges),
+    ]);
+    return isApplied ? events : undefined;
+  }
+
+  async load(stream: string, selections: readonly StreamSelection[], plans: boolean = false): Promise<StreamState> {
+    const selects = [selectState(this.#tables, 0, stream, selections)];
+    if (plans) selects.push(selectUnnumbered(this.#tables, 1, stream));
+    const [rows, unnumbered = []] = await this.#selectAll(selects);
+    const plan = planOf(unnumbered);
+    return { ...stateOf(rows!), numbering: typeof plan === 'object' ? plan : undefined };
   }
 
   async loadMany(calls: readonly { stream: string; selections: readonly StreamSelection[] }[]): Promise<StreamState[]> {
@@ -231,9 +217,3 @@ left join (select * from ${this.#tables.streamReminder} order by at_ms limit ${S
     return this.#options.wakeups.listen(stream, signal);
   }
 }
-
-const tailOf = (head: unknown, timeMs: unknown, offsets: unknown): Tail => ({
-  head: Number(head),
-  timeMs: Number(timeMs),
-  offsets: JSON.parse(String(offsets)),
-});

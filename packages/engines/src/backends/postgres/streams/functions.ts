@@ -22,9 +22,9 @@ const define = (name: string, signature: string, body: string): MigrationStep =>
 
 export const streamFunctions = (tables: Tables): MigrationStep[] => [
   define(tables.streamAppend, APPEND_SIGNATURE, APPEND),
-  define(tables.streamUnnumbered, '(stream_name text) returns text stable', UNNUMBERED),
-  define(tables.streamNumber, NUMBER_SIGNATURE, NUMBER),
-  define(tables.streamLoad, '(stream_name text, selections json) returns text stable', LOAD),
+  define(tables.streamUnnumbered, '(stream_name text, events_max int) returns text stable', UNNUMBERED),
+  define(tables.streamNumber, `(stream_name text, ${NUMBER_PARAMETERS}) returns boolean`, NUMBER),
+  define(tables.streamLoad, '(stream_name text, selections json, events_max int) returns text stable', LOAD),
   define(tables.streamSwap, '(stream_name text, writes json) returns table (write_at int, write_ranges json)', SWAP),
   define(tables.streamRead, '(stream_name text, ranges json, size_max int) returns text stable', READ),
   define(tables.streamExchange, EXCHANGE_SIGNATURE, EXCHANGE),
@@ -134,49 +134,60 @@ const APPEND = `  declare
     return null;
   end`;
 
-/** The most events that one request numbers. In a larger page, more events of a key share their row. */
-const NUMBERED_MAX = 5000;
+const PENDING_JSON = 'json_build_array(seq, time_ms, partitions, seqs::text, hashes::text)';
 
-/** Returns the counters, and the oldest pending rows that fit into a page, from one snapshot. */
+/** Returns the counters, and the oldest pending rows with up to `events_max` events, from one snapshot. */
 const UNNUMBERED = `  begin
     return (
       select json_build_object(
         'tail', (select json_build_object('head', head, 'timeMs', time_ms, 'offsets', offsets) from quorate_stream where name = stream_name),
-        'pending', json_agg(json_build_array(seq, time_ms, partitions, seqs::text, hashes::text) order by seq) filter (where fits),
+        'pending', json_agg(${PENDING_JSON} order by seq) filter (where fits),
         'hasMore', count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits))
       from (
-        select *, sum(cardinality(seqs)) over (order by seq) <= ${NUMBERED_MAX} as fits
-        from (select * from quorate_stream_pending where stream = stream_name order by seq limit ${STREAM_PAGE_MAX}) oldest
+        select *, sum(cardinality(seqs)) over (order by seq) <= events_max as fits
+        from (select * from quorate_stream_pending where stream = stream_name order by seq limit least(events_max + 1, ${STREAM_PAGE_MAX})) oldest
       ) seen
     );
   end`;
 
-const NUMBER_SIGNATURE = `(
-    stream_name text, seen_offsets bigint[], new_offsets bigint[], new_head bigint, new_time_ms bigint, taken bigint[], places json,
-    key_hashes int[], key_lasts bigint[], key_lists text[]
-  ) returns boolean`;
+/** It parses its parameters itself, as `APPEND` does. `numbering.ts` has their formats. */
+const NUMBER_PARAMETERS = `seen_offsets text, new_offsets text, new_head bigint, new_time_ms bigint, taken_list text, places text,
+    key_hashes text, key_lasts text, key_lists text, oldest text`;
 
-/** Replaces the pending rows `taken`, unless they or the counters have changed. So numbering needs no lease. */
-const NUMBER = `  begin
-    update quorate_stream set head = new_head, time_ms = new_time_ms, offsets = new_offsets
-      where name = stream_name and offsets = seen_offsets and cardinality(taken) = (
+/**
+ * Replaces the pending rows of `taken_list`, unless they or the counters have changed. So numbering needs no lease.
+ *
+ * A numbering from a notification has `oldest`, which must be the first pending row. The notification of an earlier
+ * row may have been lost, and this one may come from another schema.
+ */
+const NUMBER = `  declare
+    taken bigint[] := taken_list;
+  begin
+    if oldest is not null then
+      if oldest::jsonb is distinct from (select ${PENDING_JSON}::jsonb from quorate_stream_pending where stream = stream_name order by seq limit 1) then
+        return false;
+      end if;
+    end if;
+    update quorate_stream set head = new_head, time_ms = new_time_ms, offsets = new_offsets::bigint[]
+      where name = stream_name and offsets = seen_offsets::bigint[] and cardinality(taken) = (
         select count(*) from unnest(taken) t (seq), lateral (select from quorate_stream_pending where stream = stream_name and seq = t.seq offset 0) p);
     if not found then return false; end if;
     delete from quorate_stream_pending where ctid = any (array(
       select p.ctid from unnest(taken) t (seq), lateral (select ctid from quorate_stream_pending where stream = stream_name and seq = t.seq offset 0) p));
     insert into quorate_stream_place (stream, lane, last, seqs, others, times)
-      select stream_name, * from json_to_recordset(places) as given (lane int, last bigint, seqs bigint[], others bigint[], times bigint[]);
+      select stream_name, * from json_to_recordset(places::json) as given (lane int, last bigint, seqs bigint[], others bigint[], times bigint[]);
     insert into quorate_stream_key (hash, stream, pos, positions)
-      select unnest(key_hashes), stream_name, unnest(key_lasts), unnest(key_lists)::bigint[];
+      select unnest(key_hashes::int[]), stream_name, unnest(key_lasts::bigint[]), unnest(string_to_array(key_lists, ' ', ''))::bigint[];
     return true;
   end`;
 
-/** Returns a `StreamState`. */
+/** Returns a `StreamState`. Unless `events_max` is 0, it has the result of `UNNUMBERED` if any row is pending. */
 const LOAD = `  begin
     return (
       select json_build_object('nowMs', ${NOW_MS}, 'head', coalesce(head, 0), 'offsets', coalesce(offsets, '{}'),
         'isVersioned', exists (select from quorate_stream_version where stream = stream_name),
-        'hasUnsequenced', exists (select from quorate_stream_pending where stream = stream_name),
+        'hasUnsequenced', is_pending,
+        'unnumbered', case when is_pending and events_max > 0 then quorate_stream_unnumbered(stream_name, events_max)::json end,
         'records', array(
           select json_build_object('set', set, 'slot', slot, 'version', version, 'value', case when version = known then '' else value end)
           from json_to_recordset(selections) as wanted (set text, slots int[], known bigint), lateral (
@@ -186,7 +197,8 @@ const LOAD = `  begin
               select * from quorate_stream_record where stream = stream_name and name = set and slot = s.slot offset 0) r
             offset 0
           ) found))
-      from (select) one left join quorate_stream on name = stream_name
+      from (select exists (select from quorate_stream_pending where stream = stream_name) as is_pending offset 0) one
+        left join quorate_stream on name = stream_name
     );
   end`;
 
@@ -249,7 +261,10 @@ const READ = `  begin
     );
   end`;
 
-const EXCHANGE_SIGNATURE = `(stream_name text, writes json, header_version bigint, selections json)
+/** The pending rows of this many events fit into the response of an exchange, if they come from few appends. */
+const EXCHANGE_EVENTS_MAX = 600;
+
+const EXCHANGE_SIGNATURE = `(stream_name text, writes json, header_version bigint, selections json, ${NUMBER_PARAMETERS})
   returns table (applied_at int, result text)`;
 
 /** Returns a row for each write that it has applied, with its events, and then one with the `StreamState`. */
@@ -257,6 +272,9 @@ const EXCHANGE = `  declare
     ranges json;
     size int := 0;
   begin
+    if taken_list is not null then
+      perform quorate_stream_sequence(stream_name, ${NUMBER_PARAMETERS.replace(/ (text|bigint)\b/g, '')});
+    end if;
     if header_version = coalesce((select version from quorate_stream_record where stream = stream_name and name = '${STREAM_HEADER}' and slot = 0), 0) then
       for applied_at, ranges in select * from quorate_stream_write(stream_name, writes) loop
         result := case when ranges is not null and size <= ${LOCKED_RESPONSE_MAX_BYTES} then quorate_stream_read(stream_name, ranges, ${STREAM_READ_MAX_BYTES}) end;
@@ -264,5 +282,5 @@ const EXCHANGE = `  declare
         return next;
       end loop;
     end if;
-    return query select null::int, quorate_stream_state(stream_name, selections);
+    return query select null::int, quorate_stream_state(stream_name, selections, ${EXCHANGE_EVENTS_MAX});
   end`;

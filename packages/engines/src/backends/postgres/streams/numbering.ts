@@ -1,5 +1,5 @@
 /** Turns pending rows into `place` and `key` rows. Sorting and counting in SQL would cost several times as much. */
-import { numbered, type Tail } from '../../support/stream-log.ts';
+import { type Plan, planned, type Tail } from '../../support/stream-log.ts';
 import { RUN_MAX } from './tables.ts';
 
 /** The result of `quorate_stream_unnumbered`. */
@@ -15,15 +15,29 @@ export const arrayOf = (values: readonly (number | true | undefined)[]): string 
   `{${JSON.stringify(values).slice(1, -1)}}`;
 export const numbersIn = (array: string): number[] => JSON.parse(`[${array.slice(1, -1)}]`);
 
-/** Returns the parameters of `quorate_stream_sequence` that follow the name. */
-export function numbering(seen: Tail, pending: NonNullable<Unnumbered['pending']>): string[] {
+export interface PostgresPlan extends Plan<{ readonly seq: number; readonly hash: number }> {
+  readonly pending: NonNullable<Unnumbered['pending']>;
+  /** Whether it comes from a notification, which the server has to check. It then has one pending row. */
+  readonly isAnnounced?: boolean;
+}
+
+/** Returns undefined if no row is pending, or the stream has no counters. */
+export function planOf({ tail, pending, hasMore }: Unnumbered): PostgresPlan | undefined {
+  if (tail === null || pending === null) return undefined;
   const events: { seq: number; hash: number; timeMs: number }[] = [];
   for (const [, timeMs, , seqs, hashArray] of pending) {
     const hashes = numbersIn(hashArray);
     for (const [at, seq] of numbersIn(seqs).entries()) events.push({ seq, hash: hashes[at]!, timeMs });
   }
   events.sort((a, b) => a.seq - b.seq);
-  const { places, tail } = numbered(seen, events, ({ timeMs }) => timeMs);
+  return { ...planned(tail, events, hasMore === true), pending };
+}
+
+/** The parameters of an exchange that numbers nothing. */
+export const NO_NUMBERING: readonly null[] = Array(10).fill(null);
+
+/** Returns the parameters of `quorate_stream_sequence` that follow the name. */
+export function parametersOf({ seen, tail, events, places, pending, isAnnounced }: PostgresPlan): (string | null)[] {
   const indexes = [...events.keys()];
   const placeRow = (lane: number, run: readonly number[]): object => {
     const own = lane === -1 ? 'position' : 'offset';
@@ -49,6 +63,7 @@ export function numbering(seen: Tail, pending: NonNullable<Unnumbered['pending']
     arrayOf(keys.map(({ group }) => group)),
     arrayOf(keys.map(({ run }) => positionOf(run.at(-1)!))),
     keys.map(({ run }) => (run.length === 1 ? '' : arrayOf(run.map(positionOf)))).join(' '),
+    isAnnounced ? JSON.stringify(pending[0]) : null,
   ];
 }
 

@@ -9,6 +9,9 @@ import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import type { Tables } from '../schema.ts';
 import { RUN_MAX } from './tables.ts';
 
+/** The most events that one request numbers. In a larger page, more events of a key share their row. */
+export const NUMBERED_MAX = 5000;
+
 export const NOW_MS = 'floor(extract(epoch from clock_timestamp()) * 1000)::bigint';
 
 /** The order makes the planner use the index, even if its statistics say that such rows are common. */
@@ -72,13 +75,12 @@ export class StreamStatements {
 where not exists (select from ${stream} where name = $1) on conflict do nothing`;
     // It has no casts, because planning them for every call would cost a large part of a single append.
     this.append = `select ${tables.streamAppend}($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) as refusal`;
-    this.unnumbered = `select ${tables.streamUnnumbered}($1::text) as found`;
-    this.number = `select ${tables.streamNumber}($1::text, $2::text::bigint[], $3::text::bigint[], $4::text::bigint, $5::text::bigint,
-  $6::text::bigint[], $7::text::json, $8::text::int[], $9::text::bigint[], string_to_array($10::text, ' ', '')) as done`;
-    this.load = `select ${tables.streamLoad}($1::text, $2::text::json) as state`;
+    this.unnumbered = `select ${tables.streamUnnumbered}($1, ${NUMBERED_MAX}) as found`;
+    this.number = `select ${tables.streamNumber}($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) as done`;
+    this.load = `select ${tables.streamLoad}($1::text, $2::text::json, $3) as state`;
     const calls =
       'rows from (json_to_recordset($1::text::json) as (stream text, wanted json)) with ordinality as calls';
-    this.loadMany = `select ${tables.streamLoad}(stream, wanted) as state from ${calls} order by ordinality`;
+    this.loadMany = `select ${tables.streamLoad}(stream, wanted, 0) as state from ${calls} order by ordinality`;
     this.peekMany = `select ${tables.streamRead}(stream, wanted, 0) as found from ${calls} order by ordinality`;
     this.read = `select ${tables.streamRead}($1::text, $2::text::json, $3::int) as found`;
     const keyRows = `select coalesce(positions, array[pos]) as list from ${streamKey} where hash = $2::int and stream = $1`;
@@ -94,7 +96,7 @@ where not exists (select from ${stream} where name = $1) on conflict do nothing`
     this.swap = `select write_at::text as at from ${tables.streamSwap}($1::text, $2::text::json)`;
     this.exchange = `select applied_at::text as at,
   case when sum(octet_length(result)) over (partition by applied_at is null rows unbounded preceding) <= ${LOCKED_RESPONSE_MAX_BYTES} then result end as result
-from ${tables.streamExchange}($1::text, $2::text::json, $3::text::bigint, $4::text::json)`;
+from ${tables.streamExchange}($1::text, $2::text::json, $3::text::bigint, $4::text::json, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)`;
     this.readEach = `with recursive given as (select $2::text::json as lists), reads (n, result, size) as (
   select -1, null::text, 0
   union all select n + 1, found, size + coalesce(octet_length(found), 0) from reads, given,

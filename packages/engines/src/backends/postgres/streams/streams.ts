@@ -20,9 +20,9 @@ import { isNull } from '../driver/rows.ts';
 import { isConcurrentUpdate } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
-import { arrayOf, numbering, type Unnumbered } from './numbering.ts';
+import { arrayOf, NO_NUMBERING, type PostgresPlan, parametersOf, planOf, type Unnumbered } from './numbering.ts';
 import { eventsOf, SEPARATOR } from './page.ts';
-import { StreamStatements } from './statements.ts';
+import { NUMBERED_MAX, StreamStatements } from './statements.ts';
 
 /** A queue with this name shares the topic, which only causes needless wake-ups. */
 export const streamTopic = (stream: string): string => `stream/${stream}`;
@@ -53,6 +53,11 @@ const jsonOf = (writes: StreamExchange['writes']): string =>
       return { at, set, slot, expected, version, value, ranges: thenRead && inLanes([thenRead]) };
     }),
   );
+
+function stateOf(text: unknown): StreamState {
+  const { unnumbered, ...state } = JSON.parse(text as string);
+  return { ...state, numbering: unnumbered === null ? undefined : planOf(unnumbered) };
+}
 
 export class PostgresStreams implements StreamStore<PostgresClient> {
   readonly #options: PostgresStreamOptions;
@@ -107,25 +112,26 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
 
   async sequence(stream: string): Promise<boolean> {
     const [row] = await this.#query(this.#sql.unnumbered, [stream]);
-    const { tail, pending, hasMore }: Unnumbered = JSON.parse(row!['found'] as string);
-    if (pending === null) return false;
-    if (tail === null) {
-      await this.create(stream, pending[0]![2]);
+    const found: Unnumbered = JSON.parse(row!['found'] as string);
+    if (found.pending === null) return false;
+    const plan = planOf(found);
+    if (plan === undefined) {
+      await this.create(stream, found.pending[0]![2]);
       return true;
     }
-    const [result] = await this.#query(this.#sql.number, [stream, ...numbering(tail, pending)]);
-    return result!['done'] !== true || hasMore === true;
+    const [result] = await this.#query(this.#sql.number, [stream, ...parametersOf(plan)]);
+    return result!['done'] !== true || plan.hasMore;
   }
 
-  async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
-    const [row] = await this.#query(this.#sql.load, [stream, JSON.stringify(selections)]);
-    return JSON.parse(row!['state'] as string);
+  async load(stream: string, selections: readonly StreamSelection[], plans: boolean = false): Promise<StreamState> {
+    const [row] = await this.#query(this.#sql.load, [stream, JSON.stringify(selections), plans ? NUMBERED_MAX : 0]);
+    return stateOf(row!['state']);
   }
 
   async loadMany(calls: readonly { stream: string; selections: readonly StreamSelection[] }[]): Promise<StreamState[]> {
     const given = calls.map(({ stream, selections }) => ({ stream, wanted: selections }));
     const rows = await this.#options.query(this.#sql.loadMany, [JSON.stringify(given)]);
-    return rows.map((row) => JSON.parse(row['state'] as string));
+    return rows.map((row) => stateOf(row['state']));
   }
 
   async read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
@@ -157,14 +163,16 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
 
   async exchange(
     stream: string,
-    { headerVersion, writes, wakes, selections }: StreamExchange,
+    { numbering, headerVersion, writes, wakes, selections }: StreamExchange,
   ): Promise<{ results: StreamWriteResult[]; state: StreamState }> {
-    const statement = writes.every(({ mayBeLost }) => mayBeLost) ? this.#sql.exchangeLazily : this.#sql.exchange;
-    const rows = await this.#query(statement, [
+    // A position that a handler has seen must survive a crash of the server.
+    const isLazy = numbering === undefined && writes.every(({ mayBeLost }) => mayBeLost);
+    const rows = await this.#query(isLazy ? this.#sql.exchangeLazily : this.#sql.exchange, [
       stream,
       jsonOf(writes),
       String(headerVersion),
       JSON.stringify(selections),
+      ...(numbering === undefined ? NO_NUMBERING : parametersOf(numbering as PostgresPlan)),
     ]);
     if (wakes) this.#options.wakeups.notify(streamTopic(stream));
     const found = new Map(rows.map(({ at, result }) => [isNull(at) ? 'state' : at, result]));
@@ -177,8 +185,10 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
       for (const { at, result } of await this.#query(this.#sql.readEach, [stream, ranges]))
         if (!isNull(result)) results[unread[Number(at)]!] = eventsOf(result);
     }
-    const state = found.get('state');
-    return { results, state: isNull(state) ? await this.load(stream, selections) : JSON.parse(state as string) };
+    if (isNull(found.get('state'))) return { results, state: await this.load(stream, selections, true) };
+    const state = stateOf(found.get('state'));
+    // A backlog is numbered in the larger pages of `sequence`, which need fewer rows.
+    return { results, state: state.numbering?.hasMore ? { ...state, numbering: undefined } : state };
   }
 
   async swapWithin(tx: PostgresClient, stream: string, write: StreamWrite, idleMaxMs?: number): Promise<boolean> {

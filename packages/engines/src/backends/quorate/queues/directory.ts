@@ -170,6 +170,14 @@ export class Directory {
     return { key: this.#bytes(key), target: 'mod', result: 'greater', operand: 0 };
   }
 
+  /** Hold if the key exists, and its value sorts between the two texts. */
+  isBetween(key: string, low: string, high: string): Compare[] {
+    return [
+      { key: this.#bytes(key), target: 'value', result: 'greater', operand: bytes(low) },
+      { key: this.#bytes(key), target: 'value', result: 'less', operand: bytes(high) },
+    ];
+  }
+
   put(key: string, value: string): Operation {
     return {
       kind: 'put',

@@ -1,29 +1,17 @@
-/** Appends events under keys of their own, so that producers do not collide, and numbers them afterwards. */
+/** Appends events under keys of their own, so that producers do not collide. `numbering.ts` numbers them. */
 
-import { countFitting } from '../../../ports/outbox-store.ts';
-import { STREAM_PAGE_MAX, type StreamAppend, type StreamRefusal } from '../../../ports/stream-store.ts';
+import type { StreamAppend, StreamRefusal } from '../../../ports/stream-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { parseTagged, taggedJson } from '../../support/format-tag.ts';
-import { type Admission, admit, emptyTail, numbered } from '../../support/stream-log.ts';
+import { parseTagged } from '../../support/format-tag.ts';
+import { type Admission, admit } from '../../support/stream-log.ts';
 import type { Compare, Operation } from '../client.ts';
 import { type Directory, inRequests } from '../queues/directory.ts';
-import {
-  type Entry,
-  getMany,
-  inChanges,
-  keyPrefix,
-  lanePrefix,
-  numberKey,
-  type Pending,
-  type StoredTail,
-  versionKey,
-} from './layout.ts';
+import { getMany, inChanges, numberKey, type Pending, type StoredTail, versionKey } from './layout.ts';
 
 const SMALL_BODY_LENGTH = 512;
 /** With these limits, one pending key can always be numbered in one request, and a page of them fits a response. */
 const PENDING_EVENTS_MAX = 100;
 const PENDING_MAX_LENGTH = 30_000;
-const PENDING_PAGE = 64;
 /** The conditions and the groups of changes in one request share a limit. */
 const CONDITIONS_MAX = 48;
 const CHANGES_BESIDE_CONDITIONS = 16;
@@ -122,41 +110,4 @@ function writesOf(
     writes.push(directory.put(`new/${append.id}/${numberKey(index)}`, JSON.stringify(pending)));
   }
   return writes;
-}
-
-/** Implements `StreamStore.sequence`. */
-export async function sequence(directory: Directory): Promise<boolean> {
-  // The counters are read first. If another process numbers anything after that, the condition fails.
-  const stored = await directory.get('tail');
-  const { entries } = await directory.scan('new/', { limit: PENDING_PAGE, isByAge: true });
-  if (entries.length === 0) return false;
-  const oldest = entries.map(({ key, value }) => ({ key, pending: JSON.parse(value) as Pending }));
-  const before: StoredTail = stored
-    ? parseTagged(stored.value)
-    : { ...emptyTail(oldest[0]!.pending.partitions), hasKeys: true };
-  const sizes = oldest.map(({ pending }) => pending.events.length);
-  let count = countFitting(sizes, STREAM_PAGE_MAX);
-  for (; ; count = Math.ceil(count / 2)) {
-    const taken = oldest.slice(0, count);
-    const events = taken.flatMap(({ pending }) =>
-      pending.events.map((event) => ({ ...event, timeMs: pending.timeMs })),
-    );
-    const { places, tail } = numbered(before, events, ({ timeMs }) => timeMs);
-    const writes = events.flatMap(({ hash: _, ...event }, at) => {
-      const entry: Entry = { ...event, ...places[at]! };
-      const text = JSON.stringify(entry);
-      return [
-        directory.put(lanePrefix(undefined) + numberKey(entry.position), text),
-        directory.put(lanePrefix(entry.partition) + numberKey(entry.offset), text),
-        directory.put(keyPrefix(entry.key) + numberKey(entry.position), ''),
-      ];
-    });
-    const requests = inRequests(inChanges([...writes, ...taken.map(({ key }) => directory.delete(key))]));
-    if (requests.length > 1 && count > 1) continue;
-    // The first key stands for a missing tail, which a deletion of the stream can bring back.
-    const conditions = [directory.isAt('tail', stored?.revision ?? 0), directory.exists(taken[0]!.key)];
-    const counters = directory.put('tail', taggedJson({ ...tail, hasKeys: before.hasKeys }));
-    const isDone = await directory.commit(conditions, requests.flat(), [counters]);
-    return !isDone || count < oldest.length || oldest.length === PENDING_PAGE;
-  }
 }

@@ -9,12 +9,13 @@ import { LruMap } from '@quorate/patterns/resilience';
 import {
   STREAM_HEADER,
   STREAM_PAGE_MAX,
+  STREAM_READ_MAX_BYTES,
   STREAM_REMINDERS_MAX,
   type StoredStreamEvent,
   type StreamAppend,
   type StreamKeySearch,
+  type StreamNumbering,
   type StreamRange,
-  type StreamRecord,
   type StreamRefusal,
   type StreamReminder,
   type StreamSelection,
@@ -27,10 +28,10 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { isOutage } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { parseTagged, taggedJson } from '../../support/format-tag.ts';
-import { emptyTail, fitting, numbersOf } from '../../support/stream-log.ts';
+import { emptyTail, fitting, indexesIn, numbersOf } from '../../support/stream-log.ts';
 import type { Compare, QuorateClient } from '../client.ts';
-import { change, Directory, inRequests } from '../queues/directory.ts';
-import { type Kind, kindOf, sequence, tryAppend } from './appends.ts';
+import { change, Directory, inRequests, type Page, type ScanOptions } from '../queues/directory.ts';
+import { type Kind, kindOf, tryAppend } from './appends.ts';
 import {
   bodyKey,
   type Entry,
@@ -44,6 +45,7 @@ import {
   versionKey,
 } from './layout.ts';
 import { StreamNames } from './names.ts';
+import { apply, type ClusterPlan, OLDEST_PENDING, planOf } from './numbering.ts';
 
 const CONFLICTS_MAX = 30;
 /** An entry can have headers of many kilobytes, so a page of them is fetched in parts. */
@@ -54,6 +56,9 @@ const UNNUMBERED_MAX = 32;
 const SMALL_SET = 33;
 const HEADER_KEY = `${setPrefix(STREAM_HEADER)}0`;
 
+type Scan = readonly [prefix: string, options: ScanOptions];
+const TAIL: Scan = ['tail', { limit: 1 }];
+
 const versionIn = (record: { readonly value: string } | undefined): number => Number.parseInt(record?.value ?? '0', 10);
 
 export class QuorateStreams implements StreamStore {
@@ -63,6 +68,8 @@ export class QuorateStreams implements StreamStore {
   readonly #reminders: Directory;
   readonly #names: StreamNames;
   readonly #appendCounts = new LruMap<number>(1000);
+  /** As of the latest load. They only decide how records are read. */
+  readonly #partitionCounts = new LruMap<number>(1000);
   /** Of the streams that were unversioned at their latest append. Each write checks that it still holds. */
   readonly #plainKinds = new LruMap<Kind>(1000);
 
@@ -108,49 +115,73 @@ export class QuorateStreams implements StreamStore {
     const count = (this.#appendCounts.get(stream) ?? 0) + Math.ceil(append.events.length / 100);
     this.#appendCounts.set(stream, count < UNNUMBERED_MAX ? count : 0);
     // The events are stored, and any later call can number them.
-    if (count >= UNNUMBERED_MAX) await numberAll(directory).catch(() => {});
+    if (count >= UNNUMBERED_MAX) await this.#numberAll(stream).catch(() => {});
     return refusal;
   }
 
-  sequence(stream: string): Promise<boolean> {
-    return sequence(this.#directory(stream));
+  /** The bound keeps one producer from working for all others indefinitely. */
+  async #numberAll(stream: string): Promise<void> {
+    for (let pages = 0; pages < 8 && (await this.sequence(stream)); pages++);
   }
 
-  async load(stream: string, selections: readonly StreamSelection[]): Promise<StreamState> {
+  async sequence(stream: string): Promise<boolean> {
     const directory = this.#directory(stream);
-    const { entries, revision } = await directory.scan('tail', { limit: 1 });
-    const { head, offsets, hasKeys }: StoredTail = entries[0]
-      ? parseTagged(entries[0].value)
+    const [tail, pending] = await scanTogether(directory, [TAIL, ['new/', OLDEST_PENDING]]);
+    const plan = planOf(directory, tail!, pending!);
+    return plan !== undefined && (!(await apply(directory, plan)) || plan.hasMore);
+  }
+
+  async number(
+    stream: string,
+    numbering: StreamNumbering,
+    ranges: readonly StreamRange[],
+  ): Promise<StoredStreamEvent[][] | undefined> {
+    const [directory, plan] = [this.#directory(stream), numbering as ClusterPlan];
+    const read = (indexes: readonly number[]): Promise<StoredStreamEvent[]> => {
+      const entries = indexes.map((at) => plan.entries[at]!);
+      return withBodies(directory, entries, STREAM_READ_MAX_BYTES);
+    };
+    const [isApplied, ...events] = await Promise.all([apply(directory, plan), ...indexesIn(plan, ranges).map(read)]);
+    return isApplied ? events : undefined;
+  }
+
+  async load(stream: string, selections: readonly StreamSelection[], plans: boolean = false): Promise<StreamState> {
+    const directory = this.#directory(stream);
+    const singleReadsMax = (this.#partitionCounts.get(stream) ?? SMALL_SET) < SMALL_SET ? 1 : SMALL_SET;
+    const wanted = selections.flatMap(({ set, slots }) => {
+      const isWhole = slots === undefined || slots.length > singleReadsMax;
+      const bounds = isWhole ? [{}] : slots.map((slot) => ({ from: String(slot), to: `${slot}\0` }));
+      return bounds.map((each) => ({ set, options: { limit: STREAM_PAGE_MAX, ...each } }));
+    });
+    const [tail, pending, kind, ...pages] = await scanTogether(directory, [
+      TAIL,
+      ['new/', plans ? OLDEST_PENDING : { limit: 0 }],
+      ['kind', { limit: 1 }],
+      ...wanted.map(({ set, options }): Scan => [setPrefix(set), options]),
+    ]);
+    const [stored] = tail!.entries;
+    const { head, offsets, hasKeys }: StoredTail = stored
+      ? parseTagged(stored.value)
       : { ...emptyTail(0), hasKeys: true };
+    this.#partitionCounts.set(stream, offsets.length);
     // A user that may only read leaves that to others.
     if (!hasKeys) await this.#indexKeys(stream).catch((error) => isOutage(error) && Promise.reject(error));
-    const recordsOf = async ({ set, slots }: StreamSelection): Promise<StreamRecord[]> => {
-      const isWhole = slots === undefined || slots.length > (offsets.length < SMALL_SET ? 1 : SMALL_SET);
-      const bounds = isWhole ? [{}] : slots.map((slot) => ({ from: String(slot), to: `${slot}\0` }));
-      const pages = await Promise.all(
-        bounds.map((each) => directory.scan(setPrefix(set), { limit: STREAM_PAGE_MAX, revision, ...each })),
-      );
-      return pages
-        .flatMap((page) => page.entries)
-        .map(({ key, value }) => ({
-          set,
-          slot: Number(key.slice(setPrefix(set).length)),
-          version: versionIn({ value }),
-          value: value.slice(value.indexOf(' ') + 1),
-        }));
-    };
-    const [pending, kind, ...records] = await Promise.all([
-      directory.scan('new/', { limit: 0, revision }),
-      directory.scan('kind', { limit: 1, revision }),
-      ...selections.map(recordsOf),
-    ]);
+    const records = wanted.flatMap(({ set }, at) =>
+      pages[at]!.entries.map(({ key, value }) => ({
+        set,
+        slot: Number(key.slice(setPrefix(set).length)),
+        version: versionIn({ value }),
+        value: value.slice(value.indexOf(' ') + 1),
+      })),
+    );
     return {
       nowMs: Math.floor(this.#env.clock.wall()),
       head,
       offsets,
-      isVersioned: kind.entries[0]?.value === 'versioned',
-      hasUnsequenced: pending.count > 0,
-      records: records.flat(),
+      isVersioned: kind!.entries[0]?.value === 'versioned',
+      hasUnsequenced: pending!.count > 0,
+      numbering: stored && planOf(directory, tail!, pending!),
+      records,
     };
   }
 
@@ -180,16 +211,7 @@ export class QuorateStreams implements StreamStore {
 
   async read(stream: string, ranges: readonly StreamRange[], sizeMax: number): Promise<readonly StoredStreamEvent[]> {
     const directory = this.#directory(stream);
-    const entries = fitting(await entriesOf(directory, ranges), sizeMax, ({ size }) => size);
-    const large = sizeMax === 0 ? [] : entries.filter(({ body }) => body === undefined);
-    const found = await getMany(directory, large.map(bodyKey));
-    const bodies = new Map(large.map((entry, at) => [entry, found[at]?.value]));
-    return entries.flatMap((entry) => {
-      const { id, key, headers, position, partition, offset, timeMs, version = 0 } = entry;
-      const body = sizeMax === 0 ? '' : (entry.body ?? bodies.get(entry));
-      // It has been trimmed between the two reads.
-      return body === undefined ? [] : [{ id, key, headers, body, position, partition, offset, timeMs, version }];
-    });
+    return withBodies(directory, await entriesOf(directory, ranges), sizeMax);
   }
 
   async find(stream: string, { key, beyond, isReversed, limit }: StreamKeySearch): Promise<readonly number[]> {
@@ -201,20 +223,20 @@ export class QuorateStreams implements StreamStore {
 
   async swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
     const directory = this.#directory(stream);
-    const keys = writes.map(({ set, slot }) => setPrefix(set) + slot);
-    const stored = await getMany(directory, keys);
-    const tried = [...writes.keys()].filter((at) => versionIn(stored[at]) === writes[at]!.expected);
-    const changes = tried.map((at) => {
-      const { version, value } = writes[at]!;
-      const write = value === undefined ? directory.delete(keys[at]!) : directory.put(keys[at]!, `${version} ${value}`);
-      return change([directory.isAt(keys[at]!, stored[at]?.revision ?? 0)], [write]);
+    const changes = writes.map(({ set, slot, expected, version, value }) => {
+      const key = setPrefix(set) + slot;
+      // A space follows the version, and the exclamation mark follows the space.
+      const conditions =
+        expected === 0 ? [directory.isAt(key, 0)] : directory.isBetween(key, `${expected}`, `${expected}!`);
+      return change(conditions, [
+        value === undefined ? directory.delete(key) : directory.put(key, `${version} ${value}`),
+      ]);
     });
-    const applied = writes.map(() => false);
-    let next = 0;
+    const applied: boolean[] = [];
     for (const request of inRequests(changes))
       for (const { succeeded } of (await directory.commit([], request, wakes ? [directory.put('wake', '')] : []))!
         .replies)
-        applied[tried[next++]!] = succeeded === true;
+        applied.push(succeeded === true);
     return applied;
   }
 
@@ -306,9 +328,29 @@ export class QuorateStreams implements StreamStore {
   }
 }
 
-/** The bound keeps one producer from working for all others indefinitely. */
-async function numberAll(directory: Directory): Promise<void> {
-  for (let pages = 0; pages < 8 && (await sequence(directory)); pages++);
+/** Scans at one revision. Concurrent reads are usually answered at the same one, and then take one round trip. */
+async function scanTogether(directory: Directory, scans: readonly Scan[]): Promise<Page[]> {
+  const pages = await Promise.all(scans.map((scan) => directory.scan(...scan)));
+  const revision = Math.max(...pages.map((page) => page.revision));
+  return Promise.all(
+    scans.map(([prefix, options], at) =>
+      pages[at]!.revision === revision ? pages[at]! : directory.scan(prefix, { ...options, revision }),
+    ),
+  );
+}
+
+/** Returns the first entries that fit into `sizeMax` as events. */
+async function withBodies(directory: Directory, all: readonly Entry[], sizeMax: number): Promise<StoredStreamEvent[]> {
+  const entries = fitting(all, sizeMax, ({ size }) => size);
+  const large = sizeMax === 0 ? [] : entries.filter(({ body }) => body === undefined);
+  const found = await getMany(directory, large.map(bodyKey));
+  const bodies = new Map(large.map((entry, at) => [entry, found[at]?.value]));
+  return entries.flatMap((entry) => {
+    const { id, key, headers, position, partition, offset, timeMs, version = 0 } = entry;
+    const body = sizeMax === 0 ? '' : (entry.body ?? bodies.get(entry));
+    // It has been trimmed between the two reads.
+    return body === undefined ? [] : [{ id, key, headers, body, position, partition, offset, timeMs, version }];
+  });
 }
 
 async function entriesOf(directory: Directory, ranges: readonly StreamRange[]): Promise<Entry[]> {

@@ -1,7 +1,8 @@
 /**
  * The loop of one consumer. In each round it loads some of the group's cursors, and with one request stores the
  * outcomes of its finished batches and claims the next ones. A claim lasts for one batch, so groups have no membership
- * to rebalance. If the store can load with that request, the next round plans from its response.
+ * to rebalance. New events are numbered in the same round trip. If the store can also load with that request, the next
+ * round plans from its response.
  */
 import { after, WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
@@ -87,8 +88,10 @@ export class Consumer<Tx> implements StreamConsumer {
   #catchUp: CatchUp<Tx> | undefined;
   /** When to start the next round. */
   #roundAt: number = Number.NEGATIVE_INFINITY;
-  /** Whether new events are likely, so that numbering them first saves a request. */
+  /** Whether there may be events that the latest response did not show. */
   #expectsEvents = false;
+  /** Whether the latest response had events without a position, and no numbering for them. */
+  #mustSequence = false;
   /** While a partition is collecting events, a round is near, and wake-ups wait for it. */
   #gathersUntil: number = Number.NEGATIVE_INFINITY;
   #watch: Disposable | undefined;
@@ -189,6 +192,8 @@ export class Consumer<Tx> implements StreamConsumer {
   // biome-ignore lint/suspicious/noConfusingVoidType: most stores yield nothing
   readonly #onWakeup = (news?: StreamNews | void): void => {
     if (news) this.#latest.add(news);
+    // The latest numbering lacks the events that arrive while partitions are collecting them.
+    if (this.#gathersUntil > this.#now && this.#config.log.store.sequence !== undefined) this.#latest.forget();
     this.#expectsEvents = true;
     if (this.#roundAt <= this.#gathersUntil) return;
     this.#roundAt = this.#gathersUntil;
@@ -218,7 +223,7 @@ export class Consumer<Tx> implements StreamConsumer {
       const upkeepAt = this.#isWorking && this.#group !== undefined ? upkeep.dueAt : Infinity;
       if (this.#now >= upkeepAt) this.#keepUp();
       else if (this.#now < roundAt) await this.#pause.until(Math.min(roundAt, upkeepAt));
-      else if (await this.#tryRound()) failures = 0;
+      else if (await this.#tryRound(failures > 0)) failures = 0;
       else
         await sleepUnlessAborted(env, delayMs(++failures), this.#isWorking ? this.#draining.signal : shutdown.closed);
     }
@@ -228,13 +233,13 @@ export class Consumer<Tx> implements StreamConsumer {
     void this.#config.upkeep.run()?.then(() => this.#pause.wake());
   }
 
-  async #tryRound(): Promise<boolean> {
+  async #tryRound(isRetry: boolean): Promise<boolean> {
     const { log, group, settings } = this.#config;
     this.#admission.beforeRound();
     try {
       this.#group ??= await join(log, group, settings.from).finally(this.#onStarted);
       if (this.#catchUp !== undefined) await this.#catchUp.prepare();
-      await this.#round();
+      await this.#round(isRetry);
       return true;
     } catch (error) {
       this.#roundAt = Number.NEGATIVE_INFINITY;
@@ -254,28 +259,28 @@ export class Consumer<Tx> implements StreamConsumer {
     }
   }
 
-  async #round(): Promise<void> {
+  async #round(isRetry: boolean): Promise<void> {
     const { log, group: name, settings } = this.#config;
     const cursors = this.#cursors;
-    const isWoken = this.#expectsEvents && this.#isWorking;
-    const isAnswered = this.#latest.isNew && !isWoken;
+    const isAnswered = this.#latest.isNew && !(this.#expectsEvents && this.#isWorking);
+    const sequences = this.#mustSequence && this.#isWorking;
     // A wake-up that arrives during the round moves these forward again.
     this.#roundAt = Number.POSITIVE_INFINITY;
-    this.#expectsEvents = false;
-    this.#latest.isNew = false;
+    this.#expectsEvents = this.#mustSequence = this.#latest.isNew = false;
     this.#watch?.[Symbol.dispose]();
-    if (isWoken) await log.sequence();
+    if (sequences) await log.sequence();
     // The transaction of a batch changes its cursor.
     const mustLoad = cursors.isInDoubt || [...this.#batches.values()].some((batch) => !batch.isAtLeastOnce);
     const estimate = mustLoad ? undefined : this.#latest.estimate(log.name, this.#now, settings.ttlMs);
     const slots = cursors.choose(this.#batches.keys(), this.#room, log.nowMs);
     if (estimate !== undefined) {
       cursors.age();
-      if (await this.#act(estimate, slots)) return;
+      if (await this.#act(estimate, slots, true)) return;
       if (isAnswered || this.#gathersUntil > this.#now) return this.#rest(estimate);
     }
     const sentAt = this.#now;
-    const view = { snapshot: await log.load(cursors.selections(slots)), sentAt };
+    // A numbering that keeps failing must not keep outcomes from being stored.
+    const view = { snapshot: await log.load(cursors.selections(slots), this.#isWorking && !isRetry), sentAt };
     if (view.snapshot.group(name) === undefined) return this.#onMissing(this.#group!);
     if (this.#learn(view, slots) && !(await this.#act(view, slots))) this.#rest(view);
   }
@@ -283,7 +288,9 @@ export class Consumer<Tx> implements StreamConsumer {
   /** Returns false, and starts a round that loads everything, if the group or the stream has been replaced. */
   #learn(view: View, slots: readonly number[] | undefined): boolean {
     const { snapshot } = view;
-    if (snapshot.state.hasUnsequenced && this.#isWorking) this.#onWakeup();
+    const { hasUnsequenced, numbering } = snapshot.state;
+    this.#mustSequence = hasUnsequenced && numbering === undefined;
+    if ((this.#mustSequence || numbering?.hasMore) && this.#isWorking) this.#onWakeup();
     const group = snapshot.group(this.#config.group);
     if (group === undefined || !this.#cursors.update(snapshot, group, slots)) {
       this.#onDue();
@@ -295,10 +302,12 @@ export class Consumer<Tx> implements StreamConsumer {
   }
 
   /** Stores outcomes and claims batches. Returns whether that has also loaded what the next round plans from. */
-  async #act(view: View, slots: readonly number[] | undefined): Promise<boolean> {
+  async #act(view: View, slots: readonly number[] | undefined, isEstimate = false): Promise<boolean> {
     const { log, settings } = this.#config;
     const { changes, others, wakes } = this.#plan(view.snapshot, this.#group!);
-    if (changes.length + others.length === 0) return false;
+    // A numbering from a load is applied immediately. One from an estimate can wait for the claims.
+    const mayWait = isEstimate && this.#gathersUntil > this.#now;
+    if (changes.length + others.length === 0 && (view.snapshot.state.numbering === undefined || mayWait)) return false;
     // A claim that stores no outcome need not wait for the disk. If it is lost, its version fences the batch.
     const own = changes.map(({ cursor }) => ({
       ...writeOf(log.context.env, cursor, cursor.value),
@@ -307,15 +316,16 @@ export class Consumer<Tx> implements StreamConsumer {
     }));
     const sentAt = this.#now;
     const { results, snapshot } = await log
-      .exchange(view.snapshot.header, [...own, ...others], wakes, this.#cursors.selections(slots))
+      .exchange(view.snapshot, [...own, ...others], wakes, this.#cursors.selections(slots))
       .catch((error: unknown) => {
         for (const { turn } of changes) turn?.[Symbol.dispose]();
         throw error;
       });
-    const { header, state } = snapshot ?? view.snapshot;
+    const { header } = snapshot ?? view.snapshot;
+    const offsets = snapshot?.state.offsets ?? view.snapshot.plannedOffsets;
     for (const [index, change] of changes.entries()) {
       const result = results[index]!;
-      if (result !== false) this.#onWritten(change, own[index]!.version, result, view, state.offsets);
+      if (result !== false) this.#onWritten(change, own[index]!.version, result, view, offsets);
       else if (header.version === view.snapshot.header.version) this.#onConflict(change);
       else change.turn?.[Symbol.dispose]();
     }
@@ -350,7 +360,7 @@ export class Consumer<Tx> implements StreamConsumer {
 
   #plan(snapshot: Snapshot, group: Group): { changes: Change[]; others: StreamWrite[]; wakes: boolean } {
     const { log, settings } = this.#config;
-    const { nowMs, offsets } = snapshot.state;
+    const [{ nowMs }, offsets] = [snapshot.state, snapshot.plannedOffsets];
     const changes = new Map<number, Change>();
     const unread: Candidate[] = [];
     for (const stored of this.#cursors.all(group)) {
@@ -423,8 +433,8 @@ export class Consumer<Tx> implements StreamConsumer {
     return cursor.value.claim === undefined || this.#isCurrent(cursor);
   }
 
-  #hasGathered({ slot, value }: Candidate, { state: { nowMs, offsets } }: Snapshot): boolean {
-    const waitMs = gatheringMs(value, offsets[slot]! - value.offset, this.#config.settings.sizeMax, nowMs);
+  #hasGathered({ slot, value }: Candidate, { state, plannedOffsets }: Snapshot): boolean {
+    const waitMs = gatheringMs(value, plannedOffsets[slot]! - value.offset, this.#config.settings.sizeMax, state.nowMs);
     if (waitMs > 0 && this.#gathersUntil < this.#now) this.#gathersUntil = this.#now + waitMs;
     return this.#isDue(waitMs);
   }
@@ -472,7 +482,7 @@ export class Consumer<Tx> implements StreamConsumer {
     const records = this.#group!.isPaused
       ? { set: STREAM_HEADER, versions: header.version }
       : { set: cursorsOf(group), versions: this.#cursors.versions };
-    const query = { kind: 'stream', name: log.name, head: state.head, ...records } as const;
+    const query = { kind: 'stream', name: log.name, head: (state.numbering ?? state).head, ...records } as const;
     const { pollMs, backsOff } = settings;
     this.#watch = log.context.waitLoop.watch(query, { pollMs, backsOff, since, workedAt: this.#workedAt }, this.#onDue);
   }

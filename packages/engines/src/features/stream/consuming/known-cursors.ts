@@ -91,7 +91,7 @@ export class KnownCursors {
 
   /** Returns false if the stream has been created again with other partitions, so that all must be loaded. */
   update(snapshot: Snapshot, group: Group, slots: readonly number[] | undefined): boolean {
-    const { offsets } = snapshot.state;
+    const offsets = snapshot.plannedOffsets;
     if (slots === undefined) this.#stored = [];
     else if (offsets.length !== this.#stored.length) return false;
     this.#round += 1;

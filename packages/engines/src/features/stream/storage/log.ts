@@ -147,23 +147,45 @@ export class Log<Tx> {
     return changes;
   }
 
-  /** Loads the counters, the header and the wanted records. The stream need not exist. */
-  async load(wanted: readonly Wanted[] = []): Promise<Snapshot> {
+  /**
+   * Loads the counters, the header and the wanted records. The stream need not exist.
+   *
+   * @param plans Whether the caller will pass the snapshot to `exchange`.
+   */
+  async load(wanted: readonly Wanted[] = [], plans: boolean = false): Promise<Snapshot> {
     const known = this.#last?.header;
-    return this.#snapshotOf(await this.request((store) => store.load(this.name, withHeader(wanted, known))), known);
+    const state = await this.request((store) => store.load(this.name, withHeader(wanted, known), plans));
+    return this.#snapshotOf(state, known);
   }
 
-  /** Applies writes that were planned with `header`. If the store can, the same request reads and loads. */
+  /**
+   * Applies the numbering of a snapshot, and writes that were planned with it, in one round trip. If the store can, that
+   * also reads and loads. Without a new snapshot in the result, the stream has the planned offsets.
+   */
   async exchange(
-    header: Versioned<Header>,
+    { header, state: { numbering } }: Snapshot,
     writes: StreamExchange['writes'],
     wakes: boolean,
     wanted: readonly Wanted[],
   ): Promise<{ results: readonly StreamWriteResult[]; snapshot?: Snapshot }> {
-    if (this.store.exchange === undefined) return { results: await this.swap(writes, wakes) };
-    const exchange = { headerVersion: header.version, writes, wakes, selections: withHeader(wanted, header) };
-    const { results, state } = await this.request((store) => store.exchange!(this.name, exchange));
-    return { results, snapshot: this.#snapshotOf(state, header) };
+    if (this.store.exchange !== undefined) {
+      const selections = withHeader(wanted, header);
+      const exchange = { numbering, headerVersion: header.version, writes, wakes, selections };
+      const { results, state } = await this.request((store) => store.exchange!(this.name, exchange));
+      return { results, snapshot: this.#snapshotOf(state, header) };
+    }
+    if (numbering === undefined) return { results: await this.swap(writes, wakes) };
+    const ranges = writes.flatMap(({ thenRead }) => thenRead ?? []);
+    const [read, applied] = await Promise.all([
+      this.request((store) => store.number!(this.name, numbering, ranges)),
+      this.swap(writes, wakes),
+    ]);
+    if (read === undefined) return { results: applied, snapshot: await this.load(wanted) };
+    const results = writes.map(({ thenRead }, at) => {
+      const events = thenRead === undefined ? [] : read[ranges.indexOf(thenRead)]!;
+      return applied[at]! && (events.length === 0 || events);
+    });
+    return { results };
   }
 
   #snapshotOf(state: StreamState, known: Versioned<Header> | undefined): Snapshot {

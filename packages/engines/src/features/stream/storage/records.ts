@@ -164,6 +164,11 @@ export class Snapshot {
     return this.state.offsets.length;
   }
 
+  /** The last offset of each partition, once the state's numbering has been applied. */
+  get plannedOffsets(): readonly number[] {
+    return (this.state.numbering ?? this.state).offsets;
+  }
+
   get exists(): boolean {
     return this.partitions > 0;
   }
