@@ -18,7 +18,7 @@ const named = (name: string): Feature => FEATURES.find((feature) => feature.name
 
 /** Handlers start at once, in whatever context is current. */
 function bypassHandlers({ context }: Coordinator): void {
-  context.handlers.run = (_, attempt) => attempt((call) => call());
+  context.handlers.run = (_, attempt) => attempt((_describe, call) => call());
 }
 
 function bypassDeclarations({ context }: Coordinator): void {

@@ -317,6 +317,7 @@ export type {
 export type { EngineEnv } from './runtime/async/time.ts';
 export { EngineError, type EngineErrorCode, type EngineErrorReason } from './runtime/errors/engine-error.ts';
 export type { ErrorDetails } from './runtime/errors/error-details.ts';
+export type { FailedWork, Work, WorkContext, WorkItem, WorkKind, WorkOptions } from './runtime/handlers/work.ts';
 export type { WhenUsedOptions } from './runtime/identity.ts';
 export type { BackendOptions, CoordinatorOptions } from './runtime/options.ts';
 export type { StopOptions } from './runtime/stop-signal.ts';

@@ -192,13 +192,13 @@ export class Caller {
     const timeoutMs = deadline - env.clock.monotonic();
     let message = request as Request;
     if (request.kind === 'call') {
-      const { actor, method, args, key, outer, chain, trace } = request;
+      const { actor, method, args, key, outer, chain, context, trace } = request;
       const [floor, after] = [queue.first!.sequence, call.previous?.sequence ?? 0];
       const id = { caller: this.#id, sequence, floor, after, expiresAt: now() + Math.ceil(timeoutMs), isRetry };
-      message = { kind: 'call', actor, method, args, key, outer, chain, trace, id };
+      message = { kind: 'call', actor, method, args, key, outer, chain, context, trace, id };
     } else if (request.kind === 'read' && request.poll === undefined) {
-      const { actor, method, args, trace } = request;
-      message = { kind: 'read', actor, method, args, trace, origin: `${this.#id}-${sequence}` };
+      const { actor, method, args, context, trace } = request;
+      message = { kind: 'read', actor, method, args, context, trace, origin: `${this.#id}-${sequence}` };
     }
     call.attempts += 1;
     call.phase = 'sent';

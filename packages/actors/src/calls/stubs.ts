@@ -1,6 +1,7 @@
 /** The objects through which the application calls an actor. */
+
 import type { OperationCall } from '@quorate/engines';
-import { checkAbove, checkKnown, checkName, type Names, Operation } from '@quorate/engines/internal';
+import { checkAbove, checkKnown, checkName, type Names, Operation, WITHOUT_CODEC } from '@quorate/engines/internal';
 import { Instant } from '@quorate/patterns/base';
 import type { ActorCallOptions, ActorType } from '../api/definition.ts';
 import type { Handlers } from '../host/handlers.ts';
@@ -89,7 +90,7 @@ export class Stubs {
   }
 
   #send(target: Target, method: string, values: readonly unknown[], trace?: TraceContext): Promise<unknown> {
-    const { env, settings } = this.#scope;
+    const { env, settings, hooks } = this.#scope;
     const { type, actor, options, from } = target;
     const invocation = from?.isRunning ? from : (this.#handlers.current ?? from);
     const outer = invocation?.isRunning ? invocation.options : undefined;
@@ -98,12 +99,13 @@ export class Stubs {
     if (abandoned?.phase === 'ended') throw abandoned.lostError();
     if (outer === undefined) this.#closing.throwIfAborted();
     const args = serialiseArguments(values, settings.valueBytesMax, `the arguments of ${method}()`);
+    const context = hooks.capture(WITHOUT_CODEC);
     let request: Outgoing;
-    if (method in type.reads) request = { kind: 'read', actor, method, args, trace };
+    if (method in type.reads) request = { kind: 'read', actor, method, args, context, trace };
     else {
       const inner = options?.key === undefined ? invocation?.identify(actor, method) : undefined;
       const key = inner?.key ?? options?.key;
-      request = { kind: 'call', actor, method, args, trace, key, outer: inner?.outer, chain: outer?.chain };
+      request = { kind: 'call', actor, method, args, context, trace, key, outer: inner?.outer, chain: outer?.chain };
     }
     const deadline = Instant.add(env.clock.monotonic(), this.#timeoutOf(target));
     if (outer === undefined) return this.#caller.send(request, deadline, options?.signal);

@@ -61,11 +61,11 @@ export class Courier {
 function batchFor(receiver: string, outbox: readonly OutboxMessage[]): SentMessage[] {
   const batch: SentMessage[] = [];
   let sizeBytes = 0;
-  for (const { to, method, args, position, trace } of outbox) {
+  for (const { to, method, args, position, context, trace } of outbox) {
     if (batch.length >= BATCH_MAX || sizeBytes >= BATCH_BYTES_MAX) break;
     if (to !== receiver) continue;
-    batch.push({ method, args, position, trace });
-    sizeBytes += args.length;
+    batch.push({ method, args, position, context, trace });
+    sizeBytes += args.length + (context?.length ?? 0);
   }
   return batch;
 }

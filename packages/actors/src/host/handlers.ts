@@ -3,9 +3,9 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EngineError, type OperationCall } from '@quorate/engines';
-import { checkOutcome, type HandlerRun, type Invoke, Operation } from '@quorate/engines/internal';
+import { checkOutcome, type HandlerRun, type Invoke, Operation, type StoredWork } from '@quorate/engines/internal';
 import type { ActorType } from '../api/definition.ts';
-import { idOf } from '../runtime/keys.ts';
+import { idOf, typeOf } from '../runtime/keys.ts';
 import { failure, type MethodCall, type Outcome, success } from '../runtime/messages.ts';
 import type { Scope } from '../runtime/scope.ts';
 import { deserialiseArguments, serialise } from '../runtime/values.ts';
@@ -15,10 +15,13 @@ export interface Run {
   readonly outcome: Outcome;
   /** Undefined if the handler has failed, or is a read. */
   readonly effects: Effects | undefined;
+  /** What the handler has thrown. */
+  readonly error?: unknown;
 }
 
 export interface RunOptions extends InvocationOptions {
-  readonly call: MethodCall;
+  /** The number of this attempt of a message or an alarm. Default 1. */
+  readonly attempt?: number | undefined;
   /** False if nobody receives the result, which may then be any value. */
   readonly hasCaller: boolean;
   /** Called with a function that abandons the run, if the handler does not end synchronously. */
@@ -29,7 +32,11 @@ const RUN = new Operation('actor.run');
 
 const CURRENT = new AsyncLocalStorage<Invocation>();
 
-const failed = (error: unknown): Run => ({ outcome: failure(error), effects: undefined });
+const failed = (error: unknown): Run => ({ outcome: failure(error), effects: undefined, error });
+
+export function describeCall(actor: string, { method, context }: MethodCall, attempt: number): StoredWork {
+  return { kind: 'actor', name: typeOf(actor), id: idOf(actor), step: method, attempt, context };
+}
 
 const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
@@ -65,7 +72,8 @@ export class Handlers {
     };
     const attempt = (invoke: Invoke): Run | Promise<Run> => {
       if (activation.phase === 'ended' && kind !== 'reads') throw activation.lostError();
-      return invoke(() => {
+      // The option `around` is applied further in, where the handler's deadline covers it.
+      return invoke(undefined, () => {
         const invocation = new Invocation(options, before);
         return RUN.isObserved ? this.#traced(options, invocation) : this.#start(options, invocation);
       });
@@ -99,13 +107,23 @@ export class Handlers {
   #start(options: RunOptions, invocation: Invocation): Run | Promise<Run> {
     let result: unknown;
     try {
-      result = this.#callHandler(options, invocation);
+      result = this.#scope.hooks.hasAround
+        ? this.#callAround(options, invocation)
+        : this.#callHandler(options, invocation);
     } catch (error) {
       invocation.end();
       throw error;
     }
     if (!isThenable(result)) return finish(options, invocation, result);
     return awaitHandler(options, invocation, result).then((value) => finish(options, invocation, value));
+  }
+
+  #callAround(options: RunOptions, invocation: Invocation): Promise<unknown> {
+    const { activation, call, attempt = 1 } = options;
+    return this.#scope.hooks.around(describeCall(activation.key, call, attempt), () => {
+      if (invocation.isAbandoned) throw invocation.signal.reason;
+      return this.#callHandler(options, invocation);
+    });
   }
 
   #callHandler({ type, kind, call }: RunOptions, invocation: Invocation): unknown {

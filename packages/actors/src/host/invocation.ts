@@ -11,7 +11,7 @@ import type { Instant } from '@quorate/patterns/base';
 import { ANY, throws } from '@quorate/patterns/base';
 import { type ActorCallOptions, type ActorType, type AlarmOptions, checkType } from '../api/definition.ts';
 import { actorKey, digestOf, idOf } from '../runtime/keys.ts';
-import type { CallRequest, Origin, TraceContext } from '../runtime/messages.ts';
+import type { CallRequest, MethodCall, Origin, TraceContext } from '../runtime/messages.ts';
 import type { Scope } from '../runtime/scope.ts';
 import { deserialise, serialise, serialiseArguments, sizeInBytes } from '../runtime/values.ts';
 import type { Activation } from './activation.ts';
@@ -31,6 +31,8 @@ export interface InvocationOptions {
   readonly activation: Activation;
   readonly type: ActorType;
   readonly kind: 'calls' | 'reads' | 'alarms';
+  /** Its context passes to the alarms that the handler sets, and to the messages that it sends. */
+  readonly call: MethodCall;
   /** Returns undefined for a read without an identity, such as that of a subscription. */
   readonly origin: () => Origin | undefined;
   readonly chain: CallChain | undefined;
@@ -131,7 +133,8 @@ export class Invocation {
   }
 
   setAlarm(handler: string, options: AlarmOptions): void {
-    const { scope, activation, type } = this.options;
+    const { scope, activation, type, call } = this.options;
+    const { context } = call;
     const { valueBytesMax } = scope.settings;
     this.#expectWritable('alarm()');
     if (type.alarms[handler] === undefined)
@@ -141,12 +144,13 @@ export class Invocation {
     const others = this.#alarmsWithout(handler, id);
     const values = id !== undefined ? [argument, id] : argument !== undefined ? [argument] : undefined;
     const args = values && serialiseArguments(values, valueBytesMax, `the argument of the alarm ${handler}`);
-    if (others.length >= ALARMS_MAX || (args !== undefined && !fits(others, args, valueBytesMax))) {
-      const message = `${activation.key} has ${others.length} alarms, and no room for another: the limits are ${ALARMS_MAX} alarms, and valueBytesMax for their ids and arguments`;
+    if (others.length >= ALARMS_MAX || ((args ?? context) !== undefined && !fits(others, args ?? '', valueBytesMax))) {
+      const message = `${activation.key} has ${others.length} alarms, and no room for another: the limits are ${ALARMS_MAX} alarms, and valueBytesMax for their ids, arguments and contexts`;
       throw new EngineError('refused', message, { reason: 'too-large' });
     }
     const name = id === undefined ? handler : `${handler}#${id}`;
-    this.#alarms = others.concat({ name, id, args, position: activation.shard.nextPosition(), dueAt, failures: 0 });
+    const position = activation.shard.nextPosition();
+    this.#alarms = others.concat({ name, id, args, context, position, dueAt, failures: 0 });
   }
 
   cancelAlarm(handler: string, id: string | undefined): void {
@@ -156,7 +160,8 @@ export class Invocation {
   }
 
   send(to: string, method: string, values: readonly unknown[]): void {
-    const { scope, activation } = this.options;
+    const { scope, activation, call } = this.options;
+    const { context } = call;
     const { valueBytesMax } = scope.settings;
     this.#expectWritable('send()');
     const args = serialiseArguments(values, valueBytesMax, `the arguments of ${method}()`);
@@ -170,6 +175,7 @@ export class Invocation {
       method,
       args,
       position,
+      context,
       trace: this.trace,
       dueAt,
       attempts: 0,
@@ -222,9 +228,10 @@ export class Invocation {
 }
 
 /** Whether `args` and the arguments in `list` have at most `bytesMax` together. The stored size is an upper bound. */
-function fits(list: readonly { readonly args?: string | undefined }[], args: string, bytesMax: number): boolean {
+/** The context of the new item is not counted, so that the first one may have arguments of the full size. */
+function fits(list: readonly Pick<Alarm, 'args' | 'context'>[], args: string, bytesMax: number): boolean {
   const total = (sizeOf: (json: string) => number): number =>
-    list.reduce((sum, each) => sum + sizeOf(each.args ?? ''), sizeOf(args));
+    list.reduce((sum, each) => sum + sizeOf(each.args ?? '') + sizeOf(each.context ?? ''), sizeOf(args));
   return total(({ length }) => length) <= bytesMax || total(sizeInBytes) <= bytesMax;
 }
 

@@ -20,6 +20,8 @@ export interface Alarm extends LastFailure {
   readonly id?: string | undefined;
   /** The handler's arguments, if it has an argument or an id. See `serialiseArguments`. */
   readonly args?: string | undefined;
+  /** That of the call whose handler has set it. */
+  readonly context?: string | undefined;
   /** Unique for each time that the alarm is set. */
   readonly position: string;
   readonly dueAt: number;

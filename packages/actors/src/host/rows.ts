@@ -7,7 +7,7 @@ import type { CallerReceipts } from './turns/receipts.ts';
 
 const FORMAT = 1;
 /** The fields of alarms, messages, receipts and side rows that contain data of the application. */
-const FIELDS = ['args', 'outcomes', 'error', 'errorDetails'];
+const FIELDS = ['args', 'context', 'outcomes', 'error', 'errorDetails'];
 const WITH_OUTCOME = [...FIELDS, 'value'];
 
 /** Returns undefined if there is nothing to store. */

@@ -28,16 +28,23 @@ export class FailingActors {
     this.#context.state(ProcessDirectory).addTask(stopped, report);
   }
 
-  /** @param attempt The number of earlier attempts. */
-  failed(actor: string, id: string, attempt: number, error: string): void {
-    if (attempt < FAILURES_TOLERATED) return;
+  /**
+   * Returns true if the message or alarm was not listed before.
+   *
+   * @param attempt The number of earlier attempts.
+   */
+  failed(actor: string, id: string, attempt: number, error: string): boolean {
+    if (attempt < FAILURES_TOLERATED) return false;
     if (!this.#actors.has(actor) && this.#actors.size < ACTORS_MAX) {
       this.#actors.set(actor, new Map());
       this.#context.state(ProcessDirectory).taskChanged();
     }
     const failures = this.#actors.get(actor);
-    if (failures !== undefined && (failures.has(id) || failures.size < ACTORS_MAX))
-      failures.set(id, { error, at: this.#context.env.clock.monotonic() });
+    const isListed = failures?.has(id) === true;
+    // Without room in the list, only the number of the attempt can tell that the problem is new.
+    if (failures === undefined || (!isListed && failures.size >= ACTORS_MAX)) return attempt === FAILURES_TOLERATED;
+    failures.set(id, { error, at: this.#context.env.clock.monotonic() });
+    return !isListed;
   }
 
   has(actor: string): boolean {

@@ -12,6 +12,8 @@ export interface MethodCall {
   readonly method: string;
   /** See `serialiseArguments`. */
   readonly args: string;
+  /** From `WorkHooks.capture`. Like `args`, it is encoded by the codec only where it is stored. */
+  readonly context?: string | undefined;
   /** The context of the span that made the call. */
   readonly trace?: TraceContext | undefined;
 }

@@ -7,6 +7,7 @@ import {
   randomId,
   type WaitLoop,
   WarningThrottle,
+  type WorkHooks,
   withTimeout,
 } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
@@ -50,6 +51,7 @@ export interface Scope {
   /** Set in a test's sandbox, where `settings.leaseMs` is longer than the `ttlMs` that the application has set. */
   readonly afterCrash: ((expire: (records: RecordStore) => Promise<unknown>) => Disposable) | undefined;
   readonly handlers: Handlers;
+  readonly hooks: WorkHooks;
   readonly failing: FailingActors;
   /** Aborts when the hand-over has ended, and all background work must stop. */
   readonly stopped: AbortSignal;
@@ -101,6 +103,7 @@ export function createScope(context: Context<unknown>, given: Settings, stopped:
     store,
     records: backend.records,
     handlers: context.handlers,
+    hooks: context.hooks,
     failing: new FailingActors(context),
     stopped,
     now: () => Math.floor(serverClock.now()),

@@ -28,6 +28,7 @@ import { syncTransactionCases } from './sync-transactions.ts';
 import { triggerCases } from './triggers.ts';
 import { usedIdCases } from './used-ids.ts';
 import { valueCases } from './values.ts';
+import { hookCases } from './work-hooks.ts';
 import { workflowContinuationCases } from './workflow-continuation.ts';
 import { workflowDeploymentCases } from './workflow-deployments.ts';
 import { workflowFindingCases } from './workflow-finding.ts';
@@ -60,6 +61,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...dueCases,
     ...usedIdCases.core,
     ...valueCases.core,
+    ...hookCases.core,
     fullCases.calls,
     fullCases.caches,
   ],
@@ -76,6 +78,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueOrderCases,
     ...usedIdCases.queues,
     ...valueCases.queues,
+    ...hookCases.queues,
     fullCases.queues,
     fullCases.schedules,
   ],
@@ -95,10 +98,11 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...triggerCases,
     ...usedIdCases.workflows,
     ...valueCases.workflows,
+    ...hookCases.workflows,
     fullCases.workflows,
   ],
-  streams: [...streamCases, ...usedIdCases.streams, ...valueCases.streams, fullCases.streams],
-  outboxes: [...outboxCases, ...valueCases.outboxes, fullCases.outboxes],
+  streams: [...streamCases, ...usedIdCases.streams, ...valueCases.streams, ...hookCases.streams, fullCases.streams],
+  outboxes: [...outboxCases, ...valueCases.outboxes, ...hookCases.outboxes, fullCases.outboxes],
   actors: [...actorStoreCases, fullCases.actors],
   kv: kvCases,
   guard: guardCases,

@@ -19,7 +19,7 @@ interface Trip {
 }
 
 /** Like encryption, it never returns the same text twice. */
-function saltedCodec(): Codec {
+export function saltedCodec(): Codec {
   let salt = 0;
   return {
     encode: (text) => `${salt++} ${Buffer.from(text).toString('base64')}`,
@@ -72,7 +72,7 @@ function valueCase(feature: string, count: number, run: (trip: Trip) => Promise<
   };
 }
 
-const NO_GRACE = { requestsMs: 0, jobsMs: 0 };
+export const NO_GRACE: { readonly requestsMs: number; readonly jobsMs: number } = { requestsMs: 0, jobsMs: 0 };
 
 async function inTurn<T>(items: readonly T[], map: (item: T, index: number) => Promise<unknown>): Promise<unknown[]> {
   const results: unknown[] = [];

@@ -79,7 +79,7 @@ export interface NewQueueJob {
   readonly keyConcurrentMax: number;
   /** The job is not added if one with this value exists and has never been claimed or cancelled. */
   readonly dedupeKey: string | undefined;
-  /** Whether that existing job takes over the `data` and the delay of this one. */
+  /** Whether that existing job takes over the `data`, the `options` and the delay of this one. */
   readonly replaces: boolean;
   /** Puts the job into the index, with at least one term. Set only for a {@link JournalStore}. */
   readonly terms?: JobIndexEntry['terms'] | undefined;

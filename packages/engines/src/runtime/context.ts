@@ -7,6 +7,7 @@ import type { CrashDetector } from './crash-detector.ts';
 import { Declarations } from './declarations.ts';
 import { Handlers } from './handlers/handlers.ts';
 import { Suspects } from './handlers/suspects.ts';
+import { WorkHooks } from './handlers/work-hooks.ts';
 import { HealthMonitor } from './health/health-monitor.ts';
 import { monitored } from './health/monitored-backend.ts';
 import type { Holdings } from './holdings.ts';
@@ -41,6 +42,7 @@ export class Context<Tx> {
   readonly serverClock: ServerClock;
   readonly waitLoop: WaitLoop;
   readonly shutdown: Shutdown;
+  readonly hooks: WorkHooks;
   readonly handlers: Handlers;
   readonly declarations: Declarations;
   readonly suspects: Suspects;
@@ -73,7 +75,8 @@ export class Context<Tx> {
     this.waitLoop = new WaitLoop(env, backend);
     this.serverClock = new ServerClock(env, this.backend);
     this.#scheduler = schedulerFor(env, backend);
-    this.handlers = new Handlers(this.#scheduler);
+    this.hooks = new WorkHooks(options, this);
+    this.handlers = new Handlers(this.#scheduler, this.hooks);
     this.declarations = new Declarations(options.hotReload === true);
     this.suspects = Suspects.of(env);
   }

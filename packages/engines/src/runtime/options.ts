@@ -1,11 +1,12 @@
 import type { EngineEnv } from './async/time.ts';
 import { invalid, shown } from './errors/engine-error.ts';
+import type { WorkOptions } from './handlers/work.ts';
 import { checkFunction, type Names } from './validation/arguments.ts';
 import type { Codec } from './values/codec.ts';
 import type { WarningOptions } from './warnings.ts';
 
 /** Options that every coordinator accepts, whatever its backend. */
-export interface CoordinatorOptions extends WarningOptions {
+export interface CoordinatorOptions extends WarningOptions, WorkOptions {
   /**
    * Whether to handle SIGTERM while locks are held, if the program has no handler of its own. Holders then get two
    * seconds to stop and release before the process ends. A process that has started actors also handles SIGINT.
@@ -36,18 +37,22 @@ export const COORDINATOR_OPTIONS: Names<CoordinatorOptions> = {
   hotReload: true,
   codec: true,
   unencoded: true,
+  context: true,
+  around: true,
+  onFailed: true,
 };
 export const BACKEND_OPTIONS: Names<BackendOptions> = { env: true, ...COORDINATOR_OPTIONS };
 
 export function checkCoordinatorOptions(options: CoordinatorOptions): void {
-  const { logger, onWarning, codec } = options;
+  const { logger, codec } = options;
   if (codec !== undefined) {
     checkFunction('codec.encode', codec?.encode);
     checkFunction('codec.decode', codec.decode);
   }
   if (codec !== undefined && options.unencoded === true) throw invalid('set either codec or unencoded, not both');
   if (logger !== undefined) checkFunction('logger.warn', logger?.warn);
-  if (onWarning !== undefined) checkFunction('onWarning', onWarning);
+  for (const name of ['onWarning', 'context', 'around', 'onFailed'] as const)
+    if (options[name] !== undefined) checkFunction(name, options[name]);
   for (const name of ['handleSignals', 'hotReload', 'unencoded'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       throw invalid(`${name} must be true or false, not ${shown(options[name])}`);

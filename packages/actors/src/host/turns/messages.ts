@@ -62,7 +62,13 @@ async function receive(
 ): Promise<{ readonly effects?: Effects; readonly failure?: LastFailure }> {
   const { sender, method, position } = message;
   const origin = (): Origin => ({ id: messageId(sender, position), attempt, until: turn.scope.now() + DAY_MS });
-  const { outcome, effects } = await turn.run({ kind: 'calls', call: message, origin });
+  // A deferred message has failed at least `deferAfterFailures` times, of which its row counts the last.
+  const earlier =
+    attempt < FIRST_DEFERRED_ATTEMPT
+      ? attempt
+      : attempt - FIRST_DEFERRED_ATTEMPT + turn.scope.settings.deferAfterFailures - 1;
+  const run = await turn.run({ kind: 'calls', call: message, origin, attempt: earlier + 1 });
+  const { outcome, effects } = run;
   const { failing } = turn.scope;
   const { key } = turn.activation;
   if (effects !== undefined) {
@@ -71,7 +77,7 @@ async function receive(
     return { effects };
   }
   const failure = turn.reportFailure(method, `the message ${method}() from ${sender} to ${key}`, outcome);
-  failing.failed(key, messageId(sender, position), attempt, failure.error!);
+  turn.countFailure(messageId(sender, position), message, earlier + 1, run, failure.error!);
   return { failure };
 }
 

@@ -10,7 +10,7 @@ import { errorOf, type MethodCall, type Origin, type Outcome } from '../../runti
 import { type Scope, timeoutOf } from '../../runtime/scope.ts';
 import type { Activation } from '../activation.ts';
 import type { Committer } from '../committer.ts';
-import type { Handlers, Run } from '../handlers.ts';
+import { describeCall, type Handlers, type Run } from '../handlers.ts';
 import type { Effects, StubFactory } from '../invocation.ts';
 import type { Loader } from '../loader.ts';
 import type { LastFailure, SideRow } from '../record.ts';
@@ -28,6 +28,7 @@ export interface HandlerCall {
   readonly kind: 'calls' | 'alarms';
   readonly call: MethodCall;
   readonly origin: () => Origin;
+  readonly attempt?: number;
   /** The deadline of the caller. Without a caller, the handler has the whole timeout of its type. */
   readonly deadline?: Instant | undefined;
   /** What the handler starts from. By default, the actor's record. */
@@ -71,7 +72,7 @@ export class Turn {
     return true;
   }
 
-  run({ kind, call, origin, deadline: callerDeadline, before }: HandlerCall): Run | Promise<Run> {
+  run({ kind, call, origin, attempt, deadline: callerDeadline, before }: HandlerCall): Run | Promise<Run> {
     const { scope, handlers, stubOf } = this.#services;
     const [activation, type, chain] = [this.activation, this.type, this.#chain];
     if (activation.phase === 'ended') throw activation.lostError();
@@ -81,7 +82,7 @@ export class Turn {
       this.#abandonHandler = abandon;
     };
     return handlers.run(
-      { scope, stubOf, activation, type, chain, deadline, origin, kind, call, hasCaller, onWait },
+      { scope, stubOf, activation, type, chain, deadline, origin, kind, call, attempt, hasCaller, onWait },
       before ?? activation.record,
     );
   }
@@ -126,6 +127,17 @@ export class Turn {
         failure === undefined ? resolve() : reject(this.activation.lostError()),
       ),
     );
+  }
+
+  /**
+   * Lists a failed alarm or message as a problem once it keeps failing, and then reports it to the option `onFailed`.
+   *
+   * @param attempt The number of the failed attempt, from 1.
+   */
+  countFailure(id: string, call: MethodCall, attempt: number, { error }: Run, text: string): void {
+    const { key } = this.activation;
+    const isNewProblem = this.scope.failing.failed(key, id, attempt - 1, text);
+    if (isNewProblem) this.scope.hooks.failed(describeCall(key, call, attempt), 'stuck', error);
   }
 
   /** Warns of a failed alarm or message, and returns what to store for inspection. */

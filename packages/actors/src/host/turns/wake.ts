@@ -50,14 +50,15 @@ async function fire(turn: Turn, alarm: Alarm): Promise<void> {
   const { scope } = turn;
   const { record, key } = turn.activation;
   const others = record.alarms.filter((other) => other !== alarm);
-  const call = { method: handlerOf(alarm), args: alarm.args ?? '[]' };
+  const call = { method: handlerOf(alarm), args: alarm.args ?? '[]', context: alarm.context };
   const before = { state: record.state, outbox: record.outbox, alarms: others };
   const origin = (): Origin => ({
     id: digestOf(key, alarm.position),
     attempt: alarm.failures,
     until: scope.now() + DAY_MS,
   });
-  const { outcome, effects } = await turn.run({ kind: 'alarms', call, origin, before });
+  const run = await turn.run({ kind: 'alarms', call, origin, attempt: alarm.failures + 1, before });
+  const { outcome, effects } = run;
   if (effects !== undefined) {
     scope.failing.resolved(key, alarm.position);
     return turn.apply(effects);
@@ -65,7 +66,7 @@ async function fire(turn: Turn, alarm: Alarm): Promise<void> {
   const failures = alarm.failures + 1;
   const dueAt = scope.now() + backoffSeconds(scope.env, failures, RETRY_MAX_MS);
   const { error, errorDetails } = turn.reportFailure(call.method, `the alarm ${alarm.name} of ${key}`, outcome);
-  scope.failing.failed(key, alarm.position, alarm.failures, error!);
+  turn.countFailure(alarm.position, call, failures, run, error!);
   const isDetailed = others.filter((other) => other.errorDetails !== undefined).length < DETAILED_FAILURES_MAX;
   const failed = { ...alarm, dueAt, failures, error, errorDetails: isDetailed ? errorDetails : undefined };
   turn.apply({ ...before, alarms: [...others, failed] });

@@ -259,4 +259,6 @@ export function reopened(job: Job, { data, version = job.version }: JobReopening
 
 /** Gives a job that has not started the delay and size of its duplicate. */
 export const debounced = (twin: Job, duplicate: Job, at: Moment): Job | undefined =>
-  twin.dedupe === duplicate.dedupe ? scheduled({ ...twin, size: duplicate.size }, duplicate.due, at) : undefined;
+  twin.dedupe === duplicate.dedupe
+    ? scheduled({ ...twin, size: duplicate.size, options: duplicate.options }, duplicate.due, at)
+    : undefined;

@@ -54,7 +54,13 @@ export async function runAttempt<Tx>(
   try {
     await reporter.trace(
       run,
-      () => withRunTimeout(job, held, () => invoke(() => callHandler(job, run, held, attempt.signal))),
+      () =>
+        withRunTimeout(job, held, () =>
+          invoke(
+            () => reporter.describe(run),
+            () => callHandler(job, run, held, attempt.signal),
+          ),
+        ),
       isInterrupted,
     );
     return { kind: 'done' };

@@ -1,6 +1,7 @@
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { guardedListener } from '../../runtime/handlers/listeners.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { watchForStall } from '../../runtime/tracing/stalls.ts';
 import { type JobRun, toJobRun } from './history.ts';
@@ -27,9 +28,18 @@ export class JobReporter {
         : guardedListener(context.warnings, `onError of job ${name}`, onError);
   }
 
-  /** Calls `onError`. Never throws: if that fails, even asynchronously, its error becomes a warning. */
+  /**
+   * Calls `onError`, and `onFailed` if the run has no attempt left. Never throws: if they fail, even asynchronously,
+   * their errors become warnings.
+   */
   error(error: unknown, run?: StoredRun): void {
     this.#onError(error, run && toJobRun(run));
+    if (run?.outcome === 'failed') this.#context.hooks.failed(this.describe(run), 'failed', error);
+  }
+
+  /** No call has added the run, so it has no context. */
+  describe({ scheduledAt, attempts: attempt }: StoredRun): StoredWork {
+    return { kind: 'cron', name: this.#name, id: new Date(scheduledAt).toISOString(), attempt, context: undefined };
   }
 
   /** Traces one attempt. `isInterrupted` is called if it rejects, since an aborted handler may throw any error. */

@@ -6,11 +6,13 @@ import { isCallbackFailure, isPermanent, requestedDelayMs } from '../../runtime/
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import type { Delivery } from './delivery.ts';
 import type { RelayConfig } from './relay-config.ts';
 import type { RelayWarnings } from './relay-warnings.ts';
+import { splitBody } from './stored-body.ts';
 
 const DELIVER = new Operation('outbox.deliver');
 
@@ -19,7 +21,12 @@ type Result = OutboxRelayInput<NumberedMessage> & { readonly kind: 'delivered' |
 /** The message that a result is about, and what its delivery threw. */
 export interface Attempted {
   readonly message: NumberedMessage;
+  readonly attempt: number;
   readonly error?: unknown;
+}
+
+export function describeMessage(name: string, { message: { id, body }, attempt }: Attempted): StoredWork {
+  return { kind: 'outbox', name, id, attempt, context: splitBody(body).context };
 }
 
 /** Calls the application's delivery function, with a timeout, and keeps track of the calls in flight. */
@@ -60,7 +67,7 @@ export class Deliveries<Tx, M> {
     const { context, name } = this.#config;
     const { id, key, position } = message;
     if (DELIVER.isObserved) DELIVER.begin({ engine: context.backend.name, name, id, key, attempt })(new Error(why));
-    this.#onResult({ kind: 'failed', position, isPoison: true, why, attempt }, { message });
+    this.#onResult({ kind: 'failed', position, isPoison: true, why, attempt }, { message, attempt });
   }
 
   abortAll(reason: unknown): void {
@@ -69,7 +76,8 @@ export class Deliveries<Tx, M> {
 
   async #attempt(message: NumberedMessage, attempt: number, invoke: Invoke): Promise<boolean> {
     const { context, sendMs } = this.#config;
-    const { id, key, body, position } = message;
+    const { id, key, position } = message;
+    const { body } = splitBody(message.body);
     const controller = new AbortController();
     const successesBefore = this.#successes;
     this.#inFlight.add(controller);
@@ -81,7 +89,7 @@ export class Deliveries<Tx, M> {
       this.#inFlight.delete(controller);
       this.#onResult(
         { kind: 'failed', position, isPoison: false, why: 'the delivery timed out', attempt },
-        { message },
+        { message, attempt },
       );
     });
     let result: Result = { kind: 'delivered', position };
@@ -89,6 +97,7 @@ export class Deliveries<Tx, M> {
     try {
       await this.#call(
         { id, key, body: bodyOf(context.values, body) as M, position, attempt, signal: controller.signal },
+        message,
         invoke,
       );
       this.#successes += 1;
@@ -99,15 +108,18 @@ export class Deliveries<Tx, M> {
     }
     timer[Symbol.dispose]();
     this.#inFlight.delete(controller);
-    this.#onResult(result, { message, error: thrown });
+    this.#onResult(result, { message, attempt, error: thrown });
     return result.kind === 'delivered';
   }
 
-  async #call(delivery: Delivery<M>, invoke: Invoke): Promise<void> {
+  async #call(delivery: Delivery<M>, message: NumberedMessage, invoke: Invoke): Promise<void> {
     const { context, name, deliver } = this.#config;
     const { id, key, attempt, signal } = delivery;
     const call = (): Promise<unknown> =>
-      invoke(async () => awaitOutcome(context.env, 'the delivery', await deliver(delivery)));
+      invoke(
+        () => describeMessage(name, { message, attempt }),
+        async () => awaitOutcome(context.env, 'the delivery', await deliver(delivery)),
+      );
     let result: Promise<unknown> | undefined;
     if (DELIVER.isObserved) {
       const traced = (): Promise<unknown> => {

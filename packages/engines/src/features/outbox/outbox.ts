@@ -28,6 +28,7 @@ import { outboxStoreOf, unblockKey } from './dead-letters.ts';
 import type { Deliver, Message } from './delivery.ts';
 import { Relay } from './relay.ts';
 import { NewMessages } from './relay-config.ts';
+import { joinBody, splitBody } from './stored-body.ts';
 
 export const RELAY_OPTIONS: Names<RelayOptions> = {
   runMaxMs: true,
@@ -133,13 +134,14 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   #stored(messages: readonly Message<M>[]): OutboxMessage[] {
-    const { env, values } = this.#context;
+    const { env, values, hooks } = this.#context;
+    const context = messages.length === 0 ? undefined : hooks.capture();
     const size = new BatchSize('the bodies of one send()', RECORD_MAX_BYTES);
     return messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
       const { key, body } = message ?? {};
       if (body !== undefined) checkKnown('a message', message, { key: true, body: true });
-      const text = values.encode('body', body, RECORD_MAX_BYTES);
+      const text = joinBody({ context, body: values.encode('body', body, RECORD_MAX_BYTES) });
       size.add(text);
       return { id: randomId(env), key: checkName(key, 'key'), body: text };
     });
@@ -241,7 +243,7 @@ export class Outbox<Tx = never, M = unknown> {
     return letters.map((each) => ({
       ...each,
       why: values.inspectText(each.why),
-      body: bodyOrText(values, each.body) as M,
+      body: bodyOrText(values, splitBody(each.body).body) as M,
     }));
   }
 

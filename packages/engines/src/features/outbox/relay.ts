@@ -15,7 +15,7 @@ import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { storeError } from './dead-letter-errors.ts';
-import { type Attempted, Deliveries } from './deliveries.ts';
+import { type Attempted, Deliveries, describeMessage } from './deliveries.ts';
 import { PoisonDetector } from './poison-detector.ts';
 import { POLL_MIN_MS, Poller } from './poller.ts';
 import { kernelOptionsOf, type RelayConfig } from './relay-config.ts';
@@ -227,6 +227,8 @@ export class Relay<Tx, M> {
       isFound = await this.#store.deadLetter(effect, key);
     }
     if (isFound === true) this.#warnings.deadLettered(effect.why, attempted?.error);
+    if (isFound === true && attempted !== undefined)
+      context.hooks.failed(describeMessage(name, attempted), 'dead', attempted.error ?? new Error(effect.why));
     if (!this.#isRunning) return;
     if (isFound === true || !effect.holdsKey) this.#step({ kind: 'parked', position: effect.position, isDone: true });
     // A former relay or an operator has deleted it. Nothing blocks the later messages, but this relay has read past

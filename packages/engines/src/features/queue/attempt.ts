@@ -13,19 +13,21 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, truncate } from '../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
+import type { Caller } from '../../runtime/handlers/caller.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { guardedDelay } from '../../runtime/handlers/listeners.ts';
 import { awaitOutcome, checkOutcome } from '../../runtime/handlers/outcome.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
-import { checked, checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
 import { awaitCodec } from '../../runtime/values/await-codec.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { visibleKeyOf } from './debounce-keys.ts';
 import { JobHistory } from './history.ts';
-import { COMPLETE_WITHIN, type QueueBatchHandler, type QueueHandler, type QueueJob } from './job.ts';
-import { JOB } from './job-signatures.ts';
+import type { QueueBatchHandler, QueueHandler } from './job.ts';
+import { type JobOwner, jobViewOf } from './job-view.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueDelay, WorkSettings } from './options.ts';
 import type { RateLimits } from './rate-limits.ts';
@@ -37,21 +39,6 @@ const RUN = new Operation('queue.run');
 const PROGRESS_MAX_BYTES = 16_384;
 const ERROR_MAX_LENGTH = 2000;
 const CALLBACK = 'the callback of job.transaction()';
-
-const READ_SIGNAL = Symbol('signal');
-type LazySignal = { readonly [READ_SIGNAL]: () => AbortSignal };
-
-/**
- * All jobs share this getter. With one of its own, V8 would store each job as a hash table, which costs more than a
- * trivial handler.
- */
-const SIGNAL: PropertyDescriptor = {
-  enumerable: true,
-  configurable: true,
-  get(this: LazySignal) {
-    return this[READ_SIGNAL]();
-  },
-};
 
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 
@@ -69,6 +56,8 @@ export type HeldJob = Pick<
   | 'interruption'
   | 'onInterrupt'
   | 'prepareTransaction'
+  | 'caller'
+  | 'history'
 >;
 
 /** What a worker and its attempts share. */
@@ -84,6 +73,8 @@ export interface WorkerConfig<Tx> {
   readonly settings: WorkSettings;
   /** The async context of the call that started the worker. */
   readonly asyncContext: OwnContext;
+  /** Whether the handler is Quorate's own, so that the option `around` does not wrap it. */
+  readonly isOwnHandler?: boolean;
 }
 
 /** What the attempts of one worker learn for each other. */
@@ -99,7 +90,7 @@ export interface WorkerState {
 /** Why a handler was asked to stop. */
 export type Interruption = 'shutdown' | 'cancelled' | 'lost' | 'timeout';
 
-export class Attempt<Tx> implements HandlerRun {
+export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   readonly feature = 'queue';
   readonly job: ClaimedQueueJob;
   readonly claimId: string;
@@ -158,7 +149,18 @@ export class Attempt<Tx> implements HandlerRun {
 
   /** The id by which the application knows the job. */
   get id(): string {
-    return this.#options.id ?? this.job.id;
+    return this.#options.id ?? this.#config.settings.identify?.(this.job).id ?? this.job.id;
+  }
+
+  get caller(): Caller {
+    return this.#options;
+  }
+
+  describe(): StoredWork {
+    const { name, settings } = this.#config;
+    const [{ attempt }, { context }] = [this.job, this.#options];
+    if (settings.identify !== undefined) return { ...settings.identify(this.job), attempt, context };
+    return { kind: 'queue', name, id: this.id, attempt, context };
   }
 
   /** The key that the application has set. */
@@ -234,11 +236,11 @@ export class Attempt<Tx> implements HandlerRun {
   /** Like `run`, but without retries. */
   async runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
     const { context, name } = this.#config;
-    const { id, key, attempt } = this.job;
+    const { key, attempt } = this.job;
     return context.handlers.run(this, () => {
       if (this.#interruption !== undefined) return RELEASE;
       if (!RUN.isObserved) return handler(this);
-      const traceContext = this.#options.trace;
+      const [id, traceContext] = [this.id, this.#options.trace];
       return RUN.trace({ engine: context.backend.name, name, id, key, attempt, traceContext }, () => handler(this));
     });
   }
@@ -336,7 +338,7 @@ export class Attempt<Tx> implements HandlerRun {
   }
 
   #callHandler(handler: QueueHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<unknown> {
-    const { context, name, schema } = this.#config;
+    const { context, name, schema, isOwnHandler } = this.#config;
     const { attempt, data } = this.job;
     const { id, key } = this;
     const callOnce = async (): Promise<unknown> => {
@@ -344,10 +346,11 @@ export class Attempt<Tx> implements HandlerRun {
       const payload = schema === undefined ? decoded : await validated(schema, decoded, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
       this.#hasStarted = true;
-      return awaitOutcome(this.#config.context.env, 'the handler', await handler(this.#view(payload)));
+      return awaitOutcome(this.#config.context.env, 'the handler', await handler(jobViewOf(this, attempt, payload)));
     };
+    const describe = isOwnHandler === true ? undefined : () => this.describe();
     // In a batch, `handler` only joins the one call of the application's function.
-    const run = this.#config.handler.kind === 'batch' ? callOnce : () => invoke(callOnce);
+    const run = this.#config.handler.kind === 'batch' ? callOnce : () => invoke(describe, callOnce);
     if (!RUN.isObserved) return run();
     const traceContext = this.#options.trace;
     const call: OperationCall<'queue.run'> = { engine: context.backend.name, name, id, key, attempt, traceContext };
@@ -359,40 +362,22 @@ export class Attempt<Tx> implements HandlerRun {
     );
   }
 
-  /** Its functions are bound, so that a handler can destructure it. */
-  #view(data: unknown): QueueJob<unknown, unknown, Tx> {
-    const { attempt } = this.job;
-    // V8 would name a function under a computed key at run time, which is slow.
-    const readSignal = (): AbortSignal => this.signal;
-    const completeWithin = (tx: Tx, result: unknown): void => this.#completeSynchronously(tx, result);
-    const view: Omit<QueueJob<unknown, unknown, Tx>, 'signal'> & LazySignal = {
-      id: this.id,
-      key: this.key,
-      attempt,
-      data,
-      progress: (value) => {
-        this.progress = this.#config.context.values.encode('progress', value, PROGRESS_MAX_BYTES, true);
-      },
-      log: (message) => {
-        const text = typeof message === 'string' ? message : reasonOf(message);
-        this.history.log(attempt, this.#config.context.env.clock.wall(), text);
-      },
-      postpone: (until) => this.#postpone(until),
-      transaction: async (work) => {
-        const result = await this.#transaction(work);
-        this.#isCommitted = true;
-        return result;
-      },
-      complete: (tx, result) => this.#completeWithin(tx, result),
-      [COMPLETE_WITHIN]: completeWithin,
-      [READ_SIGNAL]: readSignal,
-    };
-    return Object.defineProperty(checked(view, JOB), 'signal', SIGNAL) as typeof view & {
-      readonly signal: AbortSignal;
-    };
+  report(progress: unknown): void {
+    this.progress = this.#config.context.values.encode('progress', progress, PROGRESS_MAX_BYTES, true);
   }
 
-  #postpone(until: QueueDelay): never {
+  log(message: string): void {
+    const text = typeof message === 'string' ? message : reasonOf(message);
+    this.history.log(this.job.attempt, this.#config.context.env.clock.wall(), text);
+  }
+
+  async transaction(work: (tx: Tx) => unknown): Promise<unknown> {
+    const result = await this.#transaction(work);
+    this.#isCommitted = true;
+    return result;
+  }
+
+  postpone(until: QueueDelay): never {
     if ((until?.delayMs ?? until?.runAt) === undefined) throw invalid('job.postpone() needs { delayMs } or { runAt }');
     const { delayMs, runAtMs = 0 } = dueOf(until);
     // Without any delay, the job would go back to the front, and could keep all others from running.
@@ -440,7 +425,7 @@ export class Attempt<Tx> implements HandlerRun {
     if (syncTransactions !== undefined)
       return syncTransactions.run((tx) => {
         const result = checkOutcome(context.env, CALLBACK, callSynchronously(CALLBACK, work, tx));
-        this.#completeSynchronously(tx, result);
+        this.completeSynchronously(tx, result);
         return result;
       }, this.signal);
     if (transactions === undefined || store.completeWithin === undefined) throw noTransactions(context);
@@ -452,7 +437,7 @@ export class Attempt<Tx> implements HandlerRun {
       this.signal.throwIfAborted();
       return await transactions.run(async (tx) => {
         const result = await slot.run(async () => awaitOutcome(context.env, CALLBACK, await work(tx)));
-        await this.#completeWithin(tx, result, this.#config.settings.ttlMs);
+        await this.completeWithin(tx, result, this.#config.settings.ttlMs);
         return result;
       });
     } finally {
@@ -460,7 +445,7 @@ export class Attempt<Tx> implements HandlerRun {
     }
   }
 
-  async #completeWithin(tx: Tx, result: unknown, idleMaxMs?: number): Promise<void> {
+  async completeWithin(tx: Tx, result: unknown, idleMaxMs?: number): Promise<void> {
     const { context, name, store } = this.#config;
     if (store.completeWithin === undefined) throw noTransactions(context);
     this.mayBeCompleted = true;
@@ -474,7 +459,7 @@ export class Attempt<Tx> implements HandlerRun {
     throw this.#claimLost();
   }
 
-  #completeSynchronously(tx: Tx, result: unknown): void {
+  completeSynchronously(tx: Tx, result: unknown): void {
     const { context, name } = this.#config;
     this.mayBeCompleted = true;
     if (!syncStoresOf(context, tx).queues.complete(name, this.claim, this.#resultText(result))) throw this.#claimLost();

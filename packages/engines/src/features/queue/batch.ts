@@ -1,19 +1,24 @@
 /** One call of a batch handler. Every job remains an attempt of its own, so it ends as soon as its outcome is known. */
 
 import { reasonOf } from '@quorate/patterns/base';
-import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
+import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { checked } from '../../runtime/validation/arguments.ts';
-import type { WorkerConfig } from './attempt.ts';
+import type { Attempt, WorkerConfig } from './attempt.ts';
 import type { QueueBatchHandler, QueueBatchJob, QueueJob } from './job.ts';
 import { BATCH_JOB } from './job-signatures.ts';
 import type { QueueDelay } from './options.ts';
 
+const BATCH = new Operation('queue.batch');
+
 type Job<Tx> = QueueBatchJob<unknown, unknown, Tx>;
 
 export class Batch<Tx> {
+  readonly #config: WorkerConfig<Tx>;
+  readonly #attempts: readonly Attempt<Tx>[];
   /** The jobs that have joined, by their position in the claim. */
   readonly #joined: (Job<Tx> | undefined)[] = [];
   /** The jobs without an outcome. */
@@ -24,8 +29,14 @@ export class Batch<Tx> {
   /** Created on demand, because it needs the signals of all jobs. */
   #controller: AbortController | undefined;
 
-  constructor(config: WorkerConfig<Tx>, handler: QueueBatchHandler<unknown, unknown, Tx>, size: number) {
+  constructor(
+    config: WorkerConfig<Tx>,
+    handler: QueueBatchHandler<unknown, unknown, Tx>,
+    attempts: readonly Attempt<Tx>[],
+  ) {
     const { context, name: queue, asyncContext } = config;
+    this.#config = config;
+    this.#attempts = attempts;
     const hasOpenJobs = (): boolean => this.#open.size > 0;
     const run: HandlerRun = {
       feature: 'queue',
@@ -35,11 +46,11 @@ export class Batch<Tx> {
         return hasOpenJobs();
       },
     };
-    this.#awaited = new Set(Array(size).keys());
+    this.#awaited = new Set(attempts.keys());
     void new Promise<void>((resolve) => {
       this.#onFull = resolve;
     })
-      .then(() => context.handlers.run(run, (invoke) => this.#call(context.env, handler, invoke)))
+      .then(() => context.handlers.run(run, (invoke) => this.#call(handler, invoke)))
       .catch((error: unknown) => {
         if (this.#open.size === 0) {
           const message = `a batch handler of queue ${queue} failed after all its jobs had ended: ${reasonOf(error)}`;
@@ -86,7 +97,7 @@ export class Batch<Tx> {
     if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#onFull();
   }
 
-  async #call(env: EngineEnv, handler: QueueBatchHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<void> {
+  async #call(handler: QueueBatchHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<void> {
     const jobs = (): Job<Tx>[] => this.#joined.filter((job): job is Job<Tx> => this.#open.has(job!));
     if (this.#open.size === 0) return;
     const signal = (): AbortSignal => this.#signal();
@@ -95,11 +106,46 @@ export class Batch<Tx> {
         return signal();
       },
     };
-    await invoke(async () => awaitOutcome(env, 'the handler', await handler(jobs(), batch)));
+    const { env } = this.#config.context;
+    const call = (): Promise<unknown> =>
+      invoke(
+        () => this.#describe(),
+        async () => awaitOutcome(env, 'the handler', await handler(jobs(), batch)),
+      );
+    await (BATCH.isObserved ? this.#traced(call) : call());
     // Emptied first, because a batch that has succeeded must not be aborted.
     const remaining = [...this.#open];
     this.#open.clear();
     for (const job of remaining) job.succeed();
+  }
+
+  /** The attempts of the jobs that the handler receives. */
+  get #members(): Attempt<Tx>[] {
+    return this.#attempts.filter((_, position) => this.#open.has(this.#joined[position]!));
+  }
+
+  #describe(): StoredWork {
+    const members = this.#members;
+    const items = members.map(({ id, caller }) => ({ id, context: caller.context }));
+    // The sandbox repeats a handler, which may have ended all its jobs the first time.
+    return { ...(members[0] ?? this.#attempts[0]!).describe(), context: undefined, items };
+  }
+
+  #traced(call: () => Promise<unknown>): Promise<unknown> {
+    const { context, name } = this.#config;
+    const members = this.#members;
+    const operation: OperationCall<'queue.batch'> = {
+      engine: context.backend.name,
+      name,
+      count: members.length,
+      traceContexts: members.map(({ caller }) => caller.trace).filter((trace) => trace !== undefined),
+    };
+    return BATCH.trace(operation, () =>
+      call().catch((error: unknown) => {
+        operation.isInterrupted = members.some(({ interruption }) => interruption === 'shutdown');
+        throw error;
+      }),
+    );
   }
 
   #signal(): AbortSignal {

@@ -259,7 +259,7 @@ export class ClaimedJobs<Tx> {
       void ending.then((outcome) => this.#finish(attempt, outcome));
       return;
     }
-    const batch = new Batch(this.#config, handler.run, attempts.length);
+    const batch = new Batch(this.#config, handler.run, attempts);
     for (const [position, attempt] of attempts.entries())
       void attempt
         .run((job) => batch.join(position, job))

@@ -78,6 +78,17 @@ export class JobHistory {
     this.#change({ isolation });
   }
 
+  /** Encodes the context again, so that a job that never ends does not depend on an earlier key. Never throws. */
+  resealContext(): void {
+    const { context } = this.#options;
+    if (context === undefined || !this.#values.hasCodec) return;
+    try {
+      this.#change({ context: this.#values.reseal(context) });
+    } catch {
+      // The codec has failed, and the context stays as it is.
+    }
+  }
+
   #change(fields: StoredOptions): void {
     this.#options = { ...this.#options, ...fields };
     this.#unsaved = this.#serialise();

@@ -1,7 +1,7 @@
-/** Calls a worker's `onCompleted` and `onDeadLetter`, once the store has confirmed the outcome. */
+/** Calls a worker's `onCompleted` and `onDeadLetter`, and `onFailed`, once the store has confirmed the outcome. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import { reasonOf } from '@quorate/patterns/base';
-import type { QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
+import type { QueueJobState, QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
@@ -11,6 +11,13 @@ import type { Attempt, WorkerConfig } from './attempt.ts';
 const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
 /** The attempt whose hook the current code runs in. */
 const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage();
+
+/** The key of the error in the outcome of an `OutcomeHandler` whose work has failed or needs an operator. */
+export const FINAL_ERROR: unique symbol = Symbol('final error');
+
+export interface WithFinalError {
+  readonly [FINAL_ERROR]?: unknown;
+}
 
 export class Hooks<Tx> {
   /** A worker that stops waits for these. */
@@ -33,7 +40,9 @@ export class Hooks<Tx> {
   settled(attempt: Attempt<Tx>, outcome: QueueOutcome, isApplied: boolean): void {
     const { onCompleted, onDeadLetter } = this.#config.settings;
     const mayBeCompleted = outcome.kind === 'complete' || (attempt.mayBeCompleted && !isApplied);
-    if (!((onCompleted && mayBeCompleted) || (onDeadLetter && outcome.kind === 'fail'))) return;
+    const reportsFailure =
+      this.#config.context.hooks.hasOnFailed && (outcome.kind === 'fail' || FINAL_ERROR in outcome);
+    if (!((onCompleted && mayBeCompleted) || (onDeadLetter && outcome.kind === 'fail') || reportsFailure)) return;
     this.running.add(attempt);
     void this.#call(attempt, outcome, isApplied)
       .catch((error: unknown) => {
@@ -50,19 +59,42 @@ export class Hooks<Tx> {
   async #call(attempt: Attempt<Tx>, outcome: QueueOutcome, isApplied: boolean): Promise<void> {
     const { context, name, settings, asyncContext } = this.#config;
     const ending = await this.#endingOf(attempt, outcome, isApplied);
+    this.#reportFailure(attempt, outcome, ending?.state);
+    const step = ending?.state === 'completed' ? 'onCompleted' : ending?.state === 'dead' ? 'onDeadLetter' : undefined;
+    if (step === undefined || settings[step] === undefined) return;
     const job = {
       id: attempt.id,
       data: context.values.inspect(attempt.job.data),
       key: attempt.key,
       attempt: attempt.job.attempt,
     };
-    const hook = (): unknown => {
-      if (ending?.state === 'completed') return settings.onCompleted?.(job, context.values.inspect(ending.result));
-      return ending?.state === 'dead' ? settings.onDeadLetter?.(job, attempt.error) : undefined;
-    };
+    const hook = (): unknown =>
+      settings[step]!(job, step === 'onCompleted' ? context.values.inspect(ending!.result) : attempt.error);
     await context.handlers.run({ feature: 'queue', name, asyncContext, isAtLeastOnce: false }, (invoke) =>
-      invoke(() => (current === undefined ? hook() : current.run(attempt, hook))),
+      invoke(
+        () => ({ ...attempt.describe(), step }),
+        () => (current === undefined ? hook() : current.run(attempt, hook)),
+      ),
     );
+  }
+
+  #reportFailure(
+    attempt: Attempt<Tx>,
+    outcome: QueueOutcome & WithFinalError,
+    stored: QueueJobState | undefined,
+  ): void {
+    const { hooks, values } = this.#config.context;
+    if (!hooks.hasOnFailed) return;
+    if (outcome.kind === 'fail' && stored === 'dead') {
+      const work = attempt.describe();
+      const error = outcome[FINAL_ERROR] ?? attempt.error ?? new Error(values.inspectText(outcome.error));
+      hooks.failed(work, work.kind === 'queue' ? 'dead' : 'stuck', error);
+    } else if (
+      outcome.kind === 'complete' &&
+      FINAL_ERROR in outcome &&
+      (stored === 'completed' || stored === 'cancelled')
+    )
+      hooks.failed(attempt.describe(), 'failed', outcome[FINAL_ERROR]);
   }
 
   /** Only a confirmed completion needs no read: a job that fails is cancelled instead if that had been requested. */

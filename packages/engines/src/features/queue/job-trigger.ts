@@ -1,6 +1,8 @@
 /** `queue.on()`. A job's id is derived from its event, so a repeated delivery adds nothing. */
+
 import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
+import { onBehalfOf } from '../../runtime/handlers/caller.ts';
 import { checkKnown } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { PAGE_MAX } from './bulk.ts';
@@ -28,13 +30,13 @@ export function* inRequests<Job extends NewQueueJob>(jobs: readonly Job[]): Gene
   for (let next = 0; next < jobs.length;) {
     const first = next;
     for (let length = 0; next < jobs.length && next - first < PAGE_MAX && length < LENGTH_MAX; next++)
-      length += jobs[next]!.data.length;
+      length += jobs[next]!.data.length + (jobs[next]!.options?.length ?? 0);
     yield jobs.slice(first, next);
   }
 }
 
 export function jobTargetOf(
-  { env, values }: Context<unknown>,
+  { env, values, hooks }: Context<unknown>,
   queue: Owner,
   schema: QueueSchema | undefined,
 ): TriggerTarget<QueueTriggerAction, RequestedJob> {
@@ -47,8 +49,9 @@ export function jobTargetOf(
       checkKnown('the result of a trigger', action, FIELDS);
       const data = values.encode('data', action.data, VALUE_MAX_BYTES);
       if (schema !== undefined) await validated(schema, values.decode(data), 'data');
-      if (action.dedupeKey !== undefined) return newJob(env, data, action, name);
-      const job = newJob(env, data, { ...action, id: action.id ?? cause.id() }, name);
+      const caller = hooks.callerOf(onBehalfOf(cause.event));
+      if (action.dedupeKey !== undefined) return newJob(env, data, action, name, caller);
+      const job = newJob(env, data, { ...action, id: action.id ?? cause.id() }, name, caller);
       // A repeat must not bring back a job that has been cancelled meanwhile.
       return withContent(values, { ...job, replacesCancelled: false }, action.data, { whenUsed: 'ignore' });
     },

@@ -1,8 +1,10 @@
 /** Validates the jobs that the application adds, and converts them to their stored form. */
+
 import { DEBOUNCE_KEY_PREFIX, type NewQueueJob, PRIORITY_MAX } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { type Caller, isStorableTrace, NO_CALLER, type TraceContext } from '../../runtime/handlers/caller.ts';
 import { comparesContent } from '../../runtime/identity.ts';
 import { checkAbove, checkFrom, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { Values } from '../../runtime/values/values.ts';
@@ -16,17 +18,13 @@ import type { RequestedJob, UsedJobIds } from './used-ids.ts';
 export const VALUE_MAX_BYTES: number = 2 ** 20;
 /** The limits of one `addMany`, which is a single atomic request. */
 export const BATCH_MAX = 10_000;
-/** A larger trace context is dropped, because it is stored with every job. */
-const TRACE_MAX_LENGTH = 2048;
 /** The end of the year 9999, which every database can store. */
 const RUN_AT_MAX_MS = 253_402_300_799_000;
 
 /** The stored format of {@link NewQueueJob.options}. Workers ignore fields that they do not know. */
-export interface StoredOptions {
+export interface StoredOptions extends Caller {
   readonly attemptsMax?: number | undefined;
   readonly runMaxMs?: number | undefined;
-  /** The trace context of the call that added the job. */
-  readonly trace?: Readonly<Record<string, string>> | undefined;
   /** The id that the application chose. */
   readonly id?: string | undefined;
   /** A claim frees the dedupe key in the store. The worker passes it back if the job does not start. */
@@ -72,8 +70,15 @@ export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string | un
 /**
  * @param data The payload as it is stored.
  * @param queue Needed only with the option `id`.
+ * @param caller From `WorkHooks.callerOf`, unless the job is one of Quorate's own.
  */
-export function newJob(env: EngineEnv, data: string, options: QueueJobOptions, queue: string = ''): NewQueueJob {
+export function newJob(
+  env: EngineEnv,
+  data: string,
+  options: QueueJobOptions,
+  queue: string = '',
+  { context, trace }: Caller = NO_CALLER,
+): NewQueueJob {
   const { id, key, keyConcurrentMax, dedupeKey, debounce = false, attemptsMax, runMaxMs } = options;
   if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
   if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
@@ -93,12 +98,17 @@ export function newJob(env: EngineEnv, data: string, options: QueueJobOptions, q
     runMaxMs,
     id,
     dedupeKey: dedupeKey === undefined ? undefined : checkName(dedupeKey, 'dedupeKey'),
+    context,
+    trace,
   };
   return {
     id: id === undefined ? newJobId(env) : storedIdOf(queue, id),
     ...(id !== undefined && { isNamed: true, replacesCancelled: true }),
     data,
-    options: (attemptsMax ?? runMaxMs ?? id ?? dedupeKey) === undefined ? undefined : JSON.stringify(stored),
+    options:
+      (attemptsMax ?? runMaxMs ?? id ?? dedupeKey ?? context ?? trace) === undefined
+        ? undefined
+        : JSON.stringify(stored),
     priority: checkPriority(options.priority ?? 0),
     ...dueOf(options),
     key: key ?? (debounce ? debounceKeyOf(dedupeKey!) : undefined),
@@ -122,9 +132,10 @@ export function dueOf({
   };
 }
 
-export function withTraceContext(jobs: readonly NewQueueJob[], trace: Record<string, string>): readonly NewQueueJob[] {
-  if (Object.keys(trace).length === 0 || JSON.stringify(trace).length > TRACE_MAX_LENGTH) return jobs;
-  return jobs.map((job) => ({ ...job, options: JSON.stringify({ ...JSON.parse(job.options ?? '{}'), trace }) }));
+/** A job that is added on behalf of an earlier call keeps the trace of that call. */
+export function withTraceContext(jobs: readonly NewQueueJob[], trace: TraceContext): readonly NewQueueJob[] {
+  if (!isStorableTrace(trace)) return jobs;
+  return jobs.map((job) => ({ ...job, options: JSON.stringify({ trace, ...optionsIn(job.options) }) }));
 }
 
 function timeOf(runAt: Date): number {
@@ -144,12 +155,12 @@ export function toBatch(
   const distinct: RequestedJob[] = [];
   const byIdentity = new Map<string, number>();
   const positions = jobs.map((job) => {
-    const { dedupeKey, data, delayMs, runAtMs, replaces } = job;
+    const { dedupeKey, data, options, delayMs, runAtMs, replaces } = job;
     const identity = job.isNamed ? `id ${job.id}` : dedupeKey === undefined ? undefined : `dedupe ${dedupeKey}`;
     const twin = identity === undefined ? undefined : byIdentity.get(identity);
     if (twin !== undefined) {
       if (job.isNamed) distinct[twin] = usedIds.merge(distinct[twin]!, job);
-      else if (replaces) distinct[twin] = { ...distinct[twin]!, data, delayMs, runAtMs, replaces };
+      else if (replaces) distinct[twin] = { ...distinct[twin]!, data, options, delayMs, runAtMs, replaces };
       return twin;
     }
     if (identity !== undefined) byIdentity.set(identity, distinct.length);

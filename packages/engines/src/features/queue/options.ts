@@ -1,11 +1,12 @@
 /** The options of queues, with their defaults and limits. */
 
 import type { Quota } from '../../ports/backend.ts';
-import type { QueueJobState, QueueRetention } from '../../ports/queue-store.ts';
+import type { ClaimedQueueJob, QueueJobState, QueueRetention } from '../../ports/queue-store.ts';
 import { backoff } from '../../runtime/async/retry.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { IDLE_POLL_MS } from '../../runtime/async/wait-loop.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { Work } from '../../runtime/handlers/work.ts';
 import type { WhenUsedOptions } from '../../runtime/identity.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import {
@@ -258,6 +259,8 @@ export interface WorkSettings
   readonly versions?: readonly number[] | undefined;
   /** As in a `QueueClaimRequest`. */
   readonly keyQueue?: string | undefined;
+  /** For jobs that the application knows as something else, such as the runs of a workflow. Must not throw. */
+  readonly identify?: ((job: ClaimedQueueJob) => Pick<Work, 'kind' | 'name' | 'id'>) | undefined;
   /** For the worker of a companion queue. It is not listed or traced, and crashes are not blamed on its jobs. */
   readonly isInternal?: boolean;
 }

@@ -12,14 +12,16 @@ interface Owner {
   addJobs(jobs: readonly NewQueueJob[]): Promise<AddedIds>;
 }
 
-export function scheduleTargetOf({ env, values }: Context<unknown>, queue: Owner): ScheduleTarget {
+export function scheduleTargetOf({ env, values, hooks }: Context<unknown>, queue: Owner): ScheduleTarget {
   return {
     queue: queue.name,
+    name: queue.name,
     subject: `queue ${queue.name}`,
     unfinished: ['waiting', 'delayed', 'running'],
     start(id, input = values.encode('input', null, VALUE_MAX_BYTES), options) {
+      const job = newJob(env, input, { ...options, id }, queue.name, hooks.callerOf(options));
       // A repeat must not bring back a job that has been cancelled meanwhile.
-      return queue.addJobs([{ ...newJob(env, input, { ...options, id }, queue.name), replacesCancelled: false }]);
+      return queue.addJobs([{ ...job, replacesCancelled: false }]);
     },
   };
 }

@@ -11,6 +11,7 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { expectUsable } from '../../runtime/durability.ts';
 import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { CALLER, type Caller } from '../../runtime/handlers/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
@@ -118,7 +119,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * await emails.add({ to: 'bob@example.com' }, { delayMs: 60_000, key: 'bob' });
    */
   async add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
-    const job = this.#newJob('data', data, options);
+    const job = this.#newJob('data', data, options, this.#context.hooks.callerOf(options));
     const { tx } = options;
     const [id] = await this.#inTurn([job], tx, async () => {
       if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
@@ -165,18 +166,22 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     if (!Array.isArray(entries)) throw invalid(`addMany() takes an array of { data }, not ${shown(entries)}`);
     if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
     const size = new BatchSize('the payloads of one addMany()');
+    const { hooks } = this.#context;
+    const current = entries.every((entry) => CALLER in Object(entry)) ? undefined : hooks.callerOf();
     return Array.from(entries, (entry: QueueEntry<In>, index) => {
       checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
-      const job = this.#newJob(`entries[${index}].data`, entry.data, entry);
+      const caller = CALLER in entry ? hooks.callerOf(entry) : current!;
+      const job = this.#newJob(`entries[${index}].data`, entry.data, entry, caller);
       size.add(job.data);
+      if (caller.context !== undefined) size.add(caller.context);
       return job;
     });
   }
 
-  #newJob(what: string, data: unknown, options: QueueJobOptions): NewQueueJob {
+  #newJob(what: string, data: unknown, options: QueueJobOptions, caller: Caller): NewQueueJob {
     if (!this.#isInternal) refuseReserved('queue', this.name);
     const { env, values } = this.#context;
-    const job = newJob(env, values.encode(what, data, VALUE_MAX_BYTES), options, this.name);
+    const job = newJob(env, values.encode(what, data, VALUE_MAX_BYTES), options, this.name, caller);
     return withContent(values, job, data, options);
   }
 
@@ -239,7 +244,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   workOn(
     handler: OutcomeHandler,
     options: QueueWorkOptions,
-    own: Pick<WorkSettings, 'defaults' | 'versions' | 'keyQueue'>,
+    own: Pick<WorkSettings, 'defaults' | 'versions' | 'keyQueue' | 'identify'>,
   ): QueueWorker {
     const settings = { ...workSettings(this.#context.env, options), ...own };
     return this.#startWorker({ kind: 'outcome', run: handler }, settings, options);
@@ -273,6 +278,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       schema: this.#schema,
       handler,
       settings,
+      isOwnHandler: this.#isInternal,
     } as WorkerConfig<Tx>;
     const begin = (): Worker<Tx> => outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() }));
     const declaration = {

@@ -7,6 +7,7 @@ import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { ActiveSagas } from './active-sagas.ts';
+import { reportFailure } from './failure-report.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { type BegunEntry, type Claim, encode, stepKeyPrefixOf } from './journal.ts';
 import { planFor } from './plan.ts';
@@ -144,7 +145,10 @@ async function runSteps<Tx, I, R>(
   if (mustReread) return { kind: 'reread' };
   if (end.kind === 'completed' || end.kind === 'superseded') return end;
   const reason = journalled.findLastIndex(({ kind }) => kind === (end.kind === 'stuck' ? 'stuck' : 'turned'));
-  return withHiddenError(end, errorAt(journalled, reason).errorDetails);
+  const result = withHiddenError(end, errorAt(journalled, reason).errorDetails);
+  // Otherwise an earlier runner has ended the saga, and reported it.
+  if (journalled.length > entries.length) reportFailure(definition, id, journalled.slice(0, reason), result, findings);
+  return result;
 }
 
 const isInterruption = (entry: SagaRecord<unknown, unknown> | undefined): boolean =>

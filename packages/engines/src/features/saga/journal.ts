@@ -35,6 +35,8 @@ export interface BegunEntry<I> extends StepList {
   readonly inputDigest?: string | undefined;
   /** Tells the keys of its steps from those of other sagas that have had its id. Older versions omitted it. */
   readonly token?: string | undefined;
+  /** That of the call that started it, from `WorkHooks.capture`. */
+  readonly context?: string | undefined;
   /** See {@link Claim}. */
   readonly by: string;
   /** The writer's wall-clock time, for inspection only. Older versions omitted it. */
@@ -42,6 +44,9 @@ export interface BegunEntry<I> extends StepList {
   /** The option of that name, if it was set. For inspection only. */
   readonly warnAfterMs?: number | undefined;
 }
+
+/** What the call that starts a saga contributes to its first entry. */
+export type SagaStart<I> = Pick<BegunEntry<I>, 'input' | 'context'> & { readonly inputDigest: string };
 
 /** Returns the start of the idempotency keys of a saga's steps. */
 export const stepKeyPrefixOf = (log: string, { token }: BegunEntry<unknown>): string =>

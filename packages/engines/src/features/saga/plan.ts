@@ -1,12 +1,14 @@
 /** Adapts the application's steps to the catalogue's saga kernel. */
+
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import type { SagaCall, SagaDirection, SagaPlan, SagaScope } from '@quorate/patterns/transactions';
 import { isPermanent, isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { cloneValue, storedCopy } from '../../runtime/values/format.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { StepList } from './journal.ts';
+import type { BegunEntry } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
 import { StepAttempt, type StepFindings } from './step-attempt.ts';
 import { planOf, type Step, type StepTools } from './steps.ts';
@@ -15,14 +17,19 @@ import { planOf, type Step, type StepTools } from './steps.ts';
 export function planFor<Tx, I, R>(
   definition: SagaDefinition<Tx, I, R>,
   id: string,
-  started: StepList,
+  started: BegunEntry<I>,
   lease: LockHandle<Tx>,
   findings: StepFindings = { onceKeys: new Set() },
 ): SagaPlan<I, R> {
   const { context, reporter } = definition;
   const attempt = <T>(step: Step<Tx, I, R>, direction: SagaDirection, call: SagaCall, work: Work<Tx, T>): Promise<T> =>
     reporter.observe(id, step.name, direction, call, async () => {
-      const result = await outcomeOf(new StepAttempt(context, lease, call.key, findings), definition.name, work);
+      const described = describeStep(definition.name, id, started, {
+        step: step.name,
+        direction,
+        attempt: call.attempt,
+      });
+      const result = await outcomeOf(new StepAttempt(context, lease, call.key, findings), described, work);
       // The result of a compensation is not stored.
       return direction === 'back' ? (undefined as T) : storable(step, result);
     });
@@ -33,15 +40,24 @@ export function planFor<Tx, I, R>(
   });
 }
 
+export function describeStep(
+  name: string,
+  id: string,
+  { context }: BegunEntry<unknown>,
+  { step, direction, attempt }: { readonly step: string; readonly direction: SagaDirection; readonly attempt: number },
+): StoredWork {
+  return { kind: 'saga', name, id, step, attempt, context, ...(direction === 'back' && { isCompensation: true }) };
+}
+
 type Work<Tx, T> = (tools: StepTools<Tx>) => T | Promise<T>;
 
 /** A step's changes to its scope are not journalled, so later steps would see them only if there was no crash. */
 const copy = <I, R>(scope: SagaScope<I, R>): SagaScope<I, R> => cloneValue(scope);
 
 /** Runs an attempt, and makes sure that the kernel draws the right conclusion from its error. */
-async function outcomeOf<Tx, T>(attempt: StepAttempt<Tx>, saga: string, work: Work<Tx, T>): Promise<T> {
+async function outcomeOf<Tx, T>(attempt: StepAttempt<Tx>, described: StoredWork, work: Work<Tx, T>): Promise<T> {
   try {
-    return await attempt.run(saga, work);
+    return await attempt.run(described, work);
   } catch (error) {
     const { signal } = attempt;
     // The error of an interrupted step says nothing about the step, which continues elsewhere.

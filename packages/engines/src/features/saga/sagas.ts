@@ -16,7 +16,7 @@ import { deserialise, serialise } from '../../runtime/values/format.ts';
 import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { outsideAll, whileAwaited } from '../lock/scopes.ts';
 import { recoverByDefault } from './default-recovery.ts';
-import { type BegunEntry, type Claim, describeJournals } from './journal.ts';
+import { type BegunEntry, type Claim, describeJournals, type SagaStart } from './journal.ts';
 import { planFor } from './plan.ts';
 import { SagaRecovery } from './recovery.ts';
 import { checkInput, findResult, OtherInputError, type SagaResult, stuckIn } from './results.ts';
@@ -119,6 +119,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const json = input === undefined ? undefined : serialise('input', input, { maxBytes: RECORD_MAX_BYTES });
     const copy = (json === undefined ? undefined : deserialise(json)) as I;
     const digest = digestOfValue([copy]);
+    const start = { input: copy, inputDigest: digest, context: this.#context.hooks.capture() };
     const expected = comparesContent(options) ? digest : undefined;
     const { closing, closed } = this.#context.shutdown;
     const wasClosing = closing.aborted;
@@ -129,7 +130,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       const finding = this.#definition.limiter.run(() => findResult(this.#definition, id, expected));
       const found = await orAborted(wasClosing ? finding : orAborted(finding, closed), signal);
       mayHaveStarted = !wasClosing;
-      const result = found ?? (await orAborted(this.#start(id, copy, digest), signal));
+      const result = found ?? (await orAborted(this.#start(id, start), signal));
       if (result === undefined && expected !== undefined)
         await orAborted(
           this.#definition.limiter.run(() => checkInput(this.#definition, id, expected)),
@@ -271,12 +272,13 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   /** Starts and runs a saga. Returns undefined if it exists already, or another process has taken it over. */
-  async #start(id: string, input: I, digest: string): Promise<SagaResult<R> | undefined> {
+  async #start(id: string, start: SagaStart<I>): Promise<SagaResult<R> | undefined> {
+    const digest = start.inputDigest;
     const earlier = this.#starts.get(id);
     if (earlier !== undefined) return earlier.digest === digest ? earlier.result : undefined;
     const createAndRun = async (worker: SagaWorker<Tx, I, R>): Promise<SagaResult<R> | undefined> => {
       // `create` waits for a saga with this id that is running in the slot.
-      const isNew = await orAborted(worker.create(id, input, digest), this.#context.shutdown.closed);
+      const isNew = await orAborted(worker.create(id, start), this.#context.shutdown.closed);
       return isNew ? this.#runIn(worker, id) : undefined;
     };
     const result = this.#slots

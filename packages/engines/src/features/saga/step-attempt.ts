@@ -1,6 +1,7 @@
 /** One call of a step or compensation, with the `signal` and the `once` that it receives. */
 
 import { ANY, fieldOf, offAbort, onAbort, rejects } from '@quorate/patterns/base';
+import type { SagaDirection } from '@quorate/patterns/transactions';
 import { retry } from '../../runtime/async/retry.ts';
 import { settle } from '../../runtime/async/settled.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -9,6 +10,7 @@ import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome, notDone } from '../../runtime/handlers/outcome.ts';
+import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import { boundary, checked, NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
@@ -34,6 +36,8 @@ export interface StepFindings {
   readonly onceKeys: Set<string>;
   /** What the last failed attempt threw. */
   error?: unknown;
+  /** For each direction, the last attempt that failed in this process. Unlike `error`, it outlasts the journal's write. */
+  failures?: { readonly [Direction in SagaDirection]?: { readonly step: string | undefined; readonly error: unknown } };
   /** Whether a shutdown has interrupted the current step before. */
   wasInterrupted?: boolean;
   /** Set if an attempt was interrupted by a shutdown that followed an uncaught error. */
@@ -68,7 +72,7 @@ export class StepAttempt<Tx> {
   }
 
   /** Also waits for `once` calls in progress, whose writes must not follow the next attempt or the compensation. */
-  async run<T>(saga: string, work: (tools: StepTools<Tx>) => T | Promise<T>): Promise<T> {
+  async run<T>(described: StoredWork, work: (tools: StepTools<Tx>) => T | Promise<T>): Promise<T> {
     const [lease, findings] = [this.#lease, this.#findings];
     const crashWatch = new CrashWatch(this.#context.env);
     if (findings.wasInterrupted === true) crashWatch.includeRejections();
@@ -80,23 +84,30 @@ export class StepAttempt<Tx> {
     };
     if (lease.signal.aborted) abort.handleEvent();
     else onAbort(lease.signal, abort);
-    const run: HandlerRun = { feature: 'saga', name: saga, isAtLeastOnce: true, asyncContext: 'current' };
+    const run: HandlerRun = { feature: 'saga', name: described.name, isAtLeastOnce: true, asyncContext: 'current' };
     const start = async (invoke: Invoke): Promise<T> => {
       lease.checkExpiry();
       lease.signal.throwIfAborted();
-      return invoke(async () => {
-        // A repeated call is like the attempt of another process, whose `once` finds the stored result.
-        this.#hasCalledOnce = false;
-        const result = await work(checked<StepTools<Tx>>({ signal: this.signal, once: (fn) => this.#once(fn) }, TOOLS));
-        if (isFailedSaga(result))
-          throw notDone('the step', `a saga that is ${result.kind}: throw a SagaRefusal unless it has completed`);
-        return awaitOutcome(this.#context.env, 'the step', result);
-      });
+      return invoke(
+        () => described,
+        async () => {
+          // A repeated call is like the attempt of another process, whose `once` finds the stored result.
+          this.#hasCalledOnce = false;
+          const result = await work(
+            checked<StepTools<Tx>>({ signal: this.signal, once: (fn) => this.#once(fn) }, TOOLS),
+          );
+          if (isFailedSaga(result))
+            throw notDone('the step', `a saga that is ${result.kind}: throw a SagaRefusal unless it has completed`);
+          return awaitOutcome(this.#context.env, 'the step', result);
+        },
+      );
     };
     try {
       return await this.#context.handlers.run(run, start);
     } catch (error) {
       findings.error = error;
+      const direction = described.isCompensation === true ? 'back' : 'forward';
+      findings.failures = { ...findings.failures, [direction]: { step: described.step, error } };
       throw error;
     } finally {
       this.#hasEnded = true;

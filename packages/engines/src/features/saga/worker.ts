@@ -4,6 +4,7 @@ import { randomId } from '../../runtime/random-id.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { execute } from './execution.ts';
 import type { HeldSlot } from './held-slot.ts';
+import type { SagaStart } from './journal.ts';
 import { type BegunEntry, type Claim, SagaJournal } from './journal.ts';
 import type { SagaResult } from './results.ts';
 import type { SagaDefinition } from './saga-definition.ts';
@@ -67,8 +68,8 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
   }
 
   /** Records a new saga. Returns false if one with this id exists. */
-  create(id: string, input: I, inputDigest: string): Promise<boolean> {
-    return this.#open(id, () => this.#create(id, input, inputDigest));
+  create(id: string, start: SagaStart<I>): Promise<boolean> {
+    return this.#open(id, () => this.#create(id, start));
   }
 
   /** Moves a stuck saga to this slot. See {@link SagaJournal.reopen}. */
@@ -117,7 +118,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     return opening;
   }
 
-  async #create(id: string, input: I, inputDigest: string): Promise<boolean> {
+  async #create(id: string, start: SagaStart<I>): Promise<boolean> {
     const { journal } = this;
     const { context, keys, current, warnAfterMs, limiter } = this.definition;
     const { env, backend } = context;
@@ -127,8 +128,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     const { by = randomId(env) } = await journal.claim(this.#openKey(id));
     const begun: BegunEntry<I> = {
       kind: 'begun',
-      input,
-      inputDigest,
+      ...start,
       token: randomId(env),
       by,
       at: env.clock.wall(),

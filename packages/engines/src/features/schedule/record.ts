@@ -16,6 +16,8 @@ const CALENDARS_MAX = 256;
 export interface StoredDefinition extends Omit<ScheduleDefinition, 'input'> {
   /** From `values.encode`. */
   readonly input?: string | undefined;
+  /** That of the call of `put()`, from `WorkHooks.capture`. */
+  readonly context?: string | undefined;
   readonly missed: MissedRunPolicy;
   readonly overlap: 'skip' | 'allow';
 }

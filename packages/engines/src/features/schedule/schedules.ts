@@ -2,6 +2,7 @@ import { ANY, throws } from '@quorate/patterns/base';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { CALLER } from '../../runtime/handlers/caller.ts';
 import { boundary, checked, checkFrom, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { checkMissed } from '../cron/missed.ts';
 import { storedIdOf } from '../queue/job-ids.ts';
@@ -159,7 +160,11 @@ export class Schedules<I = unknown, Tx = never> {
     await this.#readClock(undefined);
     // The time is part of the id, which must be a new one.
     const scheduledAt = Math.max(this.#now, (last?.scheduledAt ?? 0) + 1);
-    const options = { ...jobOptionsFor('schedule', definition), tags: definition.tags };
+    const options = {
+      ...jobOptionsFor('schedule', definition),
+      tags: definition.tags,
+      [CALLER]: { context: definition.context },
+    };
     await this.#owner.start(startedIdOf(id, scheduledAt), definition.input && values.reseal(definition.input), options);
     const outcome = { scheduledAt, at: this.#now, outcome: 'started' } as const;
     await this.#store
@@ -230,7 +235,7 @@ export class Schedules<I = unknown, Tx = never> {
       throw invalid(`everyMs must be at most ${EVERY_MAX_MS}, not ${everyMs}`);
     if (overlap !== 'skip' && overlap !== 'allow')
       throw invalid(`overlap must be 'skip' or 'allow', not ${shown(overlap)}`);
-    const { env, values } = this.#context;
+    const { env, values, hooks } = this.#context;
     // Both throw now what a worker would meet later.
     this.#rules.calendarOf({ cron, timeZone, everyMs });
     newJob(env, '', jobOptions);
@@ -240,7 +245,7 @@ export class Schedules<I = unknown, Tx = never> {
     const tags = checkTags(definition.tags);
     const input =
       definition.input === undefined ? undefined : values.encode('input', definition.input, INPUT_MAX_BYTES);
-    return { cron, timeZone, everyMs, missed, overlap, ...jobOptions, tags, input };
+    return { cron, timeZone, everyMs, missed, overlap, ...jobOptions, tags, input, context: hooks.capture() };
   }
 
   #inputOf({ input }: StoredDefinition): unknown {
@@ -249,7 +254,8 @@ export class Schedules<I = unknown, Tx = never> {
 
   #infoOf(id: string, record: ScheduleRecord): ScheduleInfo<I> {
     const { values } = this.#context;
-    const { definition, last, isPaused = false } = record;
+    const { last, isPaused = false } = record;
+    const { context: _, ...definition } = record.definition;
     const started = last?.outcome === 'missed' ? undefined : lastStarted(record);
     return {
       id,

@@ -11,6 +11,7 @@ import type { QueueJobState, QueueOutcome } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isOutage, isTransient } from '../../runtime/errors/classify.ts';
+import { CALLER, type OnBehalf } from '../../runtime/handlers/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../runtime/validation/arguments.ts';
@@ -51,6 +52,8 @@ const DONE: QueueOutcome = { kind: 'complete', result: undefined };
 /** What the schedules of a queue or workflow start. */
 export interface ScheduleTarget {
   readonly queue: string;
+  /** The name of the queue or workflow. */
+  readonly name: string;
   /** As in messages: `workflow reports`. */
   readonly subject: string;
   /** The states in which a job makes a time with `overlap: 'skip'` skip. */
@@ -59,7 +62,7 @@ export interface ScheduleTarget {
   start(
     id: string,
     input: string | undefined,
-    options: JobOptionsFor<'schedule'> & Pick<ScheduleDefinition, 'tags'>,
+    options: JobOptionsFor<'schedule'> & Pick<ScheduleDefinition, 'tags'> & OnBehalf,
   ): Promise<unknown>;
 }
 
@@ -177,15 +180,16 @@ class Timers {
       return isBacklog ? retryAfter(now - previous.at, SOON_MS) : this.#record(turn, scheduledAt, 'skipped');
     }
     if (turn.held.interruption === 'lost') return releaseFor(0);
-    const { input: stored, tags } = current.definition;
+    const { input: stored, context: storedContext, tags } = current.definition;
     // Neither the new job nor the schedule may go on needing the key with which the input was first encoded.
     const input = stored && this.#context.values.reseal(stored);
-    const options = { ...jobOptionsFor('schedule', current.definition), tags };
+    const context = storedContext && this.#context.values.reseal(storedContext);
+    const options = { ...jobOptionsFor('schedule', current.definition), tags, [CALLER]: { context } };
     const start = (): Promise<unknown> => this.#target.start(startedIdOf(id, scheduledAt), input, options);
     await (START.isObserved ? START.trace(this.#callOf(id, scheduledAt), start) : start());
     return this.#record(turn, scheduledAt, 'started', (latest) =>
-      latest.definition.input === stored && input !== stored
-        ? { ...latest, definition: { ...latest.definition, input } }
+      latest.definition.input === stored && latest.definition.context === storedContext
+        ? { ...latest, definition: { ...latest.definition, input, context } }
         : latest,
     );
   }
@@ -238,7 +242,7 @@ class Timers {
 
   /** The time stays due. Never rejects. */
   async #failed(turn: Turn, error: unknown): Promise<QueueOutcome> {
-    const { warnings, values } = this.#context;
+    const { warnings, values, hooks } = this.#context;
     const { record } = turn.found;
     const waitedMs = this.#now - (record?.nextAt ?? 0);
     // The health monitor reports outages.
@@ -246,6 +250,11 @@ class Timers {
     const message = `schedule ${turn.id} of ${this.#target.subject} cannot start, and keeps trying: ${reasonOf(error)}`;
     warnings.once('QUORATE_QUEUE', message, { key: `schedule ${this.#target.queue} ${reasonOf(error)}`, error });
     this.#failing.failed(turn.id, reasonOf(error));
+    // The record keeps its error until a time has been handled, so further attempts are not reported.
+    if (record !== undefined && record.error === undefined) {
+      const { context } = record.definition;
+      hooks.failed({ kind: 'schedule', name: this.#target.name, id: turn.id, attempt: 1, context }, 'stuck', error);
+    }
     const text = values.encodeText(errorText(error));
     const note: Change = (found) => (found?.timer === turn.held.job.id ? { ...found, error: text } : found);
     if (record !== undefined) await this.#change(turn, note).catch(() => {});

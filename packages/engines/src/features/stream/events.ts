@@ -6,6 +6,7 @@ import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { CALLER, type Caller, isStorableTrace, type TraceContext } from '../../runtime/handlers/caller.ts';
 import { comparesContent, storedFingerprint, type WhenUsedOptions, withRepeat } from '../../runtime/identity.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
@@ -85,14 +86,11 @@ export type StreamBatchHandler<E, Tx = never, Own extends Tx = Tx> = (
 ) => unknown;
 
 /** The stored format of {@link NewStreamEvent.headers}. */
-interface Headers {
+interface Headers extends Caller {
   readonly uniqueId?: string;
-  readonly trace?: Readonly<Record<string, string>>;
   readonly failure?: StreamEvent['failure'];
 }
 
-/** A larger trace context is dropped, because it is stored with every event. */
-const TRACE_MAX_LENGTH = 2048;
 const ENTRY_FIELDS = { key: true, body: true, id: true, whenUsed: true } as const;
 const ID = /^[!-~]{1,128}$/;
 const FAILURE_FIELDS = ['error', 'errorDetails'];
@@ -121,7 +119,7 @@ export const eventSubject =
 
 /** @param defaults The options of the call. */
 export function newEvents(
-  { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
+  { env, values, hooks }: Pick<Context<unknown>, 'env' | 'values' | 'hooks'>,
   stream: string,
   entries: readonly StreamEntry[],
   defaults: WhenUsedOptions,
@@ -131,21 +129,24 @@ export function newEvents(
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
   const size = new BatchSize('the bodies of one append()');
   const nextId = idsOf(env);
+  const context = entries.length === 0 ? undefined : hooks.capture();
+  const common = context === undefined ? '' : asciiJson({ context });
   const eventAt = (index: number): RequestedEvent => {
     const entry: StreamEntry = entries[index];
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
     const key = checkName(entry.key, `events[${index}].key`);
     const body = values.encode(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
     size.add(body);
+    if (context !== undefined) size.add(common);
     const { id, whenUsed = defaults.whenUsed } = entry;
     comparesContent(entry);
-    if (id === undefined) return { id: nextId(), key, hash: kafkaHash(key), body, headers: '' };
+    if (id === undefined) return { id: nextId(), key, hash: kafkaHash(key), body, headers: common };
     if (typeof id !== 'string' || !ID.test(id))
       throw invalid(
         `events[${index}].id must have 1 to 128 printable ASCII characters without spaces, not ${shown(id)}`,
       );
     const fingerprint = storedFingerprint(values, key, entry.body);
-    const headers = `{"uniqueId":"${nextId()}"}`;
+    const headers = `{"uniqueId":"${nextId()}"${context === undefined ? '}' : `,${common.slice(1)}`}`;
     return { id, isUnique: true, fingerprint, whenUsed, key, hash: kafkaHash(key), body, headers };
   };
   const events: RequestedEvent[] = [];
@@ -165,9 +166,9 @@ export function withoutRepeats(values: Values, stream: string, events: Requested
   return [...kept.values()];
 }
 
-export function withTrace(events: readonly RequestedEvent[], trace: Record<string, string>): readonly RequestedEvent[] {
+export function withTrace(events: readonly RequestedEvent[], trace: TraceContext): readonly RequestedEvent[] {
+  if (!isStorableTrace(trace)) return events;
   const headers = asciiJson({ trace });
-  if (Object.keys(trace).length === 0 || headers.length > TRACE_MAX_LENGTH) return events;
   return events.map((event) => ({
     ...event,
     headers: event.headers === '' ? headers : asciiJson({ ...headersOf(event), trace }),
@@ -177,7 +178,7 @@ export function withTrace(events: readonly RequestedEvent[], trace: Record<strin
 export const headersOf = ({ headers }: Pick<StoredStreamEvent, 'headers'>): Headers =>
   headers === '' ? NO_HEADERS : JSON.parse(headers);
 
-/** The copy of an event for the stream of dead letters. It keeps its ids and its trace. */
+/** The copy of an event for the stream of dead letters. It keeps its ids, its context and its trace. */
 export function deadLetterOf(
   values: Values,
   event: StoredStreamEvent,
@@ -201,12 +202,15 @@ const BLANK_EVENT = { id: '', key: '', body: null, position: 0, partition: 0, ve
 export function eventOf(values: Values, stored: StoredStreamEvent, body: unknown): StreamEvent {
   const { id, key, position, partition, version, timeMs } = stored;
   const plain = { ...BLANK_EVENT, id, key, body, position, partition, version, time: new Date(timeMs) };
-  const { uniqueId, failure } = headersOf(stored);
-  const event = uniqueId === undefined ? plain : { ...plain, uniqueId };
-  if (failure === undefined) return event;
-  const { error, errorDetails, ...others } = values.unpack(failure, FAILURE_FIELDS, 'inspect');
-  const readable = { error: readableText(error), errorDetails: errorDetails && readableError(errorDetails) };
-  return { ...event, failure: { ...others, ...readable } };
+  if (stored.headers === '') return plain;
+  const { uniqueId, failure, context, trace } = headersOf(stored);
+  let event: StreamEvent = uniqueId === undefined ? plain : { ...plain, uniqueId };
+  if (failure !== undefined) {
+    const { error, errorDetails, ...others } = values.unpack(failure, FAILURE_FIELDS, 'inspect');
+    const readable = { error: readableText(error), errorDetails: errorDetails && readableError(errorDetails) };
+    event = { ...event, failure: { ...others, ...readable } };
+  }
+  return (context ?? trace) === undefined ? event : Object.defineProperty(event, CALLER, { value: { context, trace } });
 }
 
 /** An event for tools. A body that cannot be decoded is an `EncodedValue`. */

@@ -1,4 +1,5 @@
 /** What the worker of a workflow serves beside its runs. */
+import type { OnBehalf } from '../../runtime/handlers/caller.ts';
 import type { Reading } from '../../runtime/values/values.ts';
 import type { Companion } from '../queue/companions.ts';
 import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
@@ -7,10 +8,11 @@ import type { WorkflowStartOptions } from './options.ts';
 import type { RunStore } from './storage/run-store.ts';
 
 /** Starts a run on behalf of a schedule or of SQL. */
-export type StartRun = (id: string, input: unknown, options: WorkflowStartOptions) => Promise<void>;
+export type StartRun = (id: string, input: unknown, options: WorkflowStartOptions & OnBehalf) => Promise<void>;
 
 export const scheduleTargetOf = (store: RunStore, start: StartRun, reading: Reading): ScheduleTarget => ({
   queue: store.queue,
+  name: store.workflow,
   subject: `workflow ${store.workflow}`,
   unfinished: ['waiting', 'delayed', 'running', 'dead'],
   // An earlier attempt may have started this time, before the schedule's input was changed.

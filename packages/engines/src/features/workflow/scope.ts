@@ -161,6 +161,14 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
    * ended, or else that at which the function began, so it is the same in every replay.
    */
   now(): number;
+  /**
+   * True while the function repeats code that the journal shows it has run before, and false inside a step. Use it only
+   * to drop repeated log lines. The calls of the function must not depend on it.
+   *
+   * @example
+   * if (!wf.isReplaying) logger.info('waiting for approval');
+   */
+  readonly isReplaying: boolean;
   /** Like `Math.random()`, but the same in every replay. */
   random(): number;
   /**

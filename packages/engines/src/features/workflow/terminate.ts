@@ -2,6 +2,7 @@
 
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
+import { NO_CALLER } from '../../runtime/handlers/caller.ts';
 import { stateOf } from './run-info.ts';
 import { type ChildRun, childKey, isNote, jobIdOf, keyOf, type RunData, runJob } from './storage/format.ts';
 import { listStartsOf } from './storage/generations.ts';
@@ -78,6 +79,8 @@ async function terminateChild(
   const store = context.state(RunStores).of(workflow, timeoutMs);
   // If the child does not exist yet, a terminated placeholder takes its id, so that it never will.
   if (isStarting)
-    await store.jobQueue.addJobs([runJob(context, workflow, { id, version: 1 }, { delayMs: PLACEHOLDER_DELAY_MS })]);
+    await store.jobQueue.addJobs([
+      runJob(context, workflow, { id, version: 1 }, { delayMs: PLACEHOLDER_DELAY_MS }, NO_CALLER),
+    ]);
   await terminate(store, id);
 }

@@ -1,6 +1,7 @@
 import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { Caller } from '../../runtime/handlers/caller.ts';
 import { comparesContent } from '../../runtime/identity.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
@@ -74,10 +75,12 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   async startVersion(version: number, id: string, input: I, options: WorkflowStartOptions<Tx>): Promise<boolean> {
     const { context, schema } = this.#definition;
     const copy = storableInput('the input', input);
+    // The application may change its context during the awaits below.
+    const caller = context.hooks.callerOf(options);
     if (schema !== undefined && version === this.version)
       await validated(schema, storable('the input', copy), 'the input', 'workflow');
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
-    const job = this.#newRun(id, copy, options, version);
+    const job = this.#newRun(id, copy, options, version, undefined, caller);
     // The copy of the input is pending too.
     const [start] = await context.pendingCalls.run(2 * job.data.length, () => this.store.start([job], options.tx));
     if (start!.mismatch !== undefined && comparesContent(options)) throw start!.mismatch;
@@ -98,11 +101,12 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     options: Omit<WorkflowStartOptions, 'tx'>,
     version: number = this.version,
     origin?: Origin,
+    caller?: Caller,
   ): NewQueueJob {
     this.jobId(checkName(id, 'id'));
     const deadline = deadlineOf(this.#definition.context.serverClock.now(), options);
     const data = { id, version, limits: this.limits, deadline, origin, input };
-    return runJob(this.#definition.context, this.name, data, options);
+    return runJob(this.#definition.context, this.name, data, options, caller);
   }
 
   /**

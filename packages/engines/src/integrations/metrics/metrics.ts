@@ -13,6 +13,7 @@ const NAMED: readonly OperationKind[] = [
   'outbox.deliver',
   'queue.add',
   'queue.run',
+  'queue.batch',
   'schedule.start',
   'schedule.skip',
   'stream.append',

@@ -104,6 +104,41 @@ test('a queued job continues the trace that added it, and not that of its worker
   expect(run?.parentSpanContext?.spanId).toBe(add?.spanContext().spanId);
 });
 
+test('a batch has a span with a link to each item, and a debounced job continues the trace of its payload', async () => {
+  propagateSpans();
+  const exporter = new InMemorySpanExporter();
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }).getTracer('test');
+  using _ = traceOperations({ tracer });
+  await using shared = memory();
+  const [queue, stream] = [shared.queue('emails'), shared.stream('orders')];
+  const request = (dedupeKey: string) =>
+    tracer.startActiveSpan('request', async (span) => {
+      await queue.add(1, { dedupeKey, debounce: true });
+      await stream.append([{ key: 'ann', body: 1 }]);
+      return span.spanContext().traceId;
+    });
+  const traces = [await request('a'), await request('a'), await request('b')];
+  const active: unknown[] = [];
+  const handler = (): void => void active.push(trace.getActiveSpan()?.spanContext().spanId);
+  await queue.workBatches(handler).stopWhenEmpty();
+  await stream.consumeBatches('totals', handler).stopWhenCaughtUp();
+  const spans = active.map((id) => exporter.getFinishedSpans().find((span) => span.spanContext().spanId === id)!);
+  expect(spans.map(({ links }) => links.map((link) => link.context.traceId))).toEqual([traces.slice(1), traces]);
+  expect(spans.map(({ parentSpanContext }) => parentSpanContext)).toEqual([undefined, undefined]);
+});
+
+test('the span around a workflow function has the id of the run', async () => {
+  const exporter = new InMemorySpanExporter();
+  const tracer = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }).getTracer('test');
+  using _ = traceOperations({ tracer });
+  await using shared = memory();
+  const orders = shared.workflow('orders', async () => {});
+  await orders.start('order-7');
+  await orders.work().stopWhenEmpty();
+  const span = exporter.getFinishedSpans().find(({ name }) => name === 'quorate queue.run');
+  expect(span?.attributes).toMatchObject({ 'quorate.name': 'workflow/orders', 'quorate.id': 'order-7' });
+});
+
 test('refuses a value that is not a tracer', () => {
   expect(() => traceOperations({ tracer: {} as never })).toThrow('getTracer()');
 });

@@ -2,6 +2,7 @@ import {
   type Attributes,
   type Context,
   context,
+  type Link,
   propagation,
   ROOT_CONTEXT,
   SpanKind,
@@ -40,7 +41,7 @@ function attributesOf(call: OperationCall): Attributes {
 
 /** The semantic conventions for messaging, by which tracing tools recognise the producers and consumers of a queue. */
 function messagingAttributesOf(kind: OperationKind, call: OperationCall): Attributes {
-  if (kind !== 'queue.add' && kind !== 'queue.run') return {};
+  if (kind !== 'queue.add' && kind !== 'queue.run' && kind !== 'queue.batch') return {};
   const { id, count = 1 } = call as Partial<OperationCall<'queue.add'> & OperationCall<'queue.run'>>;
   return {
     'messaging.system': 'quorate',
@@ -69,9 +70,24 @@ const isBackground = (kind: OperationKind, name: string): boolean =>
  * A queued job continues the trace of the call that added it, never that of the call that started its worker. Likewise,
  * an actor's handlers and commits run in batches, whose active context belongs to an unrelated call.
  */
-const DETACHED: readonly OperationKind[] = ['queue.run', 'stream.consume', 'actor.run', 'actor.commit'];
-const parentOf = (kind: OperationKind, call: OperationCall): Context =>
-  DETACHED.includes(kind) ? propagation.extract(ROOT_CONTEXT, fieldOf(call, 'traceContext') ?? {}) : context.active();
+const DETACHED: readonly OperationKind[] = ['queue.run', 'queue.batch', 'stream.consume', 'actor.run', 'actor.commit'];
+
+function parentOf(kind: OperationKind, call: OperationCall): Context {
+  if (!DETACHED.includes(kind)) return context.active();
+  const { count = 1, traceContext, traceContexts } = call as Partial<OperationCall<'stream.consume'>>;
+  // A batch of several items belongs to none of their traces.
+  return count > 1 ? ROOT_CONTEXT : propagation.extract(ROOT_CONTEXT, traceContext ?? traceContexts?.[0] ?? {});
+}
+
+/** The spans in which the items of a batch were added. Items of one call share theirs. */
+function linksOf(call: OperationCall): Link[] {
+  const links = new Map<string, Link>();
+  for (const carrier of (call as Partial<OperationCall<'queue.batch'>>).traceContexts ?? []) {
+    const span = trace.getSpanContext(propagation.extract(ROOT_CONTEXT, carrier));
+    if (span !== undefined) links.set(`${span.traceId} ${span.spanId}`, { context: span });
+  }
+  return [...links.values()];
+}
 
 /** The field into which each kind of operation receives the context that travels with it. */
 const CARRIERS: Partial<Record<OperationKind, string>> = {
@@ -84,6 +100,7 @@ const CARRIERS: Partial<Record<OperationKind, string>> = {
 const SPAN_KINDS: Partial<Record<OperationKind, SpanKind>> = {
   'queue.add': SpanKind.PRODUCER,
   'queue.run': SpanKind.CONSUMER,
+  'queue.batch': SpanKind.CONSUMER,
   'stream.append': SpanKind.PRODUCER,
   'stream.consume': SpanKind.CONSUMER,
   'actor.call': SpanKind.CLIENT,
@@ -96,6 +113,7 @@ const ENCLOSING: readonly OperationKind[] = [
   'job.run',
   'outbox.deliver',
   'queue.run',
+  'queue.batch',
   'stream.consume',
   'saga.step',
   'workflow.step',
@@ -106,7 +124,8 @@ const ENCLOSING: readonly OperationKind[] = [
 /**
  * Creates an OpenTelemetry span, such as `quorate job.run`, for each operation of the coordinators in this process.
  * Spans are children of the caller's span; cron jobs and deliveries start a new trace. A queued job continues the trace
- * that added it, through the global propagator. Lock names and keys are attributes, not part of the span name.
+ * that added it, through the global propagator. A batch has links to the traces of its items. Lock names and keys are
+ * attributes, not part of the span name.
  *
  * Dispose of the result to stop tracing. Calling this twice does not duplicate spans.
  *
@@ -125,6 +144,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
       {
         attributes: { ...attributesOf(call), ...messagingAttributesOf(kind, call) },
         kind: SPAN_KINDS[kind] ?? SpanKind.INTERNAL,
+        links: linksOf(call),
         root: isBackground(kind, call.name),
       },
       parent,

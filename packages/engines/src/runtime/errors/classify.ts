@@ -5,7 +5,7 @@
 import { fieldOf } from '@quorate/patterns/base';
 import { EngineError, type EngineErrorReason, isCallbackReason, isInstance, nameOf } from './engine-error.ts';
 
-/** Whether the application's codec or schema has failed. The work must be retried, or the failure reported. */
+/** Whether the application's codec, schema or hook has failed. The work must be retried, or the failure reported. */
 export const isCallbackFailure = (error: unknown): error is EngineError =>
   isInstance(EngineError, error) && isCallbackReason(error.reason);
 

@@ -64,6 +64,7 @@ export type EngineErrorCode =
  * - `connection-closed`: the connection was closed or reset.
  * - `schema-mismatch`: a payload does not match the schema of its queue or stream. The `cause` lists the issues.
  * - `schema-failed`: a schema has thrown instead of returning issues. The `cause` is its exception.
+ * - `hook-failed`: the coordinator's option `context` or `around` has thrown, or `around` has not called `next`.
  * - `unencodable`, `undecodable`: the `codec` has failed, or is missing for a value that was stored with one.
  * - `codec-required`: a coordinator without the application's codec would store a value in plain text.
  * - `overloaded`: the request waited too long behind others in this process, or too many are pending. The server may be healthy.
@@ -100,6 +101,7 @@ export type EngineErrorReason =
   | 'circuit-open'
   | 'schema-mismatch'
   | 'schema-failed'
+  | 'hook-failed'
   | 'unencodable'
   | 'undecodable'
   | 'codec-required'
@@ -115,7 +117,11 @@ const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-p
 
 /** The application's codec or schema has failed, or is missing. That says nothing about the value, so the same call may succeed. */
 export const isCallbackReason = (reason: unknown): boolean =>
-  reason === 'unencodable' || reason === 'codec-required' || reason === 'undecodable' || reason === 'schema-failed';
+  reason === 'unencodable' ||
+  reason === 'codec-required' ||
+  reason === 'undecodable' ||
+  reason === 'schema-failed' ||
+  reason === 'hook-failed';
 
 /**
  * The error of every coordinator call. Branch on `code` and `reason`, never on the message.

@@ -1,7 +1,9 @@
 /** The one place from which Quorate starts the application's background handlers. See docs/decisions/0032. */
+
 import type { OwnContext } from '@quorate/patterns/base';
 import { withoutAsyncContext } from '../process/async-context.ts';
 import type { Scheduler } from '../process/event-loop.ts';
+import type { StoredWork, WorkHooks } from './work-hooks.ts';
 
 /** One run of a handler. */
 export interface HandlerRun {
@@ -21,21 +23,31 @@ export interface HandlerRun {
   readonly asyncContext: OwnContext | 'none' | 'current';
 }
 
-/** Calls the application's function. It may call it again, so `call` must build its own arguments. */
-export type Invoke = <T>(call: () => T) => T | Promise<Awaited<T>>;
+/** Describes a call for the option `around`, and is called only if that is set. */
+export type Describe = () => StoredWork;
+
+/**
+ * Calls the application's function, inside the option `around`. It may call it again, so `call` must build its own
+ * arguments.
+ *
+ * @param describe Undefined only for a handler of Quorate's own, or if `call` uses `WorkHooks.around` itself.
+ */
+export type Invoke = <T>(describe: Describe | undefined, call: () => T) => T | Promise<Awaited<T>>;
 
 /** Surrounds every call of a handler, and settles like the call whose outcome counts. */
 export type HandlerWrapper = (call: () => Promise<unknown>, run: HandlerRun) => Promise<unknown>;
-
-const direct: Invoke = (call) => call();
 
 export class Handlers {
   /** For `quorate/testing`, which repeats handlers and waits for them. */
   wrapper: HandlerWrapper | undefined;
   readonly #scheduler: Scheduler;
+  readonly #invoke: Invoke;
 
-  constructor(scheduler: Scheduler) {
+  constructor(scheduler: Scheduler, hooks: WorkHooks) {
     this.#scheduler = scheduler;
+    this.#invoke = hooks.hasAround
+      ? (describe, call) => (describe === undefined ? call() : hooks.around(describe(), call))
+      : (_describe, call) => call();
   }
 
   /**
@@ -53,7 +65,8 @@ export class Handlers {
 
   #invokerOf(run: HandlerRun): Invoke {
     const { wrapper } = this;
-    if (wrapper === undefined) return direct;
-    return <T>(call: () => T) => wrapper(async () => call(), run) as Promise<Awaited<T>>;
+    if (wrapper === undefined) return this.#invoke;
+    return <T>(describe: Describe | undefined, call: () => T) =>
+      wrapper(async () => this.#invoke(describe, call), run) as Promise<Awaited<T>>;
   }
 }

@@ -47,6 +47,8 @@ export function everything(within: (what: string) => void = () => {}): Promise<v
     const worker = queue.work(() => {});
     await queue.result(await queue.add(1));
     await worker.stop();
+    await queue.add(2);
+    await queue.workBatches(() => {}).stopWhenEmpty();
     const [views, stopViews] = [shared.stream('views'), new AbortController()];
     await views.append([{ key: 'ann', body: 1 }]);
     await new Promise((resolve) => views.consume('counter', resolve, { signal: stopViews.signal }));

@@ -15,6 +15,7 @@ const OWN_REFUSALS: Partial<Record<OperationKind, readonly string[]>> = {
   once: ['in-progress', 'mismatch', 'closed'],
   'outbox.deliver': ['closed'],
   'queue.run': ['closed'],
+  'queue.batch': ['closed'],
   'stream.consume': ['closed'],
   'cache.fill': ['closed'],
   'saga.step': ['closed'],

@@ -30,13 +30,19 @@ export interface OperationDetails {
   'queue.add': { readonly count: number; readonly traceContext: Record<string, string> };
   /**
    * One attempt of a job in a queue, with the `traceContext` of its `queue.add`. `isInterrupted` is set at the end if
-   * it rejected after a shutdown or a cancellation.
+   * it rejected after a shutdown or a cancellation. For a workflow it is one claim of a run, and `id` is the run's.
    */
   'queue.run': {
     readonly id: string;
     readonly key: string | undefined;
     readonly attempt: number;
     readonly traceContext?: Readonly<Record<string, string>> | undefined;
+    isInterrupted?: boolean;
+  };
+  /** One call of a batch handler, for `count` jobs. Each of them also has a `queue.run`. */
+  'queue.batch': {
+    readonly count: number;
+    readonly traceContexts: readonly Readonly<Record<string, string>>[];
     isInterrupted?: boolean;
   };
   /** One attempt to start the job or run for a time of the schedule `id`. Its name is that of the queue. */
@@ -46,8 +52,8 @@ export interface OperationDetails {
   /** Appending `count` events to a stream. What a `start` subscriber writes into `traceContext` is stored with them. */
   'stream.append': { readonly count: number; readonly traceContext: Record<string, string> };
   /**
-   * One call of a consumer's handler, for `count` events. The other fields describe the first of them. `isInterrupted`
-   * is set at the end if it rejected after a shutdown or the loss of its partition.
+   * One call of a consumer's handler, for `count` events. A batch has the `traceContexts` of all, and its other fields
+   * describe the first. `isInterrupted` is set at the end if it rejected after a shutdown or the loss of its partition.
    */
   'stream.consume': {
     readonly group: string;
@@ -57,6 +63,7 @@ export interface OperationDetails {
     readonly count: number;
     readonly attempt: number;
     readonly traceContext?: Readonly<Record<string, string>> | undefined;
+    readonly traceContexts?: readonly Readonly<Record<string, string>>[] | undefined;
     isInterrupted?: boolean;
   };
   /** One attempt of a saga step or compensation. `key` is the step's idempotency key. */
@@ -136,6 +143,7 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'outbox.deliver',
   'queue.add',
   'queue.run',
+  'queue.batch',
   'schedule.start',
   'schedule.skip',
   'stream.append',

@@ -25,6 +25,7 @@ const COMPARED = `${COUNTED} + ((~0 + ((fingerprint <> values(fingerprint)) is t
 const REPLACED_TWIN = Object.entries({
   data: 'values(data)',
   size: 'values(size)',
+  options: 'values(options)',
   ...scheduled('values(due_at)'),
 })
   .map(([column, value]) => `${column} = if(values(replaces) and id <> values(id), ${value}, ${column})`)

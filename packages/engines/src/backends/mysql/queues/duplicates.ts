@@ -160,9 +160,11 @@ export async function debounceTwins(table: JobTable, jobs: readonly NewQueueJob[
         ...scheduled(dueAfter(NOW, job)),
         size: `${Buffer.byteLength(job.data)}`,
         duplicates: 'duplicates + 1',
+        ...(job.options === undefined && { options: 'null' }),
       };
       const count = await table.update({ given: bySeq([Number(row['seq'])]), where: 'dedupe_open = 1' }, set, {
         data: job.data,
+        ...(job.options !== undefined && { options: job.options }),
       });
       if (count > 0) kept.set(job.id, String(row['id']));
     }

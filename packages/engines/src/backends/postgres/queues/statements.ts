@@ -105,7 +105,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     const onConflict = mayCollide
       ? `where (dedupe_key is null or dedupe_key not in (select dedupe_key from twins)) and ${this.#lockTimeout(lockTimeoutMs)} order by n
   on conflict (queue, dedupe_key) where dedupe_key is not null do update set
-    ${['data', 'size', 'due_at'].map((column) => ifReplaced(column, `excluded.${column}`)).join(',\n    ')},
+    ${['data', 'size', 'options', 'due_at'].map((column) => ifReplaced(column, `excluded.${column}`)).join(',\n    ')},
     ${ifReplaced('state', `case when twin.state = 'waiting-key' then twin.state when excluded.id in (select id from given where due_at > ${NOW}) then 'waiting-time' else 'waiting' end`)}`
       : 'order by n on conflict (id) do nothing';
     const isNew = `(select 1 from ${job} where id = jobs.id) is null`;

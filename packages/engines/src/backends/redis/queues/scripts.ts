@@ -115,7 +115,7 @@ for i, new in ipairs(input) do
     twins[new.id] = twinId
     if new.replaces then
       write(DATA, twinId, data)
-      twin.size = #data
+      twin.size, twin.options = #data, new.options
       schedule(twin, due)
     end
   elseif existing[i] then

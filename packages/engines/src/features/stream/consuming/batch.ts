@@ -21,6 +21,7 @@ import type { Upkeep } from '../storage/upkeep.ts';
 import { CRASHES_MAX } from './admission.ts';
 import { Failures } from './failures.ts';
 import { BatchTransaction } from './transaction.ts';
+import { describeEvents } from './work.ts';
 
 const BATCH = boundary<StreamBatch<unknown>>('batch', { transaction: rejects(ANY), complete: rejects(ANY) });
 const CONSUME = new Operation('stream.consume');
@@ -198,6 +199,7 @@ export class Batch<Tx> implements HandlerRun {
     if (events.length === 0)
       return this.#failures.stop(
         this.#progress,
+        undefined,
         trimmedError(log.name, `unread events of partition ${this.cursor.slot}`),
       );
     const lastEarly = events.findLast(({ timeMs }) => timeMs < (this.#claim.notBeforeMs ?? Number.NEGATIVE_INFINITY));
@@ -290,7 +292,7 @@ export class Batch<Tx> implements HandlerRun {
 
   async #validated(stored: StoredStreamEvent): Promise<StreamEvent> {
     const event = this.#decoded(stored);
-    return { ...event, body: await validated(this.#config.schema!, event.body, 'the body', 'stream') };
+    return Object.assign(event, { body: await validated(this.#config.schema!, event.body, 'the body', 'stream') });
   }
 
   /** An invalid or undecodable event ends the batch before it, and then fails a batch of its own. */
@@ -307,16 +309,17 @@ export class Batch<Tx> implements HandlerRun {
 
   /** Calls the handler for the events of the current call, unless the claim has ended while it waited for its turn. */
   async #invoke(call: () => unknown): Promise<void> {
-    const { log, group } = this.#config;
+    const { log, group, handler } = this.#config;
     const { context } = log;
+    const isBatch = handler.kind === 'batch';
     const { events } = this.#call!;
     await context.handlers.run(this, (invoke) => {
       if (!this.#mayCall) return undefined;
       const run = async (): Promise<void> => {
-        await awaitOutcome(
-          context.env,
-          'the handler',
-          await invoke(current === undefined ? call : () => current.run(this, call)),
+        await invoke(
+          () => describeEvents(this.#config, events, this.#attempt, isBatch),
+          async () =>
+            awaitOutcome(context.env, 'the handler', await (current === undefined ? call() : current.run(this, call))),
         );
         await this.#transaction?.ended();
         this.#offset = events.at(-1)!.offset;
@@ -333,6 +336,9 @@ export class Batch<Tx> implements HandlerRun {
         count: events.length,
         attempt: this.#attempt,
         traceContext: headersOf(events[0]!).trace,
+        traceContexts: isBatch
+          ? events.map((event) => headersOf(event).trace).filter((each) => each !== undefined)
+          : undefined,
       };
       return CONSUME.trace(operation, () =>
         run().catch((error: unknown) => {

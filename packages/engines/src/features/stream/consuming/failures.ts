@@ -1,4 +1,5 @@
 /** Decides what a failure does to its partition: a retry, a stop, or a dead letter. */
+
 import { reasonOf } from '@quorate/patterns/base';
 import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
 import { isOutage } from '../../../runtime/errors/classify.ts';
@@ -10,6 +11,7 @@ import { deadLetter } from '../groups.ts';
 import type { ConsumeSettings } from '../options.ts';
 import type { Log } from '../storage/log.ts';
 import { type Cursor, type Failure, movedTo, packFailure } from '../storage/records.ts';
+import { describeEvents } from './work.ts';
 
 const MESSAGE_MAX_LENGTH = 500;
 
@@ -62,7 +64,7 @@ export class Failures<Tx> {
 
   async poison(cursor: Cursor, event: StoredStreamEvent, error: unknown): Promise<Cursor> {
     const { log, group, settings } = this.#config;
-    if (settings.whenPoisoned === 'stop') return this.stop(cursor, error);
+    if (settings.whenPoisoned === 'stop') return this.stop(cursor, event, error);
     const failure = this.#failureOf(error);
     try {
       await deadLetter(log, group, event, failure);
@@ -72,13 +74,16 @@ export class Failures<Tx> {
     }
     const message = `${this.#subject} has dead-lettered the event at position ${event.position}: ${failure.message}`;
     log.context.warnings.emit('QUORATE_STREAM', message, error);
+    this.#report(cursor, event, 'dead', error);
     return movedTo({ ...cursor, error: this.#stored(failure) }, event.offset);
   }
 
-  stop(cursor: Cursor, error: unknown): Cursor {
+  /** @param event Undefined if no event is the cause. */
+  stop(cursor: Cursor, event: StoredStreamEvent | undefined, error: unknown): Cursor {
     const failure = this.#failureOf(error);
     const message = `${this.#subject} has stopped partition ${this.#partition} until redrive() or skip(): ${failure.message}`;
     this.#config.log.context.warnings.emit('QUORATE_STREAM', message, error);
+    this.#report(cursor, event, 'stuck', error);
     return { ...cursor, error: this.#stored(failure), isStopped: true };
   }
 
@@ -93,6 +98,12 @@ export class Failures<Tx> {
   warnOfRequest(error: unknown): void {
     if (isOutage(error)) return;
     this.#config.log.context.warnings.once('QUORATE_STREAM', `${this.#subject} keeps retrying: ${reasonOf(error)}`);
+  }
+
+  #report(cursor: Cursor, event: StoredStreamEvent | undefined, state: 'dead' | 'stuck', error: unknown): void {
+    const attempt = Math.max(1, (cursor.failures ?? 0) + (cursor.crashes ?? 0));
+    const work = describeEvents(this.#config, event === undefined ? [] : [event], attempt);
+    this.#config.log.context.hooks.failed(work, state, error);
   }
 
   get #subject(): string {

@@ -2,10 +2,12 @@
  * `workflow.on()`. The events of a batch can be delivered again after a crash, so each effect recognises its repeat: a
  * start by the id of the run, and a signal or a cancellation by the id of the action.
  */
+
 import { Batcher } from '@quorate/env/async';
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { onBehalfOf } from '../../../runtime/handlers/caller.ts';
 import { checkKnown } from '../../../runtime/validation/arguments.ts';
 import { JOB_OPTIONS } from '../../queue/job-options.ts';
 import { inRequests } from '../../queue/job-trigger.ts';
@@ -88,7 +90,11 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
     const { key, position, time } = cause.event;
     if ('start' in action) {
       const origin = { atMs: time.getTime(), event: { stream: cause.stream, position } };
-      return { id, key, job: await this.#runs.newRun(id, action.input, action, origin) };
+      return {
+        id,
+        key,
+        job: await this.#runs.newRun(id, action.input, { ...action, ...onBehalfOf(cause.event) }, origin),
+      };
     }
     const send = async (): Promise<void> => {
       const run = await this.#runAt(id, cause);

@@ -119,6 +119,10 @@ export class Activation implements StepRun, ParentRun {
     this.#children = new Children(this);
   }
 
+  get caller(): HeldJob['caller'] {
+    return this.#claim.caller;
+  }
+
   get orderedKey(): string | undefined {
     return this.data.isOrdered && this.#claim.job.key;
   }

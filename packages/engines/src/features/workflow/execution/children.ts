@@ -1,8 +1,10 @@
 /** Starts and cancels the children of a run, and reports the run's own end to its parent. All of it can be repeated. */
+
 import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import { CALLER, type Caller, NO_CALLER } from '../../../runtime/handlers/caller.ts';
 import { deadlineOf } from '../deadline.ts';
 import {
   cancelMessage,
@@ -39,6 +41,8 @@ interface NewChild extends Child {
 export interface ParentRun extends ClaimedRun {
   /** Its key, if that has only one slot. */
   readonly orderedKey: string | undefined;
+  /** The call that started it. Its children inherit the context. */
+  readonly caller: Caller;
   readonly journal: Journal;
   append(entry: Entry): Promise<void>;
 }
@@ -60,7 +64,7 @@ const KEPT_MAX_MS = 60_000;
 /** Throws if the options of a child are invalid. */
 export function checkChild(context: Context<unknown>, { workflow, options }: ChildSpec): void {
   deadlineOf(0, options);
-  if (Object.keys(options).length > 0) runJob(context, workflow, { id: '', version: 1, token: '' }, options);
+  if (Object.keys(options).length > 0) runJob(context, workflow, { id: '', version: 1, token: '' }, options, NO_CALLER);
 }
 
 export class Children {
@@ -164,7 +168,8 @@ export class Children {
       deadline,
       token: childTokenOf(data, call, epoch),
     };
-    return runJob(definition.context, spec.workflow, child, options);
+    const { context } = this.#run.caller;
+    return runJob(definition.context, spec.workflow, child, { ...options, [CALLER]: { context } });
   }
 
   async #add(

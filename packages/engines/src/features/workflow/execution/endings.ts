@@ -1,4 +1,5 @@
 /** Turns the end of a run into the outcome of its job, and reports it in warnings and traces. */
+
 import { reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall } from '@quorate/patterns/transactions';
 import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
@@ -6,10 +7,12 @@ import { backoffSeconds } from '../../../runtime/async/retry.ts';
 import { EngineError, invalid, truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
+import { FINAL_ERROR, type WithFinalError } from '../../queue/hooks.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
 import { failureText, type Outcome, type RunFailure, stuckText } from '../storage/format.ts';
 import { type Defect, describeDefect, type FunctionHost } from './function-host.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
+import { detailsOfThrown, originalOf } from './original-errors.ts';
 import type { Postponed } from './persist.ts';
 
 const END = new Operation('workflow.end');
@@ -27,7 +30,7 @@ type Run = Pick<ClaimedRun, 'definition' | 'id'>;
 export function finishedOutcome(
   { definition: { context, name }, id }: Run,
   { outcome, isCancelled }: { readonly outcome: Outcome; readonly isCancelled: boolean },
-): QueueOutcome & { readonly kind: 'complete' } {
+): QueueOutcome & { readonly kind: 'complete' } & WithFinalError {
   const error = outcome.kind === 'failed' ? outcome.error : undefined;
   if (END.isObserved) {
     const call = { engine: context.backend.name, name, id, isInterrupted: isCancelled };
@@ -40,16 +43,22 @@ export function finishedOutcome(
     context.warnings.once('QUORATE_WORKFLOW', message, { key: `failed ${name} ${outcome.error.message}`, error });
   }
   const failure: RunFailure = { state: isCancelled ? 'cancelled' : 'failed', error: outcome.error };
-  return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true, hasFailed: !isCancelled };
+  const ended = { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true } as const;
+  if (isCancelled) return { ...ended, hasFailed: false };
+  return { ...ended, hasFailed: true, [FINAL_ERROR]: originalOf(outcome.error) };
 }
 
-export function stuckOutcome({ definition: { context, name }, id }: Run, defect: Defect): QueueOutcome {
+export function stuckOutcome(
+  { definition: { context, name }, id }: Run,
+  defect: Defect,
+): QueueOutcome & WithFinalError {
   const text = truncate(describeDefect(defect), ERROR_MAX_LENGTH);
   const message = `run ${id} of workflow ${name} is stuck until it is redriven: ${text}`;
   context.warnings.emit('QUORATE_WORKFLOW', message, defect.error);
   const error = new EngineError('invalid-argument', message, { cause: defect.error && errorFromDetails(defect.error) });
   if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id })(error);
-  return { kind: 'fail', error: context.values.encodeText(stuckText(text, defect.error)) };
+  const original = defect.error === undefined ? error : originalOf(defect.error);
+  return { kind: 'fail', error: context.values.encodeText(stuckText(text, defect.error)), [FINAL_ERROR]: original };
 }
 
 /** The delay grows with the wait, because each attempt adds a note to the journal. */
@@ -64,11 +73,11 @@ export function postponedOutcome(
   return { kind: 'release', delayMs, yieldsSlot: true, follows: journal.follows };
 }
 
-/** Retries a run whose codec or schema has failed. If that lasts, the run is stuck, so that an operator sees it. */
+/** Retries a run whose codec, schema or `around` has failed. If that lasts, the run is stuck, so that an operator sees it. */
 export function callbackOutcome(run: Run, { attempt, crashes }: ClaimedQueueJob, error: unknown): QueueOutcome {
   const { context, name } = run.definition;
   const [failures, why] = [attempt - crashes, truncate(reasonOf(error), ERROR_MAX_LENGTH)];
-  if (failures >= CALLBACK_ATTEMPTS_MAX) return stuckOutcome(run, { why, error: errorDetailsOf(error) });
+  if (failures >= CALLBACK_ATTEMPTS_MAX) return stuckOutcome(run, { why, error: detailsOfThrown(error) });
   const message = `run ${run.id} of workflow ${name} will be retried: ${why}`;
   context.warnings.once('QUORATE_WORKFLOW', message, { key: `callback ${name} ${why}`, error });
   const delayMs = backoffSeconds(context.env, failures, CALLBACK_DELAY_MAX_MS);

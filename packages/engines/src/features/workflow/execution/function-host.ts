@@ -4,6 +4,7 @@
  * The function may act only during a turn, which begins when it is started or gets an outcome, and ends when no promise
  * callback is left. A call at any other time comes from a step or after a foreign `await`, and could not be replayed.
  */
+
 import { reasonOf } from '@quorate/patterns/base';
 import {
   describeWorkflowCall,
@@ -15,7 +16,7 @@ import {
 } from '@quorate/patterns/transactions';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { invalid, nameOf, shown } from '../../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
+import { type ErrorDetails, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { inThisAsyncContext } from '../../../runtime/process/async-context.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
@@ -25,6 +26,8 @@ import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, storable } from '../storage/format.ts';
 import { checkPromise, countAwait, follow } from './call-promises.ts';
 import { CallErrors } from './causes.ts';
+import type { EarlierCalls } from './earlier-calls.ts';
+import { copyToThrow, detailsOfThrown } from './original-errors.ts';
 import { RunProgress } from './progress.ts';
 import { randomOf } from './random.ts';
 import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
@@ -79,6 +82,8 @@ export interface Opening {
   readonly hasCrashed: boolean;
   readonly id: string;
   readonly input: unknown;
+  /** Missing in a replay that only checks the code. */
+  readonly earlier?: EarlierCalls;
   /** Returns the seed of its random numbers. */
   seed(): string;
 }
@@ -138,6 +143,8 @@ export class FunctionHost implements ScopeTarget {
   /** It takes effect after the turn, so that it does not depend on the number of promise callbacks before it. */
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
   #isInTurn = false;
+  #isTurnRepeated = false;
+  #earlier: EarlierCalls | undefined;
   #order: CallOrder | undefined;
 
   /** @param check Throws if a task is impossible here. */
@@ -152,9 +159,14 @@ export class FunctionHost implements ScopeTarget {
     return [...this.#owner.unhandled.values()];
   }
 
+  get isReplaying(): boolean {
+    return this.#isInTurn && this.#isTurnRepeated;
+  }
+
   start(run: WorkflowFunction<never, unknown, unknown>, opening: Opening): Promise<void> {
     const { format, acceptsNewOrder, hasCrashed, id, input, seed } = opening;
     this.#seed = seed;
+    this.#earlier = opening.earlier;
     if (format < 3 && !acceptsNewOrder) this.kernel.orderAdvice = RECEIVE_ADVICE;
     if (format === 2 && !acceptsNewOrder)
       this.#order = new CallOrder(this.kernel, !this.kernel.isReplaying && !hasCrashed);
@@ -265,6 +277,7 @@ export class FunctionHost implements ScopeTarget {
       isCleanup,
       isCancelled: branch?.isCancelled,
     });
+    this.#earlier?.made(id);
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     let isAwaited = true;
     const review = (): void => {
@@ -300,7 +313,7 @@ export class FunctionHost implements ScopeTarget {
     if (task.compensate !== undefined) this.#undoable.set(key, task);
     if (delivery.kind === 'reject') reject(this.#toThrow(cancellationOf(delivery.call, delivery.error), true));
     else if (delivery.outcome.kind === 'failed')
-      reject(this.#toThrow(this.#errors.add(errorFromDetails(delivery.outcome.error), this.kernel.order.ended), false));
+      reject(this.#toThrow(this.#errors.add(copyToThrow(delivery.outcome.error), this.kernel.order.ended), false));
     else if (task.wrap !== undefined)
       resolve(
         delivery.outcome.message === undefined
@@ -322,6 +335,7 @@ export class FunctionHost implements ScopeTarget {
     if (turns++ === 0) unwatch = watchPromises();
     this.#order?.beginTurn();
     this.#isInTurn = true;
+    this.#isTurnRepeated = this.#earlier?.beginTurn() ?? true;
     try {
       this.#orRefuse('the worker', checkPromise);
       this.#owner.run(begin);
@@ -362,7 +376,7 @@ export class FunctionHost implements ScopeTarget {
   }
 
   #threw(thrown: unknown): void {
-    const error = errorDetailsOf(thrown);
+    const error = detailsOfThrown(thrown);
     const isMistake = MISTAKES.includes(nameOf(thrown)) && !this.#thrown.has(thrown as object);
     const failure = { error, causes: this.#errors.causesOf(thrown) };
     const pause = this.pauses ? { why: 'the function has failed', ...failure, isPause: true } : undefined;
@@ -372,7 +386,7 @@ export class FunctionHost implements ScopeTarget {
   }
 
   #break(why: string, error?: unknown): void {
-    const defect = { why, error: error === undefined ? undefined : errorDetailsOf(error) };
+    const defect = { why, error: error === undefined ? undefined : detailsOfThrown(error) };
     this.kernel.broke(defect);
     this.onDefect(defect);
   }

@@ -5,6 +5,7 @@
  * that was read, and the store refuses it unless it has both. A replica has a prefix of all writes, so a record that is
  * stored also proves that everything its writer had read is stored. See docs/decisions/0050-workflow-storage.md.
  */
+
 import {
   type ContinuedJournal,
   continuedJournal,
@@ -17,48 +18,22 @@ import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import type { Definition } from '../options.ts';
 import { type CallWithEpoch, pendingRedrive } from '../redrive-plan.ts';
-import {
-  type ChildRun,
-  childKey,
-  type Entry,
-  isNote,
-  type Message,
-  type Note,
-  type Proof,
-  type RunData,
-} from '../storage/format.ts';
+import { type ChildRun, childKey, type Entry, isNote, type Message, type Note, type Proof } from '../storage/format.ts';
 import { digestOf, isLost } from '../storage/proofs.ts';
 import { itemsIn, itemText, RECORD_LENGTH } from '../storage/records.ts';
 import type { Reply } from '../storage/replies.ts';
-import type { RunStore } from '../storage/run-store.ts';
 import { relayCommitted } from '../storage/signal-relay.ts';
+import type { ClaimedRun } from './claimed-run.ts';
+import { EarlierCalls } from './earlier-calls.ts';
 import { ListState } from './list-state.ts';
-import type { ListsAtClaim } from './lists-at-claim.ts';
 import { LostSenders } from './lost-senders.ts';
 import { Messages } from './messages.ts';
 import { OpenWaits } from './open-waits.ts';
+import { WrittenErrors } from './original-errors.ts';
 import { persist } from './persist.ts';
 
-/** The run that a worker has claimed. */
-export interface ClaimedRun {
-  readonly definition: Definition;
-  readonly store: RunStore;
-  /** The id that the application gave it. */
-  readonly id: string;
-  readonly data: RunData;
-  readonly jobId: string;
-  readonly claimId: string;
-  readonly ttlMs: number;
-  readonly listsAtClaim: ListsAtClaim;
-  /** Whether this worker has stopped executing it. Nothing more is written. */
-  readonly isOver: boolean;
-  /** Ends the activation if its claim may have expired, as after a pause of the process. */
-  checkClaim(): void;
-  /** Keeps the renewals of the claim from conflicting with a transaction that is about to begin. */
-  prepareTransaction(hasConflicted: boolean): Promise<void>;
-}
+export type { ClaimedRun };
 
 /** The next position of the journal, which no other write takes until `end` is called. */
 export interface Reservation {
@@ -120,6 +95,8 @@ export class Journal {
   readonly #journal: ListState;
   readonly #inbox: ListState;
   readonly #announced = new Set<string>();
+  readonly earlier: EarlierCalls = new EarlierCalls();
+  readonly #errors = new WrittenErrors();
   readonly #waits = new OpenWaits();
   /** The number of records of the inbox that a stored record of the journal proves to be stored too. */
   #proven: number;
@@ -436,6 +413,8 @@ export class Journal {
     for (const entry of entries) {
       this.messages.unread.addEntry(entry);
       this.#waits.add(entry);
+      this.#errors.read(entry);
+      this.earlier.add(entry);
       this.lostSenders.addEntry(entry);
       if (entry.kind === 'begun') this.begun = entry;
       if (entry.kind !== 'running') this.lastKind = entry.kind;
@@ -454,6 +433,7 @@ export class Journal {
   }
 
   #textOf(item: Entry | Note): string {
+    this.#errors.written(item);
     return itemText(this.#run.definition.context.values, 'call' in item ? this.#kernel.order.stamp(item) : item);
   }
 

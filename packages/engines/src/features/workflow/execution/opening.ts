@@ -39,7 +39,15 @@ export async function startFunction(
     if (!isSameValue(output, input)) await journal.append({ kind: 'begun', atMs: host.nowMs(), value: output });
   }
   input = journal.begun?.value === undefined ? input : journal.begun.value;
-  await host.start(run, { format, acceptsNewOrder, hasCrashed, id, input, seed: () => seedOf(name, data) });
+  await host.start(run, {
+    format,
+    acceptsNewOrder,
+    hasCrashed,
+    id,
+    input,
+    earlier: journal.earlier,
+    seed: () => seedOf(name, data),
+  });
 }
 
 /** Returns a function that throws if a task is impossible here. */

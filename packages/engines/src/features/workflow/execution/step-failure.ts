@@ -1,14 +1,16 @@
 /** Decides what follows an attempt of a step, a transaction or a compensation that has failed. */
+
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall, type WorkflowCallEvent } from '@quorate/patterns/transactions';
 import { backoff } from '../../../runtime/async/retry.ts';
 import { isBackendDown, isPermanent, isQuorateError, requestedDelayMs } from '../../../runtime/errors/classify.ts';
 import { isEngineError } from '../../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
 import { guardedDelay } from '../../../runtime/handlers/listeners.ts';
 import type { Definition } from '../options.ts';
 import type { StepRequest, Task } from './function-host.ts';
+import { detailsOfThrown } from './original-errors.ts';
 
 const ATTEMPTS_MAX = 3;
 /** With their delays, these span about an hour. */
@@ -42,7 +44,7 @@ export function isConflict({ context }: Definition, thrown: unknown): boolean {
 export function eventAfter(failed: FailedAttempt, thrown: unknown): WorkflowCallEvent<ErrorDetails> {
   const { definition, runId, task, request } = failed;
   const { context, name, attempts } = definition;
-  const error = errorDetailsOf(thrown);
+  const error = detailsOfThrown(thrown);
   // The outcome of a Quorate call says nothing about what the step did before that call.
   const isRefused = isPermanent(thrown) && fieldOf(thrown, 'outcome') === 'not-applied' && !isQuorateError(thrown);
   if (failed.isCancelled) return { kind: 'abandoned', error, ...(isRefused && { isRefused }) };

@@ -1,12 +1,15 @@
 /** Runs the attempts of a run's steps, transactions and compensations, and records how each has ended. */
+
 import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { describeWorkflowCall, type WorkflowCallEvent, type WorkflowCallId } from '@quorate/patterns/transactions';
 import { retry } from '../../../runtime/async/retry.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import type { Caller } from '../../../runtime/handlers/caller.ts';
 import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
+import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
 import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
@@ -30,6 +33,7 @@ const DETACHED_MS = 5000;
 /** What an attempt needs of its run. */
 export interface StepRun extends GatedRun {
   readonly journal: Pick<Journal, 'records' | 'epochOf'>;
+  readonly caller: Caller;
   readonly gate: StepGate;
   readonly output: OutputWriter;
   readonly progress: RunProgress;
@@ -221,12 +225,20 @@ export class StepAttempt implements HandlerRun {
     this.#run.checkClaim();
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const callback = (this.#isCompensation ? this.#task.compensate : this.#task.work)!;
-    if (this.#task.type === 'transaction') return invoke(() => this.#transact(callback));
+    // A reply is written by Quorate's own code.
+    const describe = this.#task.type === 'reply' ? undefined : () => this.#describe();
+    if (this.#task.type === 'transaction') return invoke(describe, () => this.#transact(callback));
     return this.#checked(
-      await invoke(async () =>
+      await invoke(describe, async () =>
         awaitOutcome(this.#run.definition.context.env, 'the step', await callback(this.#view())),
       ),
     );
+  }
+
+  #describe(): StoredWork {
+    const [{ id, caller }, { call, attempt }] = [this.#run, this.#request];
+    const work = { kind: 'workflow', name: this.name, id, step: call.name, attempt, context: caller.context } as const;
+    return this.#isCompensation ? { ...work, isCompensation: true } : work;
   }
 
   #view(): object {

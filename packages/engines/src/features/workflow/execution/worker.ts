@@ -3,9 +3,11 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Declaration, Running } from '../../../runtime/declarations.ts';
+import { CALLER, type Caller } from '../../../runtime/handlers/caller.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
 import { withCompanions } from '../../queue/companions.ts';
+import { callerOfJob } from '../../queue/job-view.ts';
 import { payloadDigestOf } from '../../queue/results.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
 import { ANY_VERSION, assignVersion } from '../any-version.ts';
@@ -17,6 +19,7 @@ import { FORMAT, type RunData } from '../storage/format.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 import { type RelayedStart, relay } from '../storage/signal-relay.ts';
 import { Activation, type WorkerState } from './activation.ts';
+import { identifyRun, runClaim } from './claim-hooks.ts';
 import { RunCache } from './run-cache.ts';
 import { StepLines } from './step-lines.ts';
 
@@ -82,7 +85,7 @@ function runWorker(
     const run = definition.functions.get(data.version);
     // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
     if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };
-    const outcome = await new Activation(state, claim, data).run(run);
+    const outcome = await runClaim(definition, claim, data.id, () => new Activation(state, claim, data).run(run));
     if (outcome?.kind !== 'complete') return outcome;
     if (data.deadline !== undefined) await store.timers.remove(claim.job);
     // The token and the number of redrives make the payload unique.
@@ -90,8 +93,10 @@ function runWorker(
     return isAnnounced ? { ...outcome, payloadDigest: payloadDigestOf(claim.job.data) } : outcome;
   };
 
-  const receive = (id: string, data: RelayedSignal | RelayedStart): Promise<void> =>
-    'start' in data ? start(data.id, data.start.input, { whenUsed: data.whenUsed }) : relay(store, id, data);
+  const receive = (id: string, data: RelayedSignal | RelayedStart, caller: Caller): Promise<void> =>
+    'start' in data
+      ? start(data.id, data.start.input, { whenUsed: data.whenUsed, [CALLER]: caller })
+      : relay(store, id, data);
 
   const workOnRuns = (): QueueWorker =>
     store.jobQueue.workOn(
@@ -101,6 +106,7 @@ function runWorker(
         defaults: { keepMs: KEEP_MS, sweeper: new RunSweeper(store) },
         versions: [...definition.functions.keys()],
         keyQueue: store.signalQueue.name,
+        identify: (job) => identifyRun(name, job),
       },
     );
   const workers = [workOnRuns()];
@@ -108,7 +114,7 @@ function runWorker(
   const stopServingLines = lines.serve({ ttlMs, pollMs });
   if (store.acceptsTransactions)
     workers.push(
-      store.signalQueue.work(({ id, data }) => receive(id, data), {
+      store.signalQueue.work((job) => receive(job.id, job.data, callerOfJob(job)), {
         concurrentMax: 100,
         ttlMs,
         pollMs,

@@ -128,6 +128,7 @@ export interface ScopeTarget {
     validate: () => CallArguments,
   ): Promise<never>;
   reportProgress(value: unknown): void;
+  readonly isReplaying: boolean;
   now(): number;
   random(): number;
   patched(name: string): boolean;
@@ -189,6 +190,9 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     );
   const scope: WorkflowScope<unknown> = {
     id,
+    get isReplaying() {
+      return target.isReplaying;
+    },
     now: () => target.now(),
     random: () => target.random(),
     patched: (name) => target.patched(name),

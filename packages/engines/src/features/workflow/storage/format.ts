@@ -5,6 +5,7 @@
  * A completed job has the function's result. A cancelled job has a {@link RunFailure}, unless it was terminated. A dead
  * letter is a stuck run.
  */
+
 import type {
   RedriveChoices,
   WorkflowCallEntry,
@@ -18,6 +19,7 @@ import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts'
 import type { Context } from '../../../runtime/context.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import type { Caller, OnBehalf } from '../../../runtime/handlers/caller.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { asciiJson } from '../../../runtime/values/ascii-json.ts';
 import { storedCopy } from '../../../runtime/values/format.ts';
@@ -189,11 +191,13 @@ export const signalQueueOf = (workflow: string): string => `workflow-signals/${w
 
 export const jobIdOf = (workflow: string, id: string): string => storedIdOf(queueOf(workflow), id);
 
+/** @param caller By default the one that the options name, or else the current one. */
 export function runJob(
-  { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
+  { env, values, hooks }: Pick<Context<unknown>, 'env' | 'values' | 'hooks'>,
   workflow: string,
   run: Omit<RunData, 'format' | 'isOrdered' | 'tags'>,
-  options: JobOptionsFor<'start'> & Pick<RunData, 'tags'>,
+  options: JobOptionsFor<'start'> & Pick<RunData, 'tags'> & OnBehalf,
+  caller: Caller = hooks.callerOf(options),
 ): NewQueueJob {
   const { key, keyConcurrentMax, tags } = options;
   const isOrdered = key !== undefined && (keyConcurrentMax ?? 1) === 1;
@@ -205,7 +209,7 @@ export function runJob(
     ...(isOrdered && { isOrdered }),
   };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
-  return Object.assign(newJob(env, text, jobOptionsFor('start', options)), {
+  return Object.assign(newJob(env, text, jobOptionsFor('start', options), '', caller), {
     id: jobIdOf(workflow, run.id),
     isNamed: true,
     version: run.version || undefined,

@@ -1,0 +1,86 @@
+/** Builds the job that a handler receives. It runs for every job, so the argument checks are set up only once. */
+import type { Caller } from '../../runtime/handlers/caller.ts';
+import { checked } from '../../runtime/validation/arguments.ts';
+import { COMPLETE_WITHIN, type QueueJob } from './job.ts';
+import { JOB } from './job-signatures.ts';
+import type { QueueDelay } from './options.ts';
+
+/** The attempt behind a job. */
+export interface JobOwner<Tx> {
+  readonly id: string;
+  readonly key: string | undefined;
+  readonly signal: AbortSignal;
+  readonly caller: Caller;
+  report(progress: unknown): void;
+  log(message: string): void;
+  postpone(until: QueueDelay): never;
+  transaction(work: (tx: Tx) => unknown): Promise<unknown>;
+  completeWithin(tx: Tx, result: unknown): Promise<void>;
+  completeSynchronously(tx: Tx, result: unknown): void;
+}
+
+type Owner = JobOwner<unknown>;
+
+const METHODS = checked(
+  {
+    progress(this: Owner, value: unknown): void {
+      this.report(value);
+    },
+    log(this: Owner, message: string): void {
+      this.log(message);
+    },
+    postpone(this: Owner, until: QueueDelay): never {
+      return this.postpone(until);
+    },
+    transaction(this: Owner, work: (tx: unknown) => unknown): Promise<unknown> {
+      return this.transaction(work);
+    },
+    complete(this: Owner, tx: unknown, result?: unknown): Promise<void> {
+      return this.completeWithin(tx, result);
+    },
+  },
+  JOB,
+);
+
+/** It holds a function, so that a job that is logged does not show its attempt. */
+const READ_OWNER = Symbol('attempt');
+type Owned = { readonly [READ_OWNER]: () => Owner };
+
+/**
+ * All jobs share this getter. With one of its own, V8 would store each job as a hash table, which costs more than a
+ * trivial handler.
+ */
+const SIGNAL: PropertyDescriptor = {
+  enumerable: true,
+  configurable: true,
+  get(this: Owned) {
+    return this[READ_OWNER]().signal;
+  },
+};
+
+/** The call that added a job, for work that its handler adds on that call's behalf. */
+export function callerOfJob(job: Pick<QueueJob, 'id'>): Caller {
+  const { context, trace } = (job as unknown as Owned)[READ_OWNER]().caller;
+  return { context, trace };
+}
+
+/** Its functions are bound, so that a handler can destructure it. */
+export function jobViewOf<Tx>(attempt: JobOwner<Tx>, number: number, data: unknown): QueueJob<unknown, unknown, Tx> {
+  const owner = attempt as Owner;
+  // V8 would name a function under a computed key at run time, which is slow.
+  const readOwner = (): Owner => owner;
+  const view = {
+    id: owner.id,
+    key: owner.key,
+    attempt: number,
+    data,
+    progress: METHODS.progress.bind(owner),
+    log: METHODS.log.bind(owner),
+    postpone: METHODS.postpone.bind(owner),
+    transaction: METHODS.transaction.bind(owner),
+    complete: METHODS.complete.bind(owner),
+    [COMPLETE_WITHIN]: owner.completeSynchronously.bind(owner),
+    [READ_OWNER]: readOwner,
+  };
+  return Object.defineProperty(view, 'signal', SIGNAL) as unknown as QueueJob<unknown, unknown, Tx>;
+}

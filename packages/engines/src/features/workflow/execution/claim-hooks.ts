@@ -1,0 +1,60 @@
+/** Applies the coordinator's options `around` and `onFailed` to the claims of runs. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
+import type { Work } from '../../../runtime/handlers/work.ts';
+import type { HeldJob } from '../../queue/attempt.ts';
+import { FINAL_ERROR, type WithFinalError } from '../../queue/hooks.ts';
+import type { Definition } from '../options.ts';
+import type { RunData } from '../storage/format.ts';
+import { callbackOutcome } from './endings.ts';
+
+type Outcome = (QueueOutcome & WithFinalError) | undefined;
+
+export function identifyRun(name: string, job: ClaimedQueueJob): Pick<Work, 'kind' | 'name' | 'id'> {
+  const { id = job.id } = (JSON.parse(job.data) ?? {}) as Partial<RunData>;
+  return { kind: 'workflow', name, id };
+}
+
+/**
+ * Runs one claim of a run. `next()` lasts until the run waits or ends, and rejects if it has failed or is stuck.
+ *
+ * @param activate Never rejects.
+ */
+export async function runClaim(
+  definition: Definition,
+  claim: HeldJob,
+  id: string,
+  activate: () => Promise<Outcome>,
+): Promise<Outcome> {
+  const outcome = await (definition.context.hooks.hasAround ? around(definition, claim, id, activate) : activate());
+  if (outcome?.kind === 'release' && outcome.restart !== undefined) claim.history.resealContext();
+  return outcome;
+}
+
+async function around(
+  definition: Definition,
+  { job, caller }: HeldJob,
+  id: string,
+  activate: () => Promise<Outcome>,
+): Promise<Outcome> {
+  const { context, name } = definition;
+  let ended: { readonly outcome: Outcome } | undefined;
+  try {
+    await context.hooks.around(
+      { kind: 'workflow', name, id, attempt: job.attempt, context: caller.context },
+      async () => {
+        ended = { outcome: await activate() };
+        if (ended.outcome !== undefined && FINAL_ERROR in ended.outcome) throw ended.outcome[FINAL_ERROR];
+      },
+    );
+  } catch (error) {
+    if (ended === undefined) return callbackOutcome({ definition, id }, job, error);
+    // The outcome follows from the journal, so another claim would only repeat it.
+    if (error !== ended.outcome?.[FINAL_ERROR])
+      context.warnings.once('QUORATE_LISTENER', `run ${id} has continued, but ${reasonOf(error)}`, {
+        key: reasonOf(error),
+        error,
+      });
+  }
+  return ended!.outcome;
+}

@@ -1,0 +1,23 @@
+import type { Definition } from '../options.ts';
+import type { RunData } from '../storage/format.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import type { ListsAtClaim } from './lists-at-claim.ts';
+
+/** The run that a worker has claimed. */
+export interface ClaimedRun {
+  readonly definition: Definition;
+  readonly store: RunStore;
+  /** The id that the application gave it. */
+  readonly id: string;
+  readonly data: RunData;
+  readonly jobId: string;
+  readonly claimId: string;
+  readonly ttlMs: number;
+  readonly listsAtClaim: ListsAtClaim;
+  /** Whether this worker has stopped executing it. Nothing more is written. */
+  readonly isOver: boolean;
+  /** Ends the activation if its claim may have expired, as after a pause of the process. */
+  checkClaim(): void;
+  /** Keeps the renewals of the claim from conflicting with a transaction that is about to begin. */
+  prepareTransaction(hasConflicted: boolean): Promise<void>;
+}

@@ -1,0 +1,29 @@
+/** Decides `wf.isReplaying`: the function repeats itself while the journal has calls that it has yet to make. */
+import type { WorkflowCallId } from '@quorate/patterns/transactions';
+import type { Entry } from '../storage/format.ts';
+
+/** A compensation has the name of the call that it undoes, and is no call of its own. */
+const keyOf = ({ name, occurrence = 0 }: WorkflowCallId): string => `${occurrence} ${name}`;
+
+export class EarlierCalls {
+  readonly #unmade = new Set<string>();
+  #hasEnded = false;
+  #hasStarted = false;
+
+  /** Adds an entry of the journal. Those that are written after the function has started are its own. */
+  add(entry: Entry): void {
+    if (this.#hasStarted) return;
+    if ('call' in entry) this.#unmade.add(keyOf(entry.call));
+    else this.#hasEnded ||= entry.kind === 'returned' || entry.kind === 'aborted';
+  }
+
+  made(call: WorkflowCallId): void {
+    if (this.#unmade.size > 0) this.#unmade.delete(keyOf(call));
+  }
+
+  /** Returns whether an earlier claim has run the turn that now begins. */
+  beginTurn(): boolean {
+    this.#hasStarted = true;
+    return this.#hasEnded || this.#unmade.size > 0;
+  }
+}
