@@ -42,7 +42,10 @@ export function testLimitRows(settings: () => PoolOptions): void {
   test('a quota rejects no caller while its rows are being removed as unused', async () => {
     const { pool, open } = await prepared('swept');
     const sweeper = await pool.getConnection();
-    await sweeper.query(`insert into swept.quorate_quota values ('x', 0, 0), ('x', 1, 0), ('x', 2, 0)`);
+    await sweeper.query(
+      `insert into swept.quorate_quota values (?, 0, 0), (?, 1, 0), (?, 2, 0)`,
+      Array(3).fill(`x@3/${HOUR_MS}`),
+    );
     await sweeper.beginTransaction();
     await sweeper.query('delete from swept.quorate_quota');
     const trying = open().limit('x', { max: 3, windowMs: HOUR_MS }).tryAcquire({ amount: 2 });
@@ -73,7 +76,7 @@ export function testLimitRows(settings: () => PoolOptions): void {
       ['bob', 2],
     ] as const) {
       const unlocked = 'select 1 from resets.quorate_quota force index (free) where name = ? for update skip locked';
-      expect((await other.query(unlocked, [name]))[0]).toHaveLength(free);
+      expect((await other.query(unlocked, [`${name}@2/${HOUR_MS}`]))[0]).toHaveLength(free);
     }
     for (const each of [other, slow]) await each.commit();
     expect(await quota('ann').remaining()).toBe(2);

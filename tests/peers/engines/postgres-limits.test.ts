@@ -65,6 +65,10 @@ describe.skipIf(programs === undefined)('rate limits on PostgreSQL', () => {
     );
     const quota = postgres(pool).limit('sample', { max: 50_000, windowMs: 3_600_000 });
     expect(await quota.remaining({ key: 'ann' })).toBe(49_993);
+    const take = async (amount: number) => (await quota.tryAcquire({ key: 'ann', amount })).taken;
+    expect([await take(49_994), await take(49_993), await take(1)]).toEqual([false, true, false]);
+    await quota.reset({ key: 'ann' });
+    expect(await quota.remaining({ key: 'ann' })).toBe(50_000);
   });
 
   test('a quota with keys keeps one row per key, survives a clock that is set back, and deletes idle rows', async () => {

@@ -367,7 +367,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
           client.query(text, values).finally(() => rival.query('rollback'));
         const shared = postgres({ query }, { schema: 'rivals' });
         await shared.prepare();
-        await rival.query(`insert into rivals.quorate_quota select 'x', generate_series(0, 2), now()`);
+        await rival.query(`insert into rivals.quorate_quota select 'x@3/60000', generate_series(0, 2), now()`);
         await rival.query('begin; select from rivals.quorate_quota limit 2 for update');
         expect(await shared.limit('x', { max: 3, windowMs: 60_000 }).tryAcquire({ amount: 2 })).toMatchObject({
           taken: true,
@@ -425,7 +425,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         const shared = postgres(client, { schema: 'swept' });
         await shared.prepare();
         await sweeper.query(
-          `insert into swept.quorate_quota select 'x', generate_series(0, 2), now() - interval '1 day'`,
+          `insert into swept.quorate_quota select 'x@3/3600000', generate_series(0, 2), now() - interval '1 day'`,
         );
         await sweeper.query('begin; delete from swept.quorate_quota');
         const trying = shared.limit('x', { max: 3, windowMs: 3_600_000 }).tryAcquire({ amount: 2 });

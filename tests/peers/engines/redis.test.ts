@@ -256,8 +256,8 @@ function testServer(program: string): void {
     const quota = shared.limit('x', { max: 2, windowMs: 3000 });
     for (const limit of [rate, quota]) await limit.acquire({ amount: 2 });
     const tomorrow = String((Date.now() + 86_400_000) * 1000);
-    await server.ask('set', 'clock:meter:x', tomorrow);
-    for (const index of ['0', '1']) await server.ask('lset', 'clock:quota:x', index, tomorrow);
+    await server.ask('set', 'clock:meter:x@2/1', tomorrow);
+    for (const index of ['0', '1']) await server.ask('lset', 'clock:quota:x@2/3000', index, tomorrow);
     for (const limit of [rate, quota]) {
       const { taken, retryAfterMs } = await limit.tryAcquire();
       expect([taken, retryAfterMs <= 3000]).toEqual([false, true]);

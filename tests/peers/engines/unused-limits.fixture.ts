@@ -41,7 +41,7 @@ export async function testGrowingQuota<Tx>(
 ): Promise<void> {
   const quota = () => open().limit('large', { max: 2001, windowMs: 3_600_000, timeoutMs: 60_000 });
   await quota().acquire();
-  expect(await rows(`quorate_quota where name = 'large'`)).toHaveLength(100);
+  expect(await rows(`quorate_quota where name = 'large@2001/3600000'`)).toHaveLength(100);
   const takeQuarter = async (limit = quota()): Promise<void> => {
     for (let i = 0; i < 10; i++) await limit.acquire({ amount: 50 });
   };

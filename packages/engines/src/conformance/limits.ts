@@ -292,9 +292,9 @@ export const limitCases: readonly EngineCase[] = [
         expectEqual((await ten.tryAcquire({ amount: 10 })).taken, true, 'admission of the full quota in one call');
         expectEqual((await ten.tryAcquire()).taken, false, 'admission beyond the quota');
         expectEqual(
-          (await twenty.tryAcquire({ amount: 10 })).taken,
+          (await twenty.tryAcquire({ amount: 20 })).taken,
           true,
-          'admission of 10 more after raising the quota to 20',
+          'admission under other numbers, which are counted separately',
         );
       }),
   },

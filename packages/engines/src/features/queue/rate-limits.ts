@@ -6,6 +6,8 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { EarlierCounts } from '../rate-limit/earlier-counts.ts';
+import { withNumbers } from '../rate-limit/keys.ts';
 import type { WorkSettings } from './options.ts';
 
 /** How long a job is put off if its rate limit cannot be checked. */
@@ -61,8 +63,9 @@ export class RateLimits {
   /** Returns how long to wait, or 0 if the attempt has been counted. */
   async #consume(option: string, name: string, quota: Quota): Promise<number> {
     const { env, backend, warnings } = this.#context;
-    const consume = (): Promise<{ readonly waitMs: number }> =>
-      backend.meters!.consumeWithin!(QUEUE_LIMIT_PREFIX + name, 1, quota);
+    const earlier = { name: QUEUE_LIMIT_PREFIX + name, quota, isBucketed: false };
+    const count = (left: Quota) => backend.meters!.consumeWithin!(withNumbers(earlier.name, quota), 1, left);
+    const consume = () => this.#context.state(EarlierCounts).consume(earlier, 1, count);
     try {
       return (await withTimeout(env, REQUEST_TIMEOUT_MS, `rate limit of queue ${this.#queue}`, consume)).waitMs;
     } catch (error) {

@@ -50,7 +50,7 @@ test('a slow limit that is created per call admits its second call while another
   simulated(async (shared, env, { meters }) => {
     const consume = meters.consumeWithin!.bind(meters);
     meters.consumeWithin = (name, amount, quota) =>
-      consume(name, amount, quota).finally(() => sleep(env, name === 'slow' ? 1200 : 0));
+      consume(name, amount, quota).finally(() => sleep(env, name.startsWith('slow') ? 1200 : 0));
     for (const taken of [false, true]) {
       await shared.limit('quick', { max: 1, windowMs: 2000 }).acquire();
       expect(await shared.limit('slow', { max: 1, windowMs: 2000 }).tryAcquire()).toMatchObject({ taken });

@@ -2,7 +2,8 @@ import type { ConsumeResult, Quota } from '../../ports/backend.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { storedNameOf } from './keys.ts';
+import type { EarlierCounter } from './earlier-counts.ts';
+import { storedNameOf, withNumbers } from './keys.ts';
 import { EXACT_MAX, type Policy, unsupported } from './policy.ts';
 import { DENIAL_TTL_MS } from './recent-denials.ts';
 import type { RateLimitState } from './state.ts';
@@ -45,12 +46,16 @@ export class Counter {
   readonly #what: string;
   /** The quota, if it is counted in buckets. */
   readonly #bucketed: Quota | undefined;
+  readonly #name: string;
+  readonly #key: unknown;
 
   constructor(state: RateLimitState, policy: Policy, name: string, key: unknown) {
     const { rule, store } = policy;
     this.hasKey = key !== undefined;
-    this.storedName = this.hasKey ? storedNameOf(name, key) : name;
-    this.id = `${policy.id} ${this.storedName}`;
+    this.#name = name;
+    this.#key = key;
+    this.storedName = this.#storedNameOf(withNumbers(name, rule));
+    this.id = `${'max' in rule} ${this.storedName}`;
     this.policy = policy;
     this.#state = state;
     this.#what = `request for ${name}`;
@@ -68,19 +73,26 @@ export class Counter {
   }
 
   async remaining(timeoutMs: number): Promise<number> {
-    const [{ rule, store }, quota, timeout] = [this.policy, this.#bucketed, { timeoutMs, failsOpen: false }];
-    if (quota !== undefined)
-      return (await this.#send(timeout, () => store.consumeBucketed!(this.storedName, 0, quota))).remaining;
-    if (store.left === undefined)
+    const [{ rule, store }, quota] = [this.policy, this.#bucketed];
+    if (quota === undefined && store.left === undefined)
       throw unsupported(`${this.#state.backendName} cannot report the remaining capacity of a rate limit`);
-    return this.#send(timeout, () => store.left!(this.storedName, rule));
+    return this.#send({ timeoutMs, failsOpen: false }, async () => {
+      const left =
+        quota === undefined
+          ? await store.left!(this.storedName, rule)
+          : (await store.consumeBucketed!(this.storedName, 0, quota)).remaining;
+      return 'max' in rule ? left - (await this.#state.earlier.used(this.#earlier(rule))) : left;
+    });
   }
 
   async reset(timeoutMs: number): Promise<void> {
-    const { store } = this.policy;
+    const { rule, store } = this.policy;
     const method = this.#bucketed === undefined ? 'reset' : 'resetBucketed';
     if (store[method] === undefined) throw unsupported(`${this.#state.backendName} cannot reset rate limits`);
-    await this.#send({ timeoutMs, failsOpen: false }, () => store[method]!(this.storedName));
+    await this.#send({ timeoutMs, failsOpen: false }, async () => {
+      await store[method]!(this.storedName);
+      if ('max' in rule) await this.#state.earlier.reset(this.#earlier(rule));
+    });
   }
 
   /** Applies a shorter timeout to a request that is in flight. */
@@ -110,6 +122,14 @@ export class Counter {
     return false;
   }
 
+  #storedNameOf(name: string): string {
+    return this.hasKey ? storedNameOf(name, this.#key) : name;
+  }
+
+  #earlier(quota: Quota): EarlierCounter {
+    return { name: this.#storedNameOf(this.#name), quota, isBucketed: this.#bucketed !== undefined };
+  }
+
   #send<T>({ timeoutMs, failsOpen }: Timeout, request: () => Promise<T>): Promise<T> {
     const { guard, poolQueue: queue } = this.#state;
     return guard.send({ what: this.#what, timeoutMs, overloadedMaxMs: overloadedMaxMs(failsOpen), queue }, request);
@@ -121,12 +141,16 @@ export class Counter {
     const noteSent = (): void => {
       sentAt = clock.monotonic();
     };
-    const send = (): Promise<ConsumeResult> => {
+    const count = (left: Quota): Promise<ConsumeResult> => {
       noteSent();
       return this.#bucketed === undefined
-        ? store.consumeWithin!(this.storedName, request.amount, quota, noteSent, request.needsUsage)
-        : store.consumeBucketed!(this.storedName, request.amount, quota, noteSent);
+        ? store.consumeWithin!(this.storedName, request.amount, left, noteSent, request.needsUsage)
+        : store.consumeBucketed!(this.storedName, request.amount, left, noteSent);
     };
+    const send = (): Promise<ConsumeResult> =>
+      state.earlier.appliesTo(quota)
+        ? state.earlier.consume(this.#earlier(quota), request.amount, count)
+        : count(quota);
     for (let isRecount = false; ; isRecount = true) {
       const result = await this.#send(request, send).catch((error: unknown) => {
         // The first count has been applied.

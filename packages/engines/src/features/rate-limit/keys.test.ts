@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
+import { sandbox } from '../../testing/sandbox.ts';
 import { storedNameOf } from './keys.ts';
 
 const RULE = { max: 3, windowMs: 60_000 };
@@ -11,6 +12,25 @@ test('distinct keys get distinct names that every backend can store', () => {
   expect(new Set(names).size).toBe(names.length);
   for (const name of names) expect(Buffer.byteLength(name)).toBeLessThanOrEqual(600);
   expect(names.join()).not.toMatch(/[\0\p{Surrogate}]/u);
+});
+
+test.each([
+  [
+    { max: 20, windowMs: 86_400_000 },
+    { max: 10, windowMs: 60_000 },
+  ],
+  [
+    { burst: 20, perSecond: 1e-6 },
+    { burst: 10, perSecond: 1 },
+  ],
+])('the limit %j holds while another process uses its name with %j', async (long, short) => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const limits = [short, long].map((rule) => box.instance().limit('api', rule));
+  const admitted = [0, 0];
+  for (let minute = 0; minute < 10; minute++, await box.advance(61_000))
+    for (const [index, limit] of limits.entries())
+      if ((await limit.tryAcquire({ key: 'ann', amount: 5 })).taken) admitted[index]! += 5;
+  expect(admitted).toEqual([50, 20]);
 });
 
 test.each([null, {}, Number.NaN, ['a']])('the key %j is rejected', (key) =>

@@ -1,3 +1,4 @@
+import type { Quota, TokenBucket } from '../../ports/backend.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 
@@ -5,6 +6,10 @@ import { fingerprintOf } from '../../runtime/fingerprint.ts';
 const PLAIN_KEY = /^[ -~]{0,128}$/;
 /** With three bytes per character, this and a plain key fit into the 600 bytes of a backend's names. */
 const PLAIN_NAME_MAX = 150;
+
+/** Gives each set of numbers its own counter. In a shared one, a short window would erase the history of a long one. */
+export const withNumbers = (name: string, rule: TokenBucket | Quota): string =>
+  'max' in rule ? `${name}@${rule.max}/${rule.windowMs}` : `${name}@${rule.burst}/${rule.perSecond}`;
 
 /**
  * Returns the name under which the backend stores one key of a limit. Keys often come from a request, so any string

@@ -1,6 +1,6 @@
 /**
  * Options of `shared.limit()`. Set either `perSecond` for a token bucket, or `max` and `windowMs` for a sliding window.
- * A coordinator refuses other numbers under a name that it already uses.
+ * A coordinator refuses other numbers under a name that it already uses. Other coordinators count them separately.
  */
 export interface RateLimiterOptions {
   /** The sustained rate per second. */

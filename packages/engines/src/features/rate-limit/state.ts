@@ -2,6 +2,7 @@ import { LruMap } from '@quorate/patterns/resilience';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import type { RequestGuard } from '../../runtime/health/request-guard.ts';
+import { EarlierCounts } from './earlier-counts.ts';
 import { PoolQueue } from './pool-queue.ts';
 
 const CANCELLATIONS_MAX = 10_000;
@@ -12,6 +13,7 @@ export class RateLimitState {
   readonly env: EngineEnv;
   readonly backendName: string;
   readonly guard: RequestGuard;
+  readonly earlier: EarlierCounts;
   readonly poolQueue: PoolQueue | undefined;
   /**
    * True after a recount was late too, or denied, until a grant arrives in time. A backend that is always slow delays
@@ -28,11 +30,13 @@ export class RateLimitState {
   /** By stored name: until when a cancellation is remembered. The oldest entry is first. */
   readonly #cancellations = new Map<string, number>();
 
-  constructor({ env, backend, health }: Context<unknown>) {
+  constructor(context: Context<unknown>) {
+    const { env, backend, health } = context;
     const pool = backend.meters?.pool;
     this.env = env;
     this.backendName = backend.name;
     this.guard = health.guard('meters');
+    this.earlier = context.state(EarlierCounts);
     this.poolQueue = pool && PoolQueue.of(env, pool);
   }
 

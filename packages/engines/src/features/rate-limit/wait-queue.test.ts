@@ -171,7 +171,7 @@ test('a thousand limits with waiters poll for a reset 100 times per second in to
     await sleep(env, 30_000);
     expect(left.mock.calls.length).toBeLessThan(4000);
     const resetAt = env.clock.monotonic();
-    for (const { name } of limits) await meters.reset!(name);
+    for (const { name } of limits) await meters.reset!(`${name}@1/${HOUR.windowMs}`);
     await waiting;
     expect(env.clock.monotonic() - resetAt).toBeLessThan(11_000);
   }));
