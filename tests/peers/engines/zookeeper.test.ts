@@ -46,6 +46,20 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
   const endpoints = (): string[] => [`127.0.0.1:${server.port}`];
   const value = new Uint8Array(1);
 
+  test('the servers of two ensembles are refused, and two addresses of one server are not', async () => {
+    const other = await ZooKeeperServer.start(classes!);
+    onTestFinished(() => other.stop());
+    const lockOn = async (...endpoints: string[]) => {
+      await using shared = zookeeper({ endpoints, prefix: '/ensembles' });
+      return await shared.lock('one').run(() => 'ran');
+    };
+    const [here, there] = [`127.0.0.1:${server.port}`, `127.0.0.1:${other.port}`];
+    for (const used of [here, there]) {
+      expect(await lockOn(used, used.replace('127.0.0.1', 'localhost'))).toBe('ran');
+      await expect(lockOn(there, here)).rejects.toThrow('belong to different clusters');
+    }
+  }, 120_000);
+
   test('a late write to a record that was deleted and recreated is rejected', async () => {
     const { records } = zookeeper({ endpoints: endpoints() }).backend;
     const first = await records.put('anew', value, 0n);

@@ -31,6 +31,8 @@ const CONFLICTS: readonly number[] = [Refused.noNode, Refused.nodeExists, Refuse
 /** What the sessions of one backend share. */
 export interface Ensemble extends Access {
   readonly prefix: string;
+  /** Resolves if the addresses belong to one ensemble. */
+  check(): Promise<void>;
   /** The latest transaction id that any of them has seen. */
   readonly seen: { zxid: bigint };
 }
@@ -299,6 +301,7 @@ export class Session {
 
   async #open(): Promise<Connection> {
     const { addresses } = this.#access;
+    await this.#access.check();
     const silentMs = Math.min(SILENT_MAX_MS, this.#timeoutMs / 3);
     let failure: unknown;
     const refusals: unknown[] = [];

@@ -1,6 +1,7 @@
 import type { ConnectionOptions } from 'node:tls';
 import { Coordinator } from '../../coordinator.ts';
 import type { Backend, Guarantees, LeaseStore, LogStore, RecordStore } from '../../ports/backend.ts';
+import { Precondition } from '../../runtime/async/precondition.ts';
 import { invalid, shown, shownAddress } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
@@ -9,7 +10,8 @@ import { checkAbove, checkFrom, checkKnown, type Names } from '../../runtime/val
 import { AddressBook } from '../net/address-book.ts';
 import { SweptRecords } from '../support/swept-records.ts';
 import type { Address } from './connection.ts';
-import { Sessions } from './session.ts';
+import { checkOneEnsemble } from './one-ensemble.ts';
+import { type Ensemble, Sessions } from './session.ts';
 import { ZooKeeperLeases } from './zookeeper-leases.ts';
 import { ZooKeeperLogs, ZooKeeperRecords } from './zookeeper-store.ts';
 
@@ -76,13 +78,15 @@ export class ZooKeeperBackend implements Backend {
     const requestMaxBytes = checkFrom('requestMaxBytes', options.requestMaxBytes ?? USUAL_MAX_BYTES, 0xffff);
     const largeBytes = Math.min(requestMaxBytes, USUAL_MAX_BYTES) - SPARE_BYTES;
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'hint', ttlMinMs };
-    const access = {
+    const oneEnsemble = new Precondition(() => checkOneEnsemble(access, prefix));
+    const access: Ensemble = {
       addresses: addressesIn(endpoints),
       book: new AddressBook(),
       digest,
       tls: tls || undefined,
       requestMaxBytes,
       prefix,
+      check: () => oneEnsemble.check(),
       seen: { zxid: 0n },
     };
     const timing = { clock: env.clock, reportMs: ttlMinMs * REPORT_FRACTION };
