@@ -75,11 +75,20 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     ]);
   });
 
+  test('a used id of a run or signal with other content is a dead letter', async () => {
+    const { shared, pool } = await open('used_runs');
+    await pool.query(`select quorate_start_run('w', '1', n::text::jsonb), quorate_signal('w', '1', 'go', n::text::jsonb, 'k')
+      from unnest('{1,1,2}'::int[]) n`);
+    shared.workflow('w', (wf) => wf.receive('never')).work(QUICK);
+    const errors = async () => (await shared.queue('workflow-signals/w').list('dead')).jobs.map(({ error }) => error);
+    await expect.poll(errors, SOON).toEqual(Array(2).fill(expect.stringMatching(/other/)));
+  });
+
   test('quorate_append() and append() recognise the repeats of each other, and refuse other content', async () => {
     const { shared, pool } = await open('repeats', false);
     const stream = shared.stream('s');
     const bodies = [
-      '{"b": [1.0, 1e15, 0.1, -1e-5, 1e-6, 1.5e-7, 1e-30, 1e-400, 0.10000000000000000555, 9007199254740991], "a": null}',
+      '{"b": [1.0, 1e15, 0.1, -1e-5, 1e-6, 1.5e-7, 1e-30, 0.10000000000000000000, 0.30000000000000004, 9007199254740991], "a": null}',
       JSON.stringify({ 'a!': [], a: {}, 'a"': true, '\uffff': 1, '😀': 2, é: '\n\u0001\u007f\\/\u2028', 10: 0, 9: 0 }),
       '"text"',
     ];
@@ -255,6 +264,11 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     for (const call of [
       `quorate_add_job(null, '1')`,
       `quorate_add_job('workflow/x', '1')`,
+      `quorate_add_job('quorate/x', '1')`,
+      `quorate_add_job('q', '1', key => 'quorate/debounce/x')`,
+      `quorate_add_job('q', '{"prices": [0.10000000000000000555]}')`,
+      `quorate_signal('w', '1', 'go', '1e-400')`,
+      `quorate_append('s/dead/g', 'k', '1')`,
       `quorate_add_job('q', null)`,
       `quorate_add_job('q', '{"ids": [9007199254740993]}')`,
       `quorate_add_job('q', to_jsonb(repeat('x', 1048576)))`,

@@ -14,6 +14,10 @@ const RESERVED: Readonly<Record<Kind, RegExp>> = {
   key: /^request (?=\[|[\da-f]{32,}$)/,
 };
 
+/** The pattern as a regular expression of PostgreSQL. It has no question mark, which Knex would replace. */
+export const reservedPatternOf = (kind: 'queue' | 'stream'): string =>
+  RESERVED[kind].source.replaceAll('(?:', '(').replaceAll('\\/', '/');
+
 /** Returns `name`, and throws if it is reserved. A name that is not a string is left to `checkName`. */
 export function refuseReserved(kind: Kind, name: string): string {
   const [part] = (typeof name === 'string' && RESERVED[kind].exec(name)) || [];

@@ -1,4 +1,5 @@
 /** The migration step for a function that other programs call. It runs with its owner's rights, so few may call it. */
+import { reservedPatternOf } from '../../../runtime/validation/reserved-names.ts';
 import { quoteLiteral, type Tables, tablesIn } from '../schema.ts';
 import { type FunctionStep, functionsNamed, homeOf, withoutSpace } from './functions.ts';
 import { WEB_ROLES } from './web-roles.ts';
@@ -30,7 +31,17 @@ export const utf8 = (text: string): string => `convert_to(${text}, 'UTF8')`;
 export const checkText = (parameter: string, maxBytes: number): string =>
   check(`octet_length(${utf8(parameter)}) between 1 and ${maxBytes}`, `${parameter} must have 1 to ${maxBytes} bytes`);
 
-/** JavaScript would round a larger integer, such as an id. The path has no filter, because Knex replaces each `?`. */
+/** Refuses the names that Quorate uses itself. `kind` is also the name of the parameter. */
+export const checkNotReserved = (kind: 'queue' | 'stream', advice: string): string =>
+  check(
+    `${kind} !~ '${reservedPatternOf(kind)}'`,
+    `${kind} could collide with one that Quorate uses itself: ${advice}`,
+  );
+
+/**
+ * JavaScript would round a larger integer, such as an id, and may round a fraction of more than 15 digits. The paths
+ * have no filter, because Knex replaces each `?`.
+ */
 export const checkJson = (parameter: string, maxBytes: number): string =>
   [
     check(`${parameter} is not null`, `${parameter} must not be NULL: pass a JSON value, such as 'null'`),
@@ -39,6 +50,13 @@ export const checkJson = (parameter: string, maxBytes: number): string =>
       `jsonb_path_match(${parameter}, 'lax $.** > ${Number.MAX_SAFE_INTEGER} || $.** < ${Number.MIN_SAFE_INTEGER}') is not true`,
       `${parameter} has a number beyond ${Number.MAX_SAFE_INTEGER}, which JavaScript would round: pass it as a string`,
     ),
+    `if ${parameter}::text ~ '[0-9.]{17}' then`,
+    check(
+      `not exists (select from jsonb_path_query(${parameter}, 'strict $.**') as items (item)
+    where case jsonb_typeof(item) when 'number' then ${ROUTINE_TABLES.canonical}(item)::numeric <> item::numeric end)`,
+      `${parameter} has a number with more digits than JavaScript keeps: round it, or pass it as a string`,
+    ),
+    'end if;',
   ].join('\n');
 
 /** The parameter for the option `whenUsed`. */

@@ -3,11 +3,13 @@
  * worker does the rest through the ordinary calls, so it applies its schema, its codec and its version.
  */
 import { INTAKE_ID_PREFIX_LENGTH, INTAKE_PREFIX } from '../../../ports/queue-intake.ts';
+import { DEBOUNCE_KEY_PREFIX } from '../../../ports/queue-store.ts';
 import { NAME_MAX_BYTES } from '../../../runtime/validation/arguments.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
 import {
   check,
   checkJson,
+  checkNotReserved,
   checkText,
   checkWhenUsed,
   notify,
@@ -61,10 +63,11 @@ const ROUTINES: readonly Routine[] = [
     returns: 'text',
     variables: VARIABLES,
     body: `${checkText('queue', NAME_MAX_BYTES - INTAKE_PREFIX.length)}
-${check(`queue !~ '^(workflow|workflow-signals|quorate/(intake|schedules|deadlines|tickets))/'`, 'queue is internal: use quorate_start_run() for a workflow')}
+${checkNotReserved('queue', 'use quorate_start_run() for a workflow, or choose another name')}
 ${checkJson('payload', PAYLOAD_MAX_BYTES)}
 ${optional('id', checkText('id', NAME_MAX_BYTES))}
 ${optional('key', checkText('key', NAME_MAX_BYTES))}
+${optional('key', check(`not starts_with(key, '${DEBOUNCE_KEY_PREFIX}')`, `key must not start with ${DEBOUNCE_KEY_PREFIX}, which is reserved`))}
 ${optional('run_at', check(`run_at >= 'epoch' and run_at < '9999-12-31'`, 'run_at must be between the years 1970 and 9999'))}
 ${checkWhenUsed}
 intake := '${INTAKE_PREFIX}' || queue;

@@ -7,6 +7,7 @@ import type { MigrationStep } from '../../sql/migrations.ts';
 import {
   check,
   checkJson,
+  checkNotReserved,
   checkText,
   checkWhenUsed,
   notify,
@@ -44,6 +45,7 @@ const LATEST_BODY = `(select left(e.body, 40) from ${streamEvent} e where e.seq 
   (select p.seqs[cardinality(p.seqs)] from ${streamPlace} p where p.stream = stream and p.lane = -1 order by p.last desc limit 1)))`;
 
 const BODY = `${checkText('stream', STREAM_NAME_MAX_BYTES)}
+${checkNotReserved('stream', 'choose a name without /dead/')}
 ${check(`length(bytes) <= ${NAME_MAX_BYTES}`, `key must be a text of at most ${NAME_MAX_BYTES} bytes`)}
 ${checkJson('body', BODY_MAX_BYTES)}
 ${check(`body -> '$quorate' is null`, 'body must not have the field $quorate')}
