@@ -108,6 +108,8 @@ export class Cache<V, Loaded = unknown> {
     const join = () => this.#join(text, fetch);
     // After `close`, the first attempt may join a fetch that has been aborted.
     const joinAgain = (error: unknown) => (error instanceof SharedFailure ? Promise.reject(error) : join());
+    const { pendingCalls } = this.#scope.context;
+    pendingCalls.enter(text.length);
     try {
       const { value } = await whileAwaited(() => orAborted(isAfterClose ? join().catch(joinAgain) : join(), signal));
       return forCaller(value);
@@ -115,6 +117,7 @@ export class Cache<V, Loaded = unknown> {
       throw unwrapped(error);
     } finally {
       isWaiting = false;
+      pendingCalls.leave(text.length);
     }
   }
 
@@ -124,6 +127,10 @@ export class Cache<V, Loaded = unknown> {
    */
   async invalidate(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
+    await this.#scope.context.pendingCalls.run(text.length, () => this.#invalidate(key, text));
+  }
+
+  async #invalidate(key: string, text: string): Promise<void> {
     const name = recordName(this.name, text);
     const { context, settings } = this.#scope;
     const group = this.#group;

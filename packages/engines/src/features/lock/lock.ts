@@ -10,7 +10,7 @@ import { handlesNamed, type LockHandle } from './lock-handle.ts';
 import { reenter } from './reentry.ts';
 import { heldInScope, runAndRelease } from './scopes.ts';
 import { ttlOn } from './ttl.ts';
-import { type AcquireOptions, type LockAcquireOptions, withWaitLimit } from './wait-limit.ts';
+import { type AcquireOptions, LOCK_CALL_LENGTH, type LockAcquireOptions, withWaitLimit } from './wait-limit.ts';
 import { WaitQueues } from './wait-queues.ts';
 
 /** Options of locks and of the features built on them. */
@@ -93,7 +93,8 @@ export class Lock<Tx = never> {
     const { token } = options;
     const acquire = (signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> =>
       token === undefined ? this.#acquire(true, signal) : this.#reenter(token, signal);
-    return (await withWaitLimit(this.#context, options, { name: this.name, locks: [this.name], isOurs }, acquire))!;
+    const wanted = { name: this.name, locks: [this.name], isOurs, isInternal: this.#use.reportsLoss !== true };
+    return (await withWaitLimit(this.#context, options, wanted, acquire))!;
   }
 
   /**
@@ -102,7 +103,9 @@ export class Lock<Tx = never> {
   async tryAcquire(options: AcquireOptions & TokenOption = {}): Promise<LockHandle<Tx> | undefined> {
     if (options.token !== undefined) return this.#reenter(options.token, options.signal);
     const { shutdown } = this.#context;
-    if (this.#context.state(WaitQueues).isEmpty(this.name)) return this.#acquire(false, options.signal);
+    const acquire = () => this.#acquire(false, options.signal);
+    if (this.#context.state(WaitQueues).isEmpty(this.name))
+      return this.#use.reportsLoss === true ? this.#context.pendingCalls.run(LOCK_CALL_LENGTH, acquire) : acquire();
     if (shutdown.closing.aborted) return shutdown.refuse();
     await shutdown.throttleRefusal();
     return undefined;

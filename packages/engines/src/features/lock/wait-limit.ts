@@ -32,10 +32,25 @@ export interface Wanted {
   readonly locks: readonly string[];
   /** Whether this process holds it. */
   isOurs(): boolean;
+  /** Quorate's own waits are never refused for lack of memory. */
+  readonly isInternal?: boolean;
 }
 
+/** An acquisition holds about as much as a plain call with a value of this length. */
+export const LOCK_CALL_LENGTH = 1000;
+
 /** Calls `work` with a signal that aborts when the caller's does, or when `waitMaxMs` has passed. */
-export async function withWaitLimit<Tx, T>(
+export function withWaitLimit<Tx, T>(
+  context: Context<Tx>,
+  options: LockAcquireOptions,
+  wanted: Wanted,
+  work: (signal: AbortSignal | undefined) => Promise<T>,
+): Promise<T> {
+  const wait = (): Promise<T> => waitWithin(context, options, wanted, work);
+  return wanted.isInternal === true ? wait() : context.pendingCalls.run(LOCK_CALL_LENGTH, wait);
+}
+
+async function waitWithin<Tx, T>(
   context: Context<Tx>,
   { signal, waitMaxMs }: LockAcquireOptions,
   wanted: Wanted,

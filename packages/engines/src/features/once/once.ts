@@ -58,10 +58,11 @@ export async function once<Tx, T>(
   refuseReserved('key', checkName(key, 'key'));
   checkFunction('fn', fn);
   const callback = new Callback(context, key, fn);
-  if (!ONCE.isObserved) return dispatch(context, key, callback, options);
+  const run = (): Promise<T> => context.pendingCalls.run(key.length, () => dispatch(context, key, callback, options));
+  if (!ONCE.isObserved) return run();
   const call = { engine: context.backend.name, name: key, isRepeated: false };
   return ONCE.trace(call, async () => {
-    const result = await dispatch(context, key, callback, options);
+    const result = await run();
     call.isRepeated = callback.completion === undefined;
     return result;
   });

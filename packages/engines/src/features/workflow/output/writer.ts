@@ -2,6 +2,7 @@
  * Stores what the steps of a claimed run emit. One write is in flight at a time, and the chunks that arrive meanwhile
  * form the next record. See docs/decisions/0055-step-limits-and-output.md.
  */
+import type { MemoryAccount } from '@quorate/patterns/resilience';
 import { type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
 import type { OutputWrite } from '../../../ports/journal-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -28,7 +29,7 @@ const MARKS = 8;
 const OPEN_MAX = 100;
 /** Chunks that wait to be written may exceed `outputMaxBytes` by this much. */
 const BACKLOG_BYTES = 32 * 2 ** 20;
-/** This much of what has been written is kept, in case a failover loses it. */
+/** Up to this much of what has been written is kept, in case a failover loses it. */
 const RECENT_MAX_LENGTH = 4 * 2 ** 20;
 
 /** What a writer needs of its run. */
@@ -76,6 +77,8 @@ export class OutputWriter {
   readonly #endings = new Map<string, CallEntry['kind']>();
   readonly #recent: OutputWrite[] = [];
   #recentLength = 0;
+  /** The shares of `#recent` and of the backlog in the budgets of the process. */
+  readonly #memory: Readonly<Record<'recent' | 'backlog', MemoryAccount>>;
   #tail: Tail | undefined;
   #pending: Pending | undefined;
   #backlogBytes = 0;
@@ -88,6 +91,8 @@ export class OutputWriter {
     this.#run = run;
     this.#store = outputStoreOf(run.store);
     this.#track = track;
+    const { readAhead, calls } = run.definition.context.memory;
+    this.#memory = { recent: readAhead.open(this), backlog: calls.open(this) };
   }
 
   /** Resolves when all chunks so far are durable. */
@@ -137,6 +142,7 @@ export class OutputWriter {
   async close(hasFailed: boolean): Promise<void> {
     const { kernel, journal } = this.#run;
     this.#isClosed = true;
+    this.#memory.recent.reserve(0);
     await this.load();
     await this.#written;
     const isStale = ({ call }: OutputSource): boolean => {
@@ -187,7 +193,8 @@ export class OutputWriter {
     const { context, outputMaxBytes } = this.#run.definition;
     const packed = context.values.pack({ value: storable('the chunk', value) }, ['value']);
     const text = checkSize('the chunk, once encoded,', JSON.stringify(packed), CHUNK_MAX_BYTES);
-    if (this.#backlogBytes > outputMaxBytes + BACKLOG_BYTES)
+    const hasRoom = emitter.isReset === true || context.memory.calls.hasRoomFor(text.length);
+    if (!hasRoom || this.#backlogBytes > outputMaxBytes + BACKLOG_BYTES)
       throw new EngineError('rate-limited', 'emit() was called faster than the backend can store the chunks');
     let sizeBytes = byteLength(text) + 1;
     const pending = this.#pendingFor(sizeBytes);
@@ -199,6 +206,7 @@ export class OutputWriter {
     emitter.count++;
     pending.sizeBytes += sizeBytes;
     this.#backlogBytes += sizeBytes;
+    this.#memory.backlog.add(sizeBytes);
   }
 
   #pendingFor(sizeBytes: number): Pending {
@@ -207,7 +215,13 @@ export class OutputWriter {
     if (this.#pending !== undefined && this.#pending.sizeBytes + sizeBytes <= maxBytes) return this.#pending;
     const pending: Pending = { parts: [], sizeBytes: 0 };
     this.#pending = pending;
-    this.#track(this.#enqueue(() => this.#write(pending)));
+    const written = this.#enqueue(() => this.#write(pending));
+    const release = (): void => {
+      if (this.#pending === pending) this.#pending = undefined;
+      this.#memory.backlog.add(-pending.sizeBytes);
+    };
+    written.then(release, release);
+    this.#track(written);
     return pending;
   }
 
@@ -285,7 +299,10 @@ export class OutputWriter {
   #remember(write: OutputWrite): void {
     this.#recent.push(write);
     this.#recentLength += write.record.length;
-    while (this.#recentLength > RECENT_MAX_LENGTH) this.#recentLength -= this.#recent.shift()!.record.length;
+    const wanted = Math.min(this.#recentLength, RECENT_MAX_LENGTH);
+    const lengthMax = this.#isClosed ? wanted : this.#memory.recent.reserve(wanted);
+    while (this.#recentLength > lengthMax && this.#recent.length > 1)
+      this.#recentLength -= this.#recent.shift()!.record.length;
   }
 
   #send(write: OutputWrite): Promise<boolean> {

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import type { Coordinator } from '../../coordinator.ts';
+import { sandbox } from '../../testing/sandbox.ts';
+
+const CALLS: Record<string, (shared: Coordinator) => Promise<unknown>> = {
+  'lock.run': (shared) => shared.lock('l').run(() => {}),
+  'lock.tryAcquire': (shared) => shared.lock('l').tryAcquire(),
+  'semaphore.run': (shared) => shared.semaphore('s', { size: 2 }).run(() => {}),
+  'cache.get': (shared) => shared.cache('c', String, { freshMs: 1000 }).get('k'),
+  'cache.invalidate': (shared) => shared.cache('c', String, { freshMs: 1000 }).invalidate('k'),
+  once: (shared) => shared.once('k', () => 1),
+};
+
+test.each(Object.entries(CALLS))('%s is refused while pending calls have used up their memory', async (_, call) => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const shared = box.instance();
+  const { calls } = shared.context.memory;
+  const others = calls.open({});
+  others.add(calls.maxBytes);
+  await expect(call(shared)).rejects.toMatchObject({ reason: 'overloaded', outcome: 'not-applied' });
+  others.add(-calls.maxBytes);
+  await box.result(call(shared));
+  expect(calls.sizeBytes).toBe(0);
+});
+
+test('a step cannot emit while pending calls have used up their memory, and its output is released', async () => {
+  await using box = sandbox({ ioMaxMs: 0 });
+  const shared = box.instance();
+  const { calls } = shared.context.memory;
+  const others = calls.open({});
+  const workflow = shared.workflow('w', (wf) =>
+    wf.step('write', ({ emit }) => {
+      emit('first');
+      others.add(calls.maxBytes);
+      expect(() => emit('second')).toThrow('faster than the backend');
+      others.add(-calls.maxBytes);
+    }),
+  );
+  workflow.work();
+  await workflow.start('1');
+  await box.result(workflow.result('1'));
+  expect(calls.sizeBytes).toBe(0);
+});
