@@ -8,13 +8,3 @@ export interface ExpiringValues {
   delete(key: string): Promise<boolean>;
   keys(prefix?: string): Promise<string[]>;
 }
-
-/**
- * Warns if the store does not support expiry. It does not throw, because a register store is enough for some programs.
- */
-export function warnUnlessExpiring(values: ExpiringValues): void {
-  if (typeof values?.touch === 'function') return;
-  process.emitWarning("Entries in this store never expire. Open the store with { type: 'expiring' }.", {
-    code: 'QUORATE_STORE_TYPE',
-  });
-}

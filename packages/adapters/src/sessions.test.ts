@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { ExpiringValues } from './expiring-values.ts';
 import { SessionStore } from './fastify-session/session-store.ts';
 import { Sessions } from './sessions.ts';
@@ -231,18 +231,12 @@ test('a logout record is stored under a destroyed id until its numeric expiry', 
   }
 });
 
-test.each([Number.NaN, 0])('a ttlMs of %d causes a warning, and logout still works', async (ttlMs) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const { calls, values } = asked();
-  await done((callback) => new Sessions(values, { ttlMs }).destroy('a', callback));
-  expect(calls).toContainEqual(['set', 'destroyed:a', true, { ttlMs: 25 * 3_600_000 }]);
-  expect(warn).toHaveBeenCalledOnce();
+test.each([Number.NaN, 0])('a ttlMs of %d is refused', (ttlMs) => {
+  expect(() => new Sessions(asked().values, { ttlMs })).toThrow('greater than 0');
 });
 
-test('warns if the store is not of the expiring type', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  new Sessions({ ...asked().values, touch: undefined } as never);
-  expect(warn.mock.calls.join()).toContain("type: 'expiring'");
+test('a store that is not of the expiring type is refused', () => {
+  expect(() => new Sessions({ ...asked().values, touch: undefined } as never)).toThrow("type: 'expiring'");
 });
 
 test.each([

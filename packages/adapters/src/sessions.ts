@@ -3,7 +3,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deleteMany, getMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { type ExpiringValues, warnUnlessExpiring } from './expiring-values.ts';
+import type { ExpiringValues } from './expiring-values.ts';
+import { checkOptions } from './options.ts';
 
 export interface SessionOptions {
   /** Lifetime in milliseconds, since last use, of a session whose cookie has no expiry date. Default: one day. */
@@ -79,10 +80,7 @@ function unlessFull(error: unknown): void {
  */
 function validTtl(ttlMs: number): number {
   if (ttlMs > 0) return Math.min(ttlMs, 365_000 * DAY_MS);
-  process.emitWarning(`SessionStore option ttlMs must be greater than 0, got ${ttlMs}. Using the default of one day.`, {
-    code: 'QUORATE_SESSION_TTL',
-  });
-  return DAY_MS;
+  throw new RangeError(`SessionStore: ttlMs must be greater than 0, not ${ttlMs}`);
 }
 
 export class Sessions {
@@ -96,10 +94,12 @@ export class Sessions {
    */
   readonly #saved = new WeakMap<WithCookie, number>();
 
-  constructor(values: ExpiringValues, { ttlMs = DAY_MS }: SessionOptions = {}) {
-    warnUnlessExpiring(values);
+  constructor(values: ExpiringValues, options: SessionOptions = {}) {
+    checkOptions('SessionStore', options, { ttlMs: true });
+    if (typeof values?.touch !== 'function')
+      throw new TypeError("SessionStore: sessions would never expire: open the store with { type: 'expiring' }");
     this.#values = values;
-    this.#ttlMs = validTtl(ttlMs);
+    this.#ttlMs = validTtl(options.ttlMs ?? DAY_MS);
   }
 
   get<T>(id: string, callback: (error: unknown, session?: T) => void): void {

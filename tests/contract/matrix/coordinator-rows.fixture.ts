@@ -220,9 +220,13 @@ const REGISTRY = { registerMetric() {}, getSingleMetric() {} } as never;
 const FUNCTIONS: Rows = {
   memory: taking((options) => memory(options), { namespaces: 'Each call returns a backend of its own.' }),
   sqlite: taking((options) => sqlite('unused.db', options), { namespaces: ONE_DATABASE }),
-  mysql: taking((options) => mysql({ query: async () => [[], []] }, options), { namespaces: ONE_DATABASE }),
+  mysql: taking((options) => mysql({ query: async () => [[], []] }, options), {
+    namespaces: testedIn(`${PEERS}/mysql.test.ts`, 'in a transaction of another database or server'),
+  }),
   postgres: taking((options) => postgres({ query: async () => ({ rows: [], rowCount: 0 }) }, options), {
-    namespaces: testedIn(`${PEERS}/postgres-unsafe-clients.test.ts`, 'whose search_path leads to a tenant'),
+    namespaces: ['whose search_path leads to a tenant', 'of another database or server', 'only in a later schema'].map(
+      (title) => testedIn(`${PEERS}/postgres-unsafe-clients.test.ts`, title),
+    ),
   }),
   redis: taking((options) => redis({ call: async () => undefined }, options), {
     namespaces: testedIn(`${PEERS}/redis-namespaces.test.ts`, 'calls are refused while ioredis is in another database'),
@@ -234,7 +238,7 @@ const FUNCTIONS: Rows = {
     namespaces: testedIn(`${PEERS}/consul.test.ts`, 'endpoints of two clusters are refused'),
   }),
   zookeeper: taking((options) => zookeeper(options), {
-    namespaces: 'A session exists in one ensemble, and the servers of another refuse it.',
+    namespaces: testedIn(`${PEERS}/zookeeper.test.ts`, 'the servers of two ensembles are refused'),
   }),
   quorate: taking((options) => quorate({} as never, options), {
     namespaces: testedIn(

@@ -9,11 +9,12 @@ import { QUEUES } from '../features.fixture.ts';
 import { type ContractBackend, Trial, type TrialOptions } from '../trial.fixture.ts';
 import { type Check, type Reference, type Row, type Rows, RULES, type Rule } from './cells.fixture.ts';
 import { COORDINATOR_ROWS } from './coordinator-rows.fixture.ts';
+import { ENTRY_ROWS } from './entry-rows.fixture.ts';
 import { OTHER_ROWS } from './other-rows.fixture.ts';
 import { QUEUE_ROWS } from './queue-rows.fixture.ts';
 import { WORKFLOW_ROWS } from './workflow-rows.fixture.ts';
 
-export const MATRIX: Rows = { ...COORDINATOR_ROWS, ...QUEUE_ROWS, ...WORKFLOW_ROWS, ...OTHER_ROWS };
+export const MATRIX: Rows = { ...COORDINATOR_ROWS, ...QUEUE_ROWS, ...WORKFLOW_ROWS, ...OTHER_ROWS, ...ENTRY_ROWS };
 
 /** The checks and references of a cell. It has none if the rule does not apply. */
 export function testsIn(row: Row, rule: Rule): readonly (Check | Reference)[] {

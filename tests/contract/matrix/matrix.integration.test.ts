@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { MEMORY } from '../trial.fixture.ts';
 import { verifyArguments } from './arguments.fixture.ts';
 import type { Check } from './cells.fixture.ts';
+import { entryPoints } from './entry-points.fixture.ts';
 import { describeMatrix, MATRIX, verifyCheck } from './matrix.fixture.ts';
 import { publicMethods } from './public-methods.fixture.ts';
 import { QUEUE } from './scenes.fixture.ts';
@@ -11,7 +12,7 @@ import { openSubjects } from './subjects.fixture.ts';
 
 describe('the rule for arguments', () => {
   const stack = new AsyncDisposableStack();
-  const methods = publicMethods();
+  const methods = [...publicMethods(), ...entryPoints()];
   let opened: Awaited<ReturnType<typeof openSubjects>>;
   beforeAll(async () => {
     opened = await openSubjects(stack);

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { FEATURES } from '../features.fixture.ts';
 import { CARRIERS } from '../values.fixture.ts';
 import { type Reference, RULES } from './cells.fixture.ts';
+import { entryPoints } from './entry-points.fixture.ts';
 import { MATRIX, testsIn } from './matrix.fixture.ts';
 import { type PublicMethod, publicMethods, ROOT } from './public-methods.fixture.ts';
 
@@ -13,7 +14,7 @@ const withoutRow = (methods: readonly PublicMethod[]): string[] =>
   methods.map(({ id }) => id).filter((id) => !(id in MATRIX));
 
 test('every public method has a row, and every row has a method', () => {
-  const methods = publicMethods();
+  const methods = [...publicMethods(), ...entryPoints()];
   expect(withoutRow(methods)).toEqual([]);
   expect(Object.keys(MATRIX).filter((row) => !methods.some(({ id }) => id === row))).toEqual([]);
 });

@@ -2,7 +2,8 @@ import { EventEmitter } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { deleteMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
-import { type ExpiringValues, warnUnlessExpiring } from '../expiring-values.ts';
+import type { ExpiringValues } from '../expiring-values.ts';
+import { checkOptions } from '../options.ts';
 
 /** Number of keys that the iterator reads before it yields to the event loop. */
 const KEYS_PER_BATCH = 256;
@@ -29,9 +30,10 @@ export class KeyvStore extends EventEmitter {
   namespace: string | undefined;
   readonly #values: ExpiringValues;
 
-  constructor(values: ExpiringValues) {
+  /** @param options There are none. Pass those of Keyv to its own constructor. */
+  constructor(values: ExpiringValues, options?: undefined) {
     super();
-    warnUnlessExpiring(values);
+    checkOptions('KeyvStore', options, {});
     this.#values = values;
   }
 
@@ -44,7 +46,7 @@ export class KeyvStore extends EventEmitter {
     // This matches Keyv's built-in store. Throwing would silently keep the old value, because Keyv does not reject.
     if (ttlMs !== undefined && ttlMs < 0) return void (await this.delete(key));
     const ends = ttlMs !== undefined && ttlMs > 0 && ttlMs < NO_EXPIRY_MS;
-    await this.#values.set(this.#stored(key), value as Json, { ttlMs: ends ? Number(ttlMs) : undefined });
+    await this.#values.set(this.#stored(key), value as Json, ends ? { ttlMs: Number(ttlMs) } : {});
   }
 
   async has(key: string): Promise<boolean> {

@@ -1,6 +1,7 @@
 /** A Socket.IO adapter that connects servers through shared pub/sub channels. */
 import { withoutControls } from '@quorate/patterns/base';
 import { Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
+import { checkOptions } from '../options.ts';
 import { AckTracker } from './ack-tracker.ts';
 import { fromText, toText } from './messages.ts';
 import { ResponseOrder, type Sequenced } from './response-order.ts';
@@ -480,6 +481,7 @@ export function socketIoAdapter(
   shared: SharedChannels,
   options: SocketIoOptions = {},
 ): (namespace: Namespace) => Adapter {
+  checkOptions('socketIoAdapter', options, { key: true, heartbeatInterval: true, heartbeatTimeout: true });
   // Socket.IO calls this with `new`, so it cannot be an arrow function.
   return function adapterOf(namespace) {
     // Socket.IO does not close an adapter that it replaces.

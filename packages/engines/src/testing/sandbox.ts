@@ -1,3 +1,4 @@
+import { ANY, rejects, throws } from '@quorate/patterns/base';
 import type { TypedCoordinator } from '../api/typed-coordinator.ts';
 import { MemoryBackend } from '../backends/memory/memory-engine.ts';
 import type { PgliteClient } from '../backends/postgres/driver/pglite.ts';
@@ -6,7 +7,7 @@ import { orAborted } from '../runtime/async/or-aborted.ts';
 import { EngineError, invalid, shown } from '../runtime/errors/engine-error.ts';
 import { COORDINATOR_OPTIONS, type CoordinatorOptions } from '../runtime/options.ts';
 import { processEnv } from '../runtime/process/process-env.ts';
-import { checkFrom, checkKnown, type Names } from '../runtime/validation/arguments.ts';
+import { boundary, checked, checkFrom, checkKnown, type Names } from '../runtime/validation/arguments.ts';
 import { type InstanceParts, SandboxInstance } from './instance.ts';
 import { LocalNetwork } from './local-network.ts';
 import type { SandboxDatabase } from './sql/commit-log.ts';
@@ -60,6 +61,14 @@ export interface Sandbox<Instance = Coordinator> extends AsyncDisposable {
 type AllOptions = SandboxOptions & { readonly sql?: unknown };
 
 const OPTIONS: Names<AllOptions> = { now: true, repeat: true, ioMaxMs: true, sql: true };
+const METHODS = boundary<Sandbox<unknown>>('sandbox', {
+  instance: throws(COORDINATOR_OPTIONS),
+  now: throws(),
+  advance: rejects(ANY),
+  result: rejects(ANY),
+  crash: rejects(ANY),
+  close: rejects(),
+});
 const CLOSE_STEP_MS = 100;
 
 /**
@@ -107,10 +116,9 @@ export function sandbox(options: AllOptions = {}): Sandbox<unknown> {
   };
   const closeOnce = (): Promise<void> => (closing ??= close());
 
-  return {
+  const box: Sandbox<unknown> = {
     instance(instanceOptions) {
       checkOpen();
-      checkKnown('instance', instanceOptions, COORDINATOR_OPTIONS);
       const instance = new SandboxInstance(parts, instanceOptions);
       instances.set(instance.coordinator, instance);
       return instance.coordinator;
@@ -134,6 +142,7 @@ export function sandbox(options: AllOptions = {}): Sandbox<unknown> {
     close: closeOnce,
     [Symbol.asyncDispose]: closeOnce,
   };
+  return checked(box, METHODS);
 }
 
 function partsOf(options: AllOptions): InstanceParts {

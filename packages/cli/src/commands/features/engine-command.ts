@@ -33,6 +33,7 @@ export interface ListingFlags {
   readonly id?: string;
   readonly idPrefix?: string;
   readonly input?: string;
+  readonly sender?: string;
   readonly tag?: readonly string[];
   readonly since?: Date;
   readonly until?: Date;
@@ -103,7 +104,7 @@ export interface Listing {
   readonly examples: readonly string[];
   readonly actions?: readonly Action[];
   readonly options?: () => readonly Option[];
-  /** The flags of actions that the listing of one name accepts too. */
+  /** The flags that the listing of one name accepts. A flag that neither it nor an action lists applies to all. */
   readonly flags?: readonly (keyof ListingFlags)[];
   /** The description of `--all`, which replaces the last argument of the actions that mention it there. */
   readonly allFlag?: string;
@@ -175,22 +176,14 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
   if (limited !== undefined && flags.limit !== undefined && first !== limited.name)
     throw new SettingsError(`--limit applies only to quorate ${listing.name} ${usageOf(limited)}`);
   const own = (args.length === 1 ? listing : listing.actions?.find(({ name }) => name === first))?.flags ?? [];
-  for (const action of listing.actions ?? [])
-    for (const flag of action.flags ?? [])
+  for (const form of [listing, ...(listing.actions ?? [])])
+    for (const flag of form.flags ?? [])
       if (flag !== 'state' && flag !== 'limit' && flags[flag] !== undefined && !own.includes(flag))
-        throw new SettingsError(
-          `--${flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} applies only to quorate ${listing.name} ${usageOf(action)}`,
-        );
+        throw misplaced(listing, flag, listing.flags?.includes(flag) === true);
   const state = own.includes('state') ? undefined : flags.state;
   const limit = own.includes('limit') ? undefined : flags.limit;
-  if (limited === undefined && args.length !== 1 && (state ?? limit) !== undefined) {
-    const flag = state === undefined ? 'limit' : 'state';
-    const others = listing.actions?.filter((action) => action.flags?.includes(flag)) ?? [];
-    const usages = [`<${listing.argument[0]}>`, ...others.map(usageOf)].map(
-      (each) => `quorate ${listing.name} ${each}`,
-    );
-    throw new SettingsError(`--${flag} applies only to ${usages.join(', and to ')}`);
-  }
+  if (limited === undefined && args.length !== 1 && (state ?? limit) !== undefined)
+    throw misplaced(listing, state === undefined ? 'limit' : 'state', true);
   if (rest.length === 0 && flags.all !== true)
     return {
       async run(shared, time) {
@@ -214,6 +207,16 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
       return { objects: objects ?? [{ action: first, ...object }], text: message && `${message}\n` };
     },
   };
+}
+
+/** Names every form of the command that accepts the flag. */
+function misplaced(listing: Listing, flag: keyof ListingFlags, isOfListing: boolean): SettingsError {
+  const actions = listing.actions?.filter((action) => action.flags?.includes(flag)) ?? [];
+  const usages = [...(isOfListing ? [`<${listing.argument[0]}>`] : []), ...actions.map(usageOf)];
+  const name = flag.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`);
+  return new SettingsError(
+    `--${name} applies only to ${usages.map((each) => `quorate ${listing.name} ${each}`).join(', and to ')}`,
+  );
 }
 
 const usageOf = (action: Action): string => [action.name, ...action.arguments].join(' ');

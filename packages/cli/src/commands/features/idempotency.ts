@@ -1,6 +1,6 @@
 /** `idempotency`: lists the keys of the HTTP middleware, and clears a key so that its work can run again. */
 import { type Coordinator, clearIdempotencyKey } from '@quorate/engines';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { engineCommand, listed } from './engine-command.ts';
 
 const RECORD_PREFIX = 'once/request ';
@@ -23,7 +23,7 @@ async function clear(shared: Coordinator<never>, key: string, sender: string | u
 }
 
 export function idempotencyCommand(): Command {
-  const command: Command = engineCommand({
+  return engineCommand({
     name: 'idempotency',
     description: 'list the stored keys of the idempotency middleware, or clear a key so that its work can run again',
     argument: ['key', 'list only the senders that have used this key'],
@@ -32,13 +32,16 @@ export function idempotencyCommand(): Command {
       'quorate idempotency clear 5f0c --sender ann',
       'quorate idempotency clear-once payment:5f0c',
     ],
+    options: () => [
+      new Option('--sender <id>', "for clear: what the middleware's sender option returned for the request"),
+    ],
     actions: [
       {
         name: 'clear',
         arguments: ['<key>'],
         description: 'delete the stored response of an Idempotency-Key',
-        async run(shared, [key]) {
-          const { sender } = command.opts<{ sender?: string }>();
+        flags: ['sender'],
+        async run(shared, [key], _time, { sender }) {
           if (!(await clear(shared, key!, sender)))
             throw new Error(`nothing is stored for ${key}: check --sender with "quorate idempotency ${key}"`);
           return { message: `${key}: cleared; the next request with it runs the handler`, object: { key, sender } };
@@ -60,5 +63,4 @@ export function idempotencyCommand(): Command {
       return listed(['KEY', 'SENDER'], found, ({ key, sender }) => [key, sender]);
     },
   });
-  return command.option('--sender <id>', "for clear: what the middleware's sender option returned for the request");
 }

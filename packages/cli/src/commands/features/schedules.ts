@@ -160,6 +160,7 @@ export const schedules: Listing = {
     tagOption('a tag of each run (repeatable)'),
     new Option('--unencoded', 'store the input in plain text, although the application uses a codec'),
   ],
+  flags: ['idPrefix'],
   actions,
   ask: (shared, owner, time, flags) =>
     owner === undefined ? listOwners(shared, time) : listSchedules(ownerOf(shared, owner, time), flags),

@@ -77,7 +77,7 @@ const tail: Action = {
   description: 'print the last events, and with --follow those that arrive until Ctrl-C',
   isLong: true,
   hasLimit: true,
-  flags: ['key'],
+  flags: ['key', 'follow'],
   async run(shared, args, time, { limit = TAIL_DEFAULT, follow = false, key, json }) {
     const { stream, status } = await existing(shared, args, time);
     const interrupted = new AbortController();

@@ -32,6 +32,14 @@ const OPTIONS: Names<QuorateModuleOptions> = {
  * \@Module({ imports: [QuorateModule.forRoot({ coordinator: postgres(pool), afterClose: () => pool.end() })] })
  * class AppModule {}
  */
+const ASYNC_OPTIONS: Names<QuorateModuleAsyncOptions> = {
+  imports: true,
+  useFactory: true,
+  inject: true,
+  useClass: true,
+  useExisting: true,
+};
+
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class QuorateModule {
   /** Provides the coordinator to all modules, and runs their decorated handlers. */
@@ -41,6 +49,7 @@ export class QuorateModule {
 
   /** Like `forRoot()`, with options that depend on other providers. */
   static forRootAsync(options: QuorateModuleAsyncOptions): DynamicModule {
+    checkKnown('QuorateModule.forRootAsync', options, ASYNC_OPTIONS);
     return {
       module: QuorateModule,
       global: true,
