@@ -5,7 +5,8 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import type { ConsumeResult, Quota } from '../../ports/backend.ts';
 import type { Context } from '../../runtime/context.ts';
-import { isTransient } from '../../runtime/errors/classify.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
 
 /** Notes when the first counter with numbers was used. No earlier counter has grown since. */
 const KEY = 'limits/since';
@@ -26,7 +27,7 @@ export class EarlierCounts {
   readonly #context: Context<unknown>;
   readonly #empty = new LruMap<true>(EMPTY_MAX);
   #sinceMs: number | undefined;
-  #reading: Promise<number> | undefined;
+  #notBefore = Number.NEGATIVE_INFINITY;
 
   constructor(context: Context<unknown>) {
     this.#context = context;
@@ -52,11 +53,7 @@ export class EarlierCounts {
   /** The amount that the earlier counter still holds. */
   async used(earlier: EarlierCounter): Promise<number> {
     if (!this.#mayHold(earlier)) return 0;
-    this.#reading ??= this.#readSince().finally(() => {
-      this.#reading = undefined;
-    });
-    this.#sinceMs ??= await this.#reading;
-    if (!this.#mayHold(earlier)) return 0;
+    this.#learnSince();
     const [{ name, quota, isBucketed }, meters] = [earlier, this.#context.backend.meters!];
     const left = isBucketed
       ? (await meters.consumeBucketed!(name, 0, quota)).remaining
@@ -82,19 +79,18 @@ export class EarlierCounts {
     return this.appliesTo(earlier.quota) && this.#empty.get(idOf(earlier)) === undefined;
   }
 
-  async #readSince(): Promise<number> {
-    if (this.#sinceMs !== undefined) return this.#sinceMs;
-    const { env, backend } = this.#context;
-    const nowMs = Math.ceil(env.clock.wall());
-    try {
-      const record = await backend.records.get(KEY);
-      if (record !== undefined) return JSON.parse(new TextDecoder().decode(record.value)).sinceMs;
-      await backend.records.put(KEY, new TextEncoder().encode(JSON.stringify({ format: 1, sinceMs: nowMs })), 0n);
-    } catch (error) {
-      // A role that may only count calls still works. It reads the earlier counters for longer than it has to.
-      if (isTransient(error) && error.reason !== 'no-space') throw error;
-    }
-    return nowMs;
+  /** No call waits for this. Until it has succeeded, the earlier counters are read, which is only slower. */
+  #learnSince(): void {
+    const { env, backend, shutdown } = this.#context;
+    if (this.#sinceMs !== undefined || env.clock.monotonic() < this.#notBefore) return;
+    this.#notBefore = env.clock.monotonic() + SHORT_MS;
+    const records = withTimeouts(env, backend.records);
+    const learn = async (): Promise<void> => {
+      const [sinceMs, record] = [Math.ceil(env.clock.wall()), await records.get(KEY)];
+      if (record === undefined) await records.put(KEY, new TextEncoder().encode(JSON.stringify({ format: 1, sinceMs })), 0n);
+      this.#sinceMs = record === undefined ? sinceMs : JSON.parse(new TextDecoder().decode(record.value)).sinceMs;
+    };
+    shutdown.track(withoutAsyncContext(learn)).catch(() => {});
   }
 }
 
