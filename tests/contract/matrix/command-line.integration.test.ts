@@ -1,4 +1,4 @@
-/** The column `arguments` for the command line. A call that is accepted fails later, because its database is missing. */
+/** The column `arguments` for the command line. A call that is accepted fails later, because its URL is invalid. */
 import { expect, test } from 'vitest';
 import { actionsOf, commands } from './entry-points.fixture.ts';
 
@@ -11,7 +11,7 @@ function failureOf(name: string, ...args: string[]): Promise<string> {
   return command
     .exitOverride()
     .configureOutput({ writeErr() {} })
-    .parseAsync([...args, '--engine', 'sqlite:/no/such/directory/app.db'], { from: 'user' })
+    .parseAsync([...args, '--engine', 'not a URL'], { from: 'user' })
     .then(() => 'accepted', String);
 }
 
