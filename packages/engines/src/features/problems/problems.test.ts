@@ -26,6 +26,18 @@ async function passing<T>(work: Promise<T>, ms: number = 100): Promise<T> {
 const problems = async (): Promise<string[]> =>
   (await passing(shared.admin.problems())).map(({ severity, name, message }) => `${severity} ${name}: ${message}`);
 
+test('a consumer whose start has been trimmed is an error until its group is placed', async () => {
+  const orders = shared.stream('orders', { keepMs: MINUTE_MS });
+  for (const body of [1, 2]) await passing(orders.append([{ key: 'a', body }]), body === 1 ? 2 * MINUTE_MS : 1000);
+  orders.consume('totals', () => {}, { from: 'earliest' });
+  await vi.advanceTimersByTimeAsync(2000);
+  expect(await passing(shared.admin.problems())).toMatchObject([
+    { severity: 'error', name: 'orders', part: 'totals', error: expect.stringContaining('start at position 2') },
+  ]);
+  await passing(orders.seek('totals', 'latest'), 2 * MINUTE_MS);
+  expect(await problems()).toEqual([]);
+});
+
 test('runs without a worker are healthy at first, and an error after five minutes', async () => {
   const orders = shared.workflow('orders', async () => {});
   for (let id = 0; id < 30; id++) await orders.start(`${id}`);

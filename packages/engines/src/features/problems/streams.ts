@@ -1,12 +1,24 @@
 import { listStreams } from '../stream/status.ts';
-import { type Check, type Finding, LATE, LATE_MS, symptom, tally } from './check.ts';
+import { type Check, type Finding, type Inspection, LATE, LATE_MS, symptom, tally } from './check.ts';
+
+/** A group that was refused is not stored, so only its consumers can report it. */
+async function refusedGroups(inspection: Inspection): Promise<Finding[]> {
+  const tasks = (await inspection.processes()).flatMap(({ tasks }) => tasks);
+  const refused = tasks.filter(({ kind, failure }) => kind === 'consumer' && failure !== undefined);
+  return [...Map.groupBy(refused, ({ name, part }) => JSON.stringify([name, part])).values()].map((consumers) => {
+    const { name, part, failure } = consumers[0]!;
+    const symptoms = symptom('error', 'stuck', consumers.length, ['consumer', 'that cannot start'], failure!.error);
+    return { name, part, state: 'Not created', symptoms };
+  });
+}
 
 export const streamsCheck: Check = {
   feature: 'stream',
   isSupported: ({ streams }) => streams !== undefined,
-  async run({ context, timeoutMs }) {
+  async run(inspection) {
+    const { context, timeoutMs } = inspection;
     const streams = new Map((await listStreams(context, timeoutMs)).map((stream) => [stream.name, stream]));
-    return [...streams.values()].flatMap(({ name, groups }) =>
+    const stored = [...streams.values()].flatMap(({ name, groups }) =>
       groups.map(({ name: part, position, lag, lagMs, stopped, paused, error }): Finding => {
         const dead = streams.get(`${name}/dead/${part}`);
         // The application may handle dead letters with a group of their own.
@@ -25,5 +37,6 @@ export const streamsCheck: Check = {
         };
       }),
     );
+    return [...stored, ...(await refusedGroups(inspection))];
   },
 };

@@ -70,6 +70,8 @@ interface Change {
 export class Consumer<Tx> implements StreamConsumer {
   /** Resolves when the first attempt to join the group has ended, or the consumer has stopped. */
   readonly started: Promise<void>;
+  /** Why its group cannot be created, while that lasts. */
+  refusal: string | undefined;
   #onStarted!: () => void;
   readonly #config: ConsumerConfig<Tx>;
   readonly #id: string;
@@ -238,6 +240,7 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#admission.beforeRound();
     try {
       this.#group ??= await join(log, group, settings.from).finally(this.#onStarted);
+      this.refusal = undefined;
       if (this.#catchUp !== undefined) await this.#catchUp.prepare();
       await this.#round(isRetry);
       return true;
@@ -248,6 +251,7 @@ export class Consumer<Tx> implements StreamConsumer {
         this.#catchUp.result ??= { error };
         this.drain();
       }
+      if (this.#group === undefined && !isTransient(error)) this.refusal = reasonOf(error);
       // The health monitor reports outages.
       if (!isOutage(error)) this.#warn(`keeps retrying: ${reasonOf(error)}`);
       return false;
