@@ -87,7 +87,8 @@ export class EarlierCounts {
     const records = withTimeouts(env, backend.records);
     const learn = async (): Promise<void> => {
       const [sinceMs, record] = [Math.ceil(env.clock.wall()), await records.get(KEY)];
-      if (record === undefined) await records.put(KEY, new TextEncoder().encode(JSON.stringify({ format: 1, sinceMs })), 0n);
+      if (record === undefined)
+        await records.put(KEY, new TextEncoder().encode(JSON.stringify({ format: 1, sinceMs })), 0n);
       this.#sinceMs = record === undefined ? sinceMs : JSON.parse(new TextDecoder().decode(record.value)).sinceMs;
     };
     shutdown.track(withoutAsyncContext(learn)).catch(() => {});
