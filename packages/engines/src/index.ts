@@ -248,6 +248,7 @@ export type {
   OutputWrite,
 } from './ports/journal-store.ts';
 export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';
+export type { AwaitedClaim, ClaimWait, ClaimWaiter, WakeupListener } from './ports/queue-claims.ts';
 export type {
   ClaimedQueueJob,
   FinishedJobState,

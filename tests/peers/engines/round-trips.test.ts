@@ -66,7 +66,7 @@ describe.skipIf(redis === undefined)('Redis', () => {
   testRoundTrips(
     { address: () => ({ host: server.host, port: server.port }), open: openRedis },
     {
-      add: 2,
+      add: 1,
       append: 3,
       signal: 4,
       run: 15,

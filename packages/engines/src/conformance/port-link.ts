@@ -39,6 +39,8 @@ export class PortLink implements Link {
       get: (_target, name) => {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
+        // Its claims would bypass the link.
+        if (name === 'claimWaiter') return undefined;
         if (name === 'released' || name === 'watch' || name === 'wakeups' || name === 'endings' || name === 'outputs')
           return (what: string, signal: AbortSignal, ...more: unknown[]) =>
             this.#follow(method.call(port, what, signal, ...more), signal, name === 'watch');

@@ -3,7 +3,10 @@
  * same on every backend. See docs/decisions/0023-job-queue-port.md.
  */
 import type { JobIndexEntry } from './job-index.ts';
-import type { ClaimedLists, JobRestart, JournalStore } from './journal-store.ts';
+import type { JobRestart, JournalStore } from './journal-store.ts';
+import type { ClaimedQueueJob, ClaimWaiter, QueueClaimRequest, QueueExchange, WakeupListener } from './queue-claims.ts';
+
+export type { ClaimedQueueJob, QueueClaimRequest, QueueExchange };
 
 /**
  * The state of a job in a queue.
@@ -167,53 +170,6 @@ export interface ListLengths {
 
 /** The end of one claim. It has no effect unless the job is still running under that claim. */
 export type QueueSettlement = QueueClaim & QueueOutcome;
-
-/** Asks {@link QueueStore.exchange} for jobs. */
-export interface QueueClaimRequest {
-  /** 24 random hexadecimal digits. */
-  readonly claimId: string;
-  /** True if the request may have been applied before. Any jobs that it still holds are then renewed and returned. */
-  readonly isRepeat: boolean;
-  /** The maximum number of jobs, at least 1. A store may return fewer, but not none if one can be claimed. */
-  readonly limit: number;
-  /** The time until each claim expires unless it is extended, in milliseconds. */
-  readonly ttlMs: number;
-  /** Whether the first job may be a suspect, one with two crashes or more. No other job may ever be one. */
-  readonly acceptsSuspect: boolean;
-  /** No job is claimed while this many of the queue are running. Set only for stores with `limitsRunning`. */
-  readonly runningMax?: number | undefined;
-  /**
-   * The distinct versions that the worker can run. The jobs of other versions must not slow the claim down. A worker
-   * that writes to journals or outputs always sets it.
-   */
-  readonly versions?: readonly number[] | undefined;
-  /** Asks for the `lists` of the jobs, which a store need not return. See `keyQueue` of a `JournalRead`. */
-  readonly keyQueue?: string | undefined;
-}
-
-/** A job as a worker receives it. */
-export interface ClaimedQueueJob extends Pick<NewQueueJob, 'id' | 'data' | 'options' | 'key'> {
-  /** The number of claims that were not released, including this one. */
-  readonly attempt: number;
-  /** How many of them expired. */
-  readonly crashes: number;
-  /** Set only by a claim with a `keyQueue`. */
-  readonly lists?: ClaimedLists | undefined;
-}
-
-/** The result of {@link QueueStore.exchange}. */
-export interface QueueExchange {
-  /** The claimed jobs, in the order in which they should start. */
-  readonly jobs: readonly ClaimedQueueJob[];
-  /** The ids of the jobs whose settlement had no effect. */
-  readonly rejected: readonly string[];
-  /** Milliseconds until `maintain` can make more jobs claimable. Undefined if nothing is scheduled. */
-  readonly dueInMs: number | undefined;
-  /** True if the job of every settlement was deleted, as `isDiscarded` allows. */
-  readonly hasKeptNone?: boolean | undefined;
-  /** True if another claim would find no job before a wake-up or `dueInMs`, not even one that was just settled. */
-  readonly isDrained?: boolean | undefined;
-}
 
 /** The result of {@link QueueStore.extend}. Both lists contain job ids. */
 export interface QueueExtension {
@@ -426,6 +382,8 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    * keeps the stream open for as long as it runs, so the store may set resources aside for it.
    */
   wakeups?(queue: string, signal: AbortSignal): AsyncIterable<void>;
+  /** For a store in whose server a claim can wait. A worker that gets a waiter does not call `wakeups`. */
+  claimWaiter?(queue: string, listener: WakeupListener): ClaimWaiter | undefined;
   /**
    * Yields once it is listening, and then when jobs may have finished, until `signal` aborts. These are hints. If the
    * store cannot listen, it never yields. If it names jobs, the hint concerns only those.

@@ -7,10 +7,12 @@ import { type EngineEnv, withTimeout } from './async/time.ts';
 export const REQUEST_TIMEOUT_MS = 5000;
 
 /** Port methods that return a value synchronously, without a request. */
-export const LOCAL_METHODS: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs', 'declareShards'] satisfies (
-  | keyof LeaseStore
-  | keyof QueueStore
-)[];
+export const LOCAL_METHODS: readonly PropertyKey[] = [
+  'hadWaiters',
+  'renewalLagMs',
+  'declareShards',
+  'claimWaiter',
+] satisfies (keyof LeaseStore | keyof QueueStore)[];
 
 /** Port methods that return a stream. */
 const STREAMS: readonly PropertyKey[] = ['released', 'watch', 'wakeups', 'endings', 'outputs'] satisfies (

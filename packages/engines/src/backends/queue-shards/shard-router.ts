@@ -33,6 +33,11 @@ export class ShardRouter {
     const own: Partial<QueueStore> = {
       names: async () => [...new Set((await store.queues.names()).map((name) => shardNamed(name)?.queue ?? name))],
       declareShards: (queue, count) => void this.#routeOf(queue, count),
+      claimWaiter: (queue, listener) => {
+        const waiter = this.#routes.has(queue) ? undefined : store.queues.claimWaiter?.(queue, listener);
+        // A claim cannot wait on several servers, and the worker's first exchange may reveal that the queue has shards.
+        return waiter && { claim: (...terms) => (this.#routes.has(queue) ? undefined : waiter.claim(...terms)) };
+      },
     };
     const routed = wrapRequests(store.queues, (method, send) => this.#routed(method as keyof ShardedQueue, send));
     this.queues = viewOf(routed, (name) => own[name as keyof QueueStore] ?? routed[name as keyof QueueStore]);

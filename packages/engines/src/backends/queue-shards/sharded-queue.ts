@@ -11,7 +11,8 @@ import { type ShardSet, sumOf } from './shard-set.ts';
 import type { ShardQueues } from './shard-store.ts';
 
 /** Wake-ups carry the name of the whole queue, and a backend with shards has no transactions. */
-type Unrouted = 'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'limitsRunning' | 'declareShards';
+type Unrouted =
+  'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'limitsRunning' | 'declareShards' | 'claimWaiter';
 type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey' | 'idsWithPrefix';
 
 /** The requests of the port that concern one queue, without their first parameter. */

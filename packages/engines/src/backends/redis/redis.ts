@@ -141,7 +141,7 @@ export class RedisBackend implements Backend {
     this.logs = new RedisLogs(write, keys, draw);
     this.actors = new RedisActors(run, prefix);
     this.meters = new RedisMeters(write, keys);
-    const queues = new RedisQueues(env, run, prefix, subscriber);
+    const queues = new RedisQueues({ env, client, database }, run, prefix, subscriber);
     this.streams = new RedisStreams(env, run, prefix, subscriber);
     queues.add = checks.keepsWork.before(queues.add.bind(queues));
     queues.exchange = checks.keepsWork.before(queues.exchange.bind(queues));
@@ -241,7 +241,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
 
 /**
  * Creates a coordinator on Redis or Valkey, using your ioredis or `redis` client, which may be a cluster client. It
- * opens no connections of its own, and blocks none while waiting for a lock.
+ * never blocks that client. An idle queue worker waits for jobs on a copy of it, which closes when the worker stops.
  *
  * @example
  * const shared = redis(new Redis());

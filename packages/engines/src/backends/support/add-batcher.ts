@@ -21,8 +21,8 @@ interface Lane {
 }
 
 /**
- * Merges concurrent calls that each add one small job into one request. A lone call waits for no other, and jobs are
- * sent in the order of their calls.
+ * Merges concurrent calls that each add one small job into one request. The calls of one tick share a request, and jobs
+ * are sent in the order of their calls.
  */
 export class AddBatcher {
   readonly #env: EngineEnv;
@@ -41,7 +41,7 @@ export class AddBatcher {
       this.#lanes.get(queue)?.batcher.flush();
       return this.#send(queue, jobs);
     }
-    const lane = this.#lanes.get(queue) ?? this.#open(queue, job.isNamed === true);
+    const lane = this.#lanes.get(queue) ?? this.#open(queue);
     // A repeated call must not put its job into a request twice.
     if (lane.queuedIds.has(job.id)) lane.batcher.flush();
     lane.queuedIds.add(job.id);
@@ -52,12 +52,11 @@ export class AddBatcher {
     return added;
   }
 
-  /** @param defers Whether the calls of one tick share a request. That pays for named jobs, whose request is costly. */
-  #open(queue: string, defers: boolean): Lane {
+  #open(queue: string): Lane {
     const queuedIds = new Set<string>();
     const batcher = new Batcher<NewQueueJob, AddedIds>({
       concurrentMax: IN_FLIGHT_MAX,
-      defer: defers ? afterMicrotasks : undefined,
+      defer: afterMicrotasks,
       itemsMax: JOBS_MAX,
       waitMax: { env: this.#env, ms: WAIT_MAX_MS },
       send: async (jobs) => {

@@ -27,9 +27,10 @@ const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typ
 };
 const TESTS = Object.values(IS_UNUSED).filter((test) => test !== STORED);
 
-/** Whether the request has one job, which needs only its id, payload, options and priority to be stored. */
-export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean =>
-  jobs.length === 1 && TESTS.every((isUnused) => isUnused(jobs[0]!));
+/** Whether a job needs only its id, payload, options and priority to be stored. */
+export const isPlainJob = (job: NewQueueJob): boolean => TESTS.every((isUnused) => isUnused(job));
+
+export const isOnePlainJob = (jobs: readonly NewQueueJob[]): boolean => jobs.length === 1 && isPlainJob(jobs[0]!);
 
 /** The fields that the short paths handle or can do without. */
 type BareField = 'kind' | 'id' | 'claimId' | 'isPinned' | 'isDiscarded' | 'hasFailed' | 'payloadDigest';

@@ -93,6 +93,12 @@ export class ClaimedJobs<Tx> {
     return (concurrentMax - this.#calls + callsAhead) * sizeMax - this.#prefetched.size;
   }
 
+  /** How many more jobs could start immediately. */
+  get freeSlots(): number {
+    const { concurrentMax, sizeMax } = this.#config.settings;
+    return Math.min(this.room, (concurrentMax - this.#calls) * sizeMax - this.#prefetched.size);
+  }
+
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
     const now = this.#now;
     for (const attempt of attempts) {

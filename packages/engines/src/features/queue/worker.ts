@@ -3,6 +3,7 @@
 import { WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
 import type {
+  ClaimedQueueJob,
   QueueClaim,
   QueueClaimRequest,
   QueueExchange,
@@ -12,7 +13,6 @@ import type {
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { backoff, retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
-import { followWakeups } from '../../runtime/async/wakeups.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isOutage, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -29,6 +29,7 @@ import type { QueueEmptyOptions } from './options.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Results, type Status } from './results.ts';
 import { Retention } from './retention.ts';
+import { type ReceivedClaim, WaitingClaim } from './waiting-claim.ts';
 
 /** A running worker, from {@link Queue.work}. */
 export interface QueueWorker extends AsyncDisposable {
@@ -101,6 +102,7 @@ export class Worker<Tx> implements QueueWorker {
   readonly #shared: WorkerState;
   readonly #hooks: Hooks<Tx>;
   readonly #retention: Retention;
+  readonly #waiting: WaitingClaim<Tx>;
   readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
   /** `#done` follows when the hooks have ended too. */
@@ -129,6 +131,8 @@ export class Worker<Tx> implements QueueWorker {
     const { context, name, settings } = config;
     this.#shared = { rateLimits: new RateLimits(context, name, settings), pins: 'if-needed' };
     this.#retention = new Retention(context, name, settings);
+    const listener = { onWakeup: this.#lookForJobs, retryMs: settings.pollMs, signal: this.#stopped.signal };
+    this.#waiting = new WaitingClaim(config, listener, (received) => this.#receive(received));
     this.#hooks = new Hooks(config, () => {
       // A hook may have added a job.
       if (this.#emptying !== undefined) this.#lookForJobs();
@@ -149,7 +153,6 @@ export class Worker<Tx> implements QueueWorker {
     const workers = context.state(Workers).all.add(this);
     context.holdings.add(holding);
     if (context.shutdown.phase !== 'open') this.#drain();
-    void this.#listen();
     const { concurrentMax, queueConcurrentMax, queueRateLimit, versions } = settings;
     const report = { queue: name, concurrentMax, queueConcurrentMax, queueRateLimit, versions };
     const unlist = settings.isInternal
@@ -181,6 +184,7 @@ export class Worker<Tx> implements QueueWorker {
 
   async stopWhenEmpty(options: QueueEmptyOptions = {}): Promise<void> {
     this.#emptying ??= { ...options };
+    this.#waiting.cancel();
     this.#lookForJobs();
     await this.#done;
     if ('refusal' in this.#emptying) throw this.#emptying.refusal;
@@ -193,12 +197,17 @@ export class Worker<Tx> implements QueueWorker {
   #drain(): void {
     if (this.#phase === 'working') this.#phase = 'draining';
     this.#stopping.abort();
+    this.#waiting.cancel();
     this.#jobs.returnPrefetched();
     this.#pause.wake();
   }
 
   get #now(): Instant {
     return this.#config.context.env.clock.monotonic();
+  }
+
+  get #isFinished(): boolean {
+    return this.#phase !== 'working' && this.#jobs.isEmpty && this.#waiting.limit === 0;
   }
 
   get #wantsJobs(): boolean {
@@ -215,15 +224,16 @@ export class Worker<Tx> implements QueueWorker {
     const { closed } = this.#config.context.shutdown;
     // No handler may run before `work()` has returned.
     await undefined;
-    while (!closed.aborted && (this.#phase === 'working' || !this.#jobs.isEmpty)) {
+    while (!closed.aborted && !this.#isFinished) {
       // Otherwise every other request would carry only the few jobs that ended first.
       if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
         await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
       // Settlements go before maintenance, which would take a finished job with an expired claim for a crash.
       if (this.#jobs.ended.size > 0 || this.#now >= this.#nextClaim) await this.#exchange();
       if (this.#now >= this.#nextMaintenance) await this.#maintain();
-      if (this.#jobs.ended.size === 0 && (this.#phase === 'working' || !this.#jobs.isEmpty))
-        await this.#pauseUntil(Math.min(this.#nextMaintenance, this.#nextClaim));
+      if (this.#jobs.ended.size > 0 || this.#isFinished) continue;
+      this.#waitInServer();
+      await this.#pauseUntil(Math.min(this.#nextMaintenance, this.#nextClaim));
     }
     const owesCleanup = this.#cleanupMs < CLEANUP_MS && this.#cleanUpAt < Number.POSITIVE_INFINITY;
     if (owesCleanup && !closed.aborted) await this.#maintain();
@@ -238,11 +248,40 @@ export class Worker<Tx> implements QueueWorker {
     if (at > this.#now) await this.#pause.until(at, isOver);
   }
 
+  /** Leaves a claim in the server if the last one has found no job. Returns whether it has done so. */
+  #waitInServer(): boolean {
+    if (!this.#waiting.isAvailable || this.#claimAt < Number.POSITIVE_INFINITY || this.#emptying) return false;
+    const claim = this.#claimRequest(this.#jobs.freeSlots);
+    return claim !== undefined && this.#waiting.start(claim, this.#workedAt);
+  }
+
+  /** @param received Undefined if the waiting claim has failed. */
+  #receive(received: ReceivedClaim | undefined): void {
+    if (this.#phase === 'stopped') return;
+    const { jobs = [], dueInMs = Number.POSITIVE_INFINITY, isDrained } = received ?? {};
+    this.#maintainAt = Math.min(this.#maintainAt, this.#now + dueInMs);
+    if (jobs.length > 0) {
+      this.#workedAt = this.#now;
+      this.#claimAt = Math.min(this.#claimAt, this.#now + (jobs.length < received!.request.limit ? RECHECK_MS : 0));
+      this.#accept(jobs, received!.request, received!.claimedAt);
+    } else if (isDrained !== true || !this.#waitInServer()) this.#claimAt = Number.NEGATIVE_INFINITY;
+    this.#pause.wake();
+  }
+
+  #accept(jobs: readonly ClaimedQueueJob[], { claimId }: QueueClaimRequest, claimedAt: Instant): void {
+    const attempts = jobs.map((job) => new Attempt(this.#config, this.#shared, job, claimId, claimedAt));
+    this.#jobs.add(attempts, this.#phase === 'working');
+  }
+
   async #exchange(): Promise<void> {
     const { context, name, store, settings } = this.#config;
     const ended = this.#nextSettlements();
     const settlements = ended.map(([attempt, outcome]) => attempt.settlement(outcome));
-    const claim = this.#claimRequest(ended.length === this.#jobs.ended.size);
+    const isWaiting = this.#waiting.limit > 0;
+    const room = isWaiting ? this.#jobs.freeSlots - this.#waiting.limit : this.#jobs.room;
+    // Settlements must not pile up, so nothing is claimed while some are left over.
+    const settlesAll = ended.length === this.#jobs.ended.size;
+    const claim = this.#waiting.takeUnconfirmed() ?? this.#claimRequest(settlesAll ? room : 0);
     let [sentAt, isRepeat] = [this.#now, false];
     const firstSentAt = sentAt;
     const send = (number: number): Promise<QueueExchange> => {
@@ -250,7 +289,9 @@ export class Worker<Tx> implements QueueWorker {
       // A wake-up that arrives during the request moves this forward again.
       this.#claimAt = Number.POSITIVE_INFINITY;
       this.#jobsWatch?.[Symbol.dispose]();
-      return this.#request(() => store.exchange(name, settlements, claim && { ...claim, isRepeat }));
+      return this.#request(() =>
+        store.exchange(name, settlements, claim && (isRepeat ? { ...claim, isRepeat } : claim)),
+      );
     };
     const response = await retry(context.env, send, {
       delayMs: backoff(context.env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } }),
@@ -274,13 +315,16 @@ export class Worker<Tx> implements QueueWorker {
     // Settlements can make jobs claimable that the same request did not see.
     const mayHaveFreed = ended.some(([, { kind }]) => kind !== 'complete');
     const isDrained = response.isDrained === true && this.#emptying === undefined;
-    const mayHaveMore = outdated.length > 0 || claim === undefined || (!isDrained && (jobs.length > 0 || mayHaveFreed));
+    const hasNotLooked = claim === undefined && !isWaiting;
+    const mayHaveMore = outdated.length > 0 || hasNotLooked || (!isDrained && (jobs.length > 0 || mayHaveFreed));
     const isShort = !isDrained && ended.length === 0 && jobs.length > 0 && jobs.length < claim!.limit;
     if (isShort) this.#claimAt = Math.min(this.#claimAt, this.#now + RECHECK_MS);
     else if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
     else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
     else {
-      const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt, workedAt: this.#workedAt };
+      // Quick polls after work would find nothing that a waiting claim does not.
+      const workedAt = this.#waiting.hasStarted ? undefined : this.#workedAt;
+      const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt, workedAt };
       this.#jobsWatch = context.waitLoop.watch(
         { kind: 'queue', name, versions: settings.versions },
         options,
@@ -290,8 +334,7 @@ export class Worker<Tx> implements QueueWorker {
     const pauseMs = this.#hasJustMaintained && jobs.length + ended.length === 0 ? CONTENDED_MS : 0;
     this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
     this.#hasJustMaintained = false;
-    const attempts = jobs.map((job) => new Attempt(this.#config, this.#shared, job, claim!.claimId, sentAt));
-    this.#jobs.add(attempts, this.#phase === 'working');
+    if (claim !== undefined) this.#accept(jobs, claim, sentAt);
   }
 
   /** @param rejected Undefined if the exchange has failed. */
@@ -320,7 +363,7 @@ export class Worker<Tx> implements QueueWorker {
     const isIdle =
       this.#jobs.isEmpty && dueInMs > 0 && this.#claimAt > this.#now && Number.isFinite(this.#maintainedAt);
     this.#claimAt = Math.min(this.#claimAt, this.#now + settings.pollMs);
-    if (!isIdle || this.#hooks.running.size > 0) return;
+    if (!isIdle || this.#hooks.running.size > 0 || this.#waiting.limit > 0) return;
     if (includeDelayed === true) {
       const hasWork = await hasJobsToWaitFor({ name, store, request: (send) => this.#request(send) }).catch(() => true);
       if (hasWork) return;
@@ -347,16 +390,15 @@ export class Worker<Tx> implements QueueWorker {
     return [...byJob.values()];
   }
 
-  /** @param settlesAll False if settlements are left over. They must not pile up, so nothing is claimed. */
-  #claimRequest(settlesAll: boolean): Omit<QueueClaimRequest, 'isRepeat'> | undefined {
+  #claimRequest(room: number): QueueClaimRequest | undefined {
     const { resumesAt, claimMax } = this.#shared.rateLimits;
-    if (!this.#wantsJobs || !settlesAll || this.#now < resumesAt) return undefined;
+    if (this.#phase !== 'working' || room <= 0 || this.#now < resumesAt) return undefined;
     const { context, settings } = this.#config;
-    const { room } = this.#jobs;
     const acceptsSuspect = settings.isInternal ?? context.suspects.isFree;
     const { ttlMs, queueConcurrentMax: runningMax, versions, keyQueue } = settings;
     const limit = Math.min(room, claimMax);
-    return { claimId: randomId(context.env), limit, ttlMs, acceptsSuspect, runningMax, versions, keyQueue };
+    const claimId = randomId(context.env);
+    return { claimId, isRepeat: false, limit, ttlMs, acceptsSuspect, runningMax, versions, keyQueue };
   }
 
   #warnOfRejected(ended: readonly Ended<Tx>[], rejected: readonly string[]): void {
@@ -439,16 +481,5 @@ export class Worker<Tx> implements QueueWorker {
         });
       throw error;
     }
-  }
-
-  #listen(): Promise<void> {
-    const { context, name, store, settings } = this.#config;
-    const { signal } = this.#stopped;
-    return followWakeups(context.env, {
-      open: () => store.wakeups?.(name, signal),
-      onWakeup: this.#lookForJobs,
-      retryMs: settings.pollMs,
-      signal,
-    });
   }
 }

@@ -19,7 +19,7 @@ const NOTIFIED_POLL_MS = 5000;
 /** The interval while a backend that reports its writes has had none. The timer also keeps the process alive. */
 const UNWRITTEN_POLL_MS = 3_600_000;
 /** The wait before backing off. A notification can precede the commit of the transaction that it announces. */
-const QUIET_MS = 30_000;
+export const QUIET_MS = 30_000;
 const EARLY_MAX_MS = 5000;
 /** After work, the interval is this fraction of the time since, from the minimum up to `pollMs`. */
 const QUICK_FRACTION = 0.25;

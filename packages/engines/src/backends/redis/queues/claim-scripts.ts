@@ -120,6 +120,13 @@ local function claimNext(claim)
     move(job, 'running', job.due)
     jobs[i] = job
   end
+  if #found < limit and #jobs == #found and not FORWARDS then
+    redis.call('del', tokenKey(''), unpack(map(claim.versions or {}, tokenKey)))
+  elseif claim.hasWaited then
+    -- Its token may have stood for more jobs than it has taken.
+    hadNoneReady = true
+    for _, version in ipairs(claim.versions or {}) do hadNoOffer['r' .. version] = true end
+  end
   return jobs
 end
 
@@ -164,7 +171,11 @@ if claim then
 end
 commit(endings)
 local due = math.min(firstScore('delayed') or math.huge, firstScore('running') or math.huge)
-return reply({jobs = claimed[1] and claimed, rejected = rejected[1] and rejected, dueInMs = due < math.huge and math.max(0, due - now) or nil})`);
+local response = {jobs = claimed[1] and claimed, rejected = rejected[1] and rejected, dueInMs = due < math.huge and math.max(0, due - now) or nil}
+if claim and claim.hasWaited then
+  response.now, response.isDrained = now, not claimed[1] and not claimable('suspect', claim.versions, 1)[1]
+end
+return reply(response)`);
 
 /** Input: `claims` and `ttlMs`. Returns `lost` and `cancelled`. */
 export const EXTEND: Script = queueScript(`${CLAIMS}

@@ -1,5 +1,5 @@
 /**
- * The stored format of a queue in Redis. All its keys share a hash tag, and a script declares all that it may use.
+ * The stored format of a queue in Redis. All its keys share a hash tag. `wake-tokens.ts` describes the lists `wake:*`.
  *
  * A job's `ref` is its sequence number in 12 hexadecimal digits, followed by its id. Sorted sets contain refs, so jobs
  * with equal scores are in the order in which they were added. Times are milliseconds on the server's clock.
@@ -126,14 +126,11 @@ export const SHARD_KEYS = ['forwards', 'forward-checks'] as const;
 
 /**
  * Redis cannot move a key of more than 512 MB. So a shard divides each of these hashes into `<key>:<part>`, where the
- * part is two digits of the job's id. Scripts do not declare those keys.
+ * part is two digits of the job's id.
  */
 export const DIVIDED_HASHES = ['jobs', 'data', 'results', 'lists'] as const;
 /** The position of those digits, from 0. In a generated id they follow the time, so a batch needs few parts. */
 export const PART_AT = 6;
-
-const SUFFIXES = [...HASHES, ...INDEXES, ...STAGES];
-const SHARD_SUFFIXES = [...SUFFIXES, ...SHARD_KEYS];
 
 function keyStart(prefix: string, queue: string): string {
   const shard = shardNamed(queue);
@@ -145,7 +142,12 @@ function keyStart(prefix: string, queue: string): string {
 /** `queue` may be the name of a shard. */
 export const queueKey = (prefix: string, queue: string, suffix: string): string => keyStart(prefix, queue) + suffix;
 
+/**
+ * Returns the keys that a script declares. It derives all others from the second, which is their common start and never
+ * exists. Because of that key, Redis Cluster refuses the script while the slot migrates, instead of running it on a part
+ * of the queue. A third key marks a shard.
+ */
 export function queueKeys(prefix: string, queue: string): string[] {
   const start = keyStart(prefix, queue);
-  return (shardNamed(queue) === undefined ? SUFFIXES : SHARD_SUFFIXES).map((suffix) => start + suffix);
+  return shardNamed(queue) === undefined ? [`${start}meta`, start] : [`${start}meta`, start, `${start}forwards`];
 }

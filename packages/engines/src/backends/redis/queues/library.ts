@@ -11,6 +11,7 @@ import { type Script, scriptOf } from '../client.ts';
 import { ATTACHMENTS } from './attachments.ts';
 import { DECODE_JOB, ENCODE_JOB } from './job-record.ts';
 import { DIVIDED_HASHES, FORMAT, HASHES, INDEXES, PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
+import { WAKE_TOKENS } from './wake-tokens.ts';
 
 /** A priority outweighs any difference of positions. */
 export const PRIORITY_WEIGHT: number = 2 ** 40;
@@ -22,10 +23,11 @@ export const ENDINGS = ':ended';
 /** Likewise, for new records of outputs. */
 export const OUTPUTS = ':emitted';
 
-const NAMED = [...HASHES, ...INDEXES].map((name) => name.toUpperCase());
+/** The keys besides `meta` and the stages. */
+export const NAMED: readonly string[] = [...HASHES, ...INDEXES].filter((name) => name !== 'meta');
 
-/** The number of keys that every queue has. Those of a shard follow them. */
-export const KEY_COUNT: number = NAMED.length + STAGES.length;
+/** Reads the result of `queueKeys`. Only a shard has `FORWARDS`. */
+export const DECLARED_KEYS = 'local META, START, FORWARDS = unpack(KEYS)';
 
 /** Ends the script if the queue has shards, or if it does not know the queue's format. */
 export const READ_META: string = `
@@ -57,11 +59,11 @@ local function announce(channel, detail)
 end`;
 
 const STORAGE = `
-local ${NAMED} = unpack(KEYS)
-local STAGE = {${STAGES.map((stage, at) => `${stage} = KEYS[${NAMED.length + at + 1}]`)}}
+${DECLARED_KEYS}
+local ${NAMED.join().toUpperCase()} = ${NAMED.map((name) => `START .. '${name}'`)}
+local STAGE = {${STAGES.map((stage) => `${stage} = START .. '${stage}'`)}}
 local IS_HASH = {${HASHES.map((name) => `[${name.toUpperCase()}] = true`)}}
--- Only a shard has these.
-local FORWARDS, FORWARD_CHECKS = unpack(KEYS, ${KEY_COUNT + 1})
+local FORWARD_CHECKS = FORWARDS and START .. 'forward-checks'
 local IS_DIVIDED = FORWARDS and {${DIVIDED_HASHES.map((name) => `[${name.toUpperCase()}] = true`)}} or {}
 local input = cjson.decode(ARGV[3])
 local time = redis.call('time')
@@ -69,6 +71,7 @@ local now = time[1] * 1000 + math.floor(time[2] / 1000)
 ${READ_META}
 ${MARK_FORMAT}
 ${ANNOUNCE}
+${WAKE_TOKENS}
 ${ATTACHMENTS}
 ${ENCODE_JOB}
 ${DECODE_JOB}
@@ -437,10 +440,16 @@ end
 local function commit(endings)
   assignSlots()
   flush()
-  for prefix, hadNone in pairs(hadNoOffer) do wakes = wakes or (hadNone and firstIn(OFFERS, prefix, 1)[1]) end
-  if wakes or (hadNoneReady and redis.call('exists', STAGE.ready) == 1) or (earliest and earliest == firstScore('delayed')) then
-    announce(ARGV[1])
+  local hasNewVersion = false
+  for prefix, hadNone in pairs(hadNoOffer) do
+    if hadNone and firstIn(OFFERS, prefix, 1)[1] then
+      hasNewVersion = true
+      addToken(sub(prefix, 2))
+    end
   end
+  wakes = wakes or (hadNoneReady and redis.call('exists', STAGE.ready) == 1) or (earliest and earliest == firstScore('delayed'))
+  if wakes then addToken('') end
+  if wakes or hasNewVersion then announce(ARGV[1]) end
   if hasFinished then announce(ARGV[1] .. '${ENDINGS}', endings) end
 end
 `;

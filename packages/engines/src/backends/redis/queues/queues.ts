@@ -10,6 +10,7 @@ import type {
   JournalWrite,
   OutputWrite,
 } from '../../../ports/journal-store.ts';
+import type { ClaimWaiter, WakeupListener } from '../../../ports/queue-claims.ts';
 import type {
   AddedIds,
   CancelledJobs,
@@ -31,7 +32,6 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
-import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { shardNamed } from '../../queue-shards/shard-store.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
@@ -39,7 +39,7 @@ import { endingsIn, endingsTextOf, joinedEndings } from '../../support/ending-li
 import { isCancelled, keyRangeOf, positionIn, termsText } from '../../support/job-index.ts';
 import { pageOf } from '../../support/journal-pages.ts';
 import { CLAIM_MAX, checkCursor, invalidCursor } from '../../support/queue-limits.ts';
-import { isOnePlainJob } from '../../support/queue-short-paths.ts';
+import { isPlainJob } from '../../support/queue-short-paths.ts';
 import { isFinished, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { Run, Script } from '../client.ts';
@@ -47,6 +47,7 @@ import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import type { Attach } from './attachments.ts';
 import { type Call, callOf, channelOf, type Input, wholeName } from './calls.ts';
 import { EXCHANGE, EXTEND } from './claim-scripts.ts';
+import { type RedisAccess, RedisClaimWaiter, type TimedExchange } from './claim-waiter.ts';
 import {
   addedIn,
   claimedIn,
@@ -60,7 +61,7 @@ import { QueueDirectory } from './directory.ts';
 import * as index from './job-index.ts';
 import * as journals from './journals.ts';
 import { LIST_KEY } from './keys.ts';
-import { queueKey, SEQ_DIGITS, versionText } from './layout.ts';
+import { queueKeys, SEQ_DIGITS, versionText } from './layout.ts';
 import { ENDINGS, OUTPUTS } from './library.ts';
 import * as scripts from './scripts.ts';
 
@@ -68,6 +69,7 @@ const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/
 
 export class RedisQueues implements QueueStore {
   readonly limitsRunning: boolean = true;
+  readonly #access: RedisAccess;
   readonly #run: Run;
   readonly #call: Call;
   readonly #prefix: string;
@@ -82,7 +84,9 @@ export class RedisQueues implements QueueStore {
   /** Without a subscriber, this wakes at least the workers of this coordinator. */
   readonly #local = new Notifier();
 
-  constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
+  constructor(access: RedisAccess, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
+    const { env } = access;
+    this.#access = access;
     this.#run = run;
     this.#prefix = prefix;
     this.#call = callOf(run, prefix);
@@ -116,7 +120,8 @@ export class RedisQueues implements QueueStore {
   }
 
   async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
-    if (isOnePlainJob(jobs) && jobs[0]!.priority === 0) return this.#addPlain(queue, jobs[0]!);
+    const fits = jobs.length > 0 && jobs.length <= (shardNamed(queue) === undefined ? scripts.PLAIN_JOBS_MAX : 1);
+    if (fits && jobs.every((job) => job.priority === 0 && isPlainJob(job))) return this.#addPlain(queue, jobs);
     const input = (attach: Attach): object => jobs.map((job) => inputOfJob(job, attach));
     const reply = await this.#change<scripts.AddReply>(scripts.ADD, queue, input);
     const ids = addedIn(reply, jobs);
@@ -124,25 +129,39 @@ export class RedisQueues implements QueueStore {
     return ids;
   }
 
-  async #addPlain(queue: string, { id, data, options }: NewQueueJob): Promise<AddedIds> {
-    const keys = scripts
-      .plainSuffixes(id, shardNamed(queue) !== undefined)
-      .map((suffix) => queueKey(this.#prefix, queue, suffix));
-    const args = [this.#channel, wholeName(queue), id, data];
-    if (options !== undefined) args.push(options);
-    const isNew = Number(await this.#run(scripts.ADD_PLAIN, keys, args)) === 1;
+  async #addPlain(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
+    const args = [this.#channel, wholeName(queue)];
+    for (const { id, data, options = '' } of jobs) args.push(id, data, options);
+    const isNew = Number(await this.#run(scripts.ADD_PLAIN, queueKeys(this.#prefix, queue), args)) === 1;
     this.#local.notify(wholeName(queue));
     await this.#directory.register(queue, isNew);
-    return [id];
+    return jobs.map(({ id }) => id);
   }
 
-  async exchange(
+  exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
+    return this.#exchange(this.#call, queue, settlements, claim);
+  }
+
+  claimWaiter(queue: string, listener: WakeupListener): ClaimWaiter {
+    return new RedisClaimWaiter({
+      ...this.#access,
+      run: this.#run,
+      prefix: this.#prefix,
+      queue,
+      listener,
+      wakeups: () => this.wakeups(queue, listener.signal),
+      exchange: (call, claim) => this.#exchange(call, queue, [], { ...claim, hasWaited: true }),
+    });
+  }
+
+  async #exchange(
+    call: Call,
     queue: string,
     settlements: readonly QueueSettlement[],
-    claim?: QueueClaimRequest,
-  ): Promise<QueueExchange> {
-    type Reply = Partial<Omit<QueueExchange, 'jobs'>> & { readonly jobs?: readonly unknown[] };
-    const reply = await this.#call<Reply>(EXCHANGE, queue, (attach) => ({
+    claim: (QueueClaimRequest & { readonly hasWaited?: true }) | undefined,
+  ): Promise<TimedExchange> {
+    type Reply = Partial<Omit<TimedExchange, 'jobs'>> & { readonly jobs?: readonly unknown[] };
+    const reply = await call<Reply>(EXCHANGE, queue, (attach) => ({
       ids: settlements.map(({ id }) => id),
       settlements: settlements.map((each, at) => inputOfSettlement(each, settlements[at - 1], attach)),
       endings: endingsTextOf(settlements),
@@ -156,7 +175,7 @@ export class RedisQueues implements QueueStore {
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
     const jobs = claimedIn(reply.jobs ?? [], claim?.keyQueue !== undefined);
-    return { jobs, rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
+    return { ...reply, jobs, rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
   }
 
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {

@@ -5,7 +5,8 @@ import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../suppor
 import { type Script, scriptOf } from '../client.ts';
 import { ENCODE_JOB } from './job-record.ts';
 import { PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
-import { ANNOUNCE, KEY_COUNT, MARK_FORMAT, PRIORITY_WEIGHT, queueScript, READ_META } from './library.ts';
+import { ANNOUNCE, DECLARED_KEYS, MARK_FORMAT, NAMED, PRIORITY_WEIGHT, queueScript, READ_META } from './library.ts';
+import { WAKE_TOKENS } from './wake-tokens.ts';
 
 const DELETION = `
 local LIST_NAMES = {'journal', 'inbox', 'output'}
@@ -73,8 +74,9 @@ end
 
 local function commitAndDeleteIfUnused()
   commit()
-  local used = FORWARDS and {unpack(KEYS, ${KEY_COUNT - STAGES.length + 1}, ${KEY_COUNT})} or {JOBS}
-  if not paused and redis.call('exists', unpack(used)) == 0 then redis.call('unlink', unpack(KEYS, 1, ${KEY_COUNT})) end
+  local stages = {${STAGES.map((stage) => `STAGE.${stage}`)}}
+  if paused or redis.call('exists', unpack(FORWARDS and stages or {JOBS})) > 0 then return end
+  redis.call('unlink', META, tokenKey(''), ${NAMED.join().toUpperCase()}, unpack(stages))
 end
 `;
 
@@ -136,36 +138,47 @@ if not format and position > 0 then create() end
 commit()
 return cjson.encode({isNew = not format, twins = next(twins) and twins})`);
 
-/** Returns the suffixes of the keys that {@link ADD_PLAIN} declares for a job. */
-export function plainSuffixes(id: string, isShard: boolean): string[] {
-  if (!isShard) return ['meta', 'jobs', 'data', 'ready', 'claims'];
-  const part = id.slice(PART_AT, PART_AT + 2);
-  return ['meta', `jobs:${part}`, `data:${part}`, 'ready', 'claims', 'forwards'];
-}
+/** Lua can pass about 8,000 arguments, and a job takes two of each command. */
+export const PLAIN_JOBS_MAX = 1000;
 
 /**
- * `ADD` for the commonest call: one job without a key, a dedupe key, a delay or a priority. Defining the library would
- * take longer than its work. ARGV has the channel, the queue's name, and the job's id, payload and optional options.
- * Returns 1 if the queue is new.
+ * `ADD` for the commonest call: jobs without a key, a dedupe key, a delay or a priority, and only one for a shard.
+ * Defining the library would take longer than its work. ARGV has the channel, the queue's name, and for each job its id,
+ * its payload, and its options or an empty text. Returns 1 if the queue is new.
  */
 export const ADD_PLAIN: Script = scriptOf(`
-local META, JOBS, DATA, READY, CLAIMS, FORWARDS = unpack(KEYS)
+${DECLARED_KEYS}
+local part = FORWARDS and ':' .. string.sub(ARGV[3], ${PART_AT + 1}, ${PART_AT + 2}) or ''
+local JOBS, DATA, READY, CLAIMS = START .. 'jobs' .. part, START .. 'data' .. part, START .. 'ready', START .. 'claims'
 ${READ_META}
 ${MARK_FORMAT}
 ${ANNOUNCE}
+${WAKE_TOKENS}
 ${ENCODE_JOB}
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-position = (position or 0) + 1
-local id, data, place = ARGV[3], ARGV[4], string.format('%d', position)
-local ref = string.format('%0${SEQ_DIGITS}x', position) .. id
-local record = encodeJob({ref = ref, stage = 'ready', added = now, due = now, size = #data, options = ARGV[5]})
-if redis.call('hsetnx', JOBS, id, record) == 0 then return 0 end
+local ids, records, payloads, members, length, text = {}, {}, {}, {}, 0, string.format
+for i = 1, (#ARGV - 2) / 3 do ids[i] = ARGV[3 * i] end
+local existing, job = redis.call('hmget', JOBS, unpack(ids)), {stage = 'ready', added = now, due = now}
+position = tonumber(position) or 0
+for i = 1, #ids do
+  if not existing[i] then
+    local id, data, options = ids[i], ARGV[3 * i + 1], ARGV[3 * i + 2]
+    position, length = position + 1, length + 2
+    job.ref, job.size, job.options = text('%0${SEQ_DIGITS}x%s', position, id), #data, options ~= '' and options or nil
+    records[length - 1], payloads[length - 1], members[length - 1] = id, id, text('%d', position)
+    records[length], payloads[length], members[length] = encodeJob(job), data, job.ref
+  end
+end
+if length == 0 then return 0 end
 markFormat()
-redis.call('hset', DATA, id, data)
-redis.call('hset', META, 'position', place)
-redis.call('zadd', READY, place, ref)
-if redis.call('zcard', READY) == 1 then announce(ARGV[1]) end
+redis.call('hset', JOBS, unpack(records))
+redis.call('hset', DATA, unpack(payloads))
+redis.call('hset', META, 'position', members[length - 1])
+if redis.call('zadd', READY, unpack(members)) == redis.call('zcard', READY) then
+  addToken('')
+  announce(ARGV[1])
+end
 if format then return 0 end
 redis.call('hset', META, 'listed', '2')
 return 1`);

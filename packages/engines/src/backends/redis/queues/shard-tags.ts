@@ -16,6 +16,12 @@ function crc16(crc: number, byte: number): number {
   return next;
 }
 
+/** Returns the slot of a key in a Redis Cluster. */
+export function slotOfKey(key: string): number {
+  const tag = /^[^{]*\{([^}]+)\}/.exec(key)?.[1];
+  return encoder.encode(tag ?? key).reduce(crc16, 0) % SLOTS;
+}
+
 /** The first slot depends on the queue's name, so that a slot does not collect the shards of many queues. */
 export const slotOfShard = ({ queue, index, count }: Shard): number =>
   (hashKey(queue) + Math.floor((index * SLOTS) / count)) % SLOTS;

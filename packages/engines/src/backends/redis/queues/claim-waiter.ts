@@ -1,0 +1,149 @@
+/** Sends `BLPOP` and a claim together, on a connection of the worker's own. Redis runs the claim when a job is added. */
+import { doubling } from '@quorate/env/async';
+import type { AwaitedClaim, ClaimWait, ClaimWaiter, WakeupListener } from '../../../ports/queue-claims.ts';
+import type { QueueClaimRequest, QueueExchange } from '../../../ports/queue-store.ts';
+import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
+import { followWakeups } from '../../../runtime/async/wakeups.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { type RedisClient, type Run, runOf } from '../client.ts';
+import type { Database } from '../database.ts';
+import { OwnConnection } from '../own-connection.ts';
+import { type Call, callOf } from './calls.ts';
+import { queueKey } from './layout.ts';
+import { END_WAIT, tokenKeys } from './wake-tokens.ts';
+
+/** The server's clock is read again after this time, because the two clocks drift apart. */
+const CLOCK_READING_MS = 60_000;
+/** A proxy or an ACL may refuse every attempt. */
+const retryDelayMs = doubling(1000, 300_000);
+
+/** The response to a claim that has waited also has the server's time. */
+export type TimedExchange = QueueExchange & { readonly now?: number | undefined };
+
+/** What it takes to open another connection. */
+export interface RedisAccess {
+  readonly env: EngineEnv;
+  readonly client: RedisClient;
+  readonly database: Database;
+}
+
+export interface RedisWaiterOptions extends RedisAccess {
+  /** Runs scripts on the application's client. */
+  readonly run: Run;
+  readonly prefix: string;
+  readonly queue: string;
+  readonly listener: WakeupListener;
+  wakeups(): AsyncIterable<void>;
+  /** Sends the claim that follows a wait. */
+  exchange(call: Call, request: QueueClaimRequest): Promise<TimedExchange>;
+}
+
+export class RedisClaimWaiter implements ClaimWaiter {
+  readonly #options: RedisWaiterOptions;
+  #connection: OwnConnection | undefined;
+  /** Set once the connection is open. */
+  #call: Call | undefined;
+  /** The server's clock showed `serverMs` no earlier than `sentAt`. */
+  #reading = { serverMs: 0, sentAt: 0 };
+  #isWaiting = false;
+  #failures = 0;
+  #retryAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: RedisWaiterOptions) {
+    this.#options = options;
+    const { env, listener, wakeups } = options;
+    // Each announcement comes with a token, which wakes one of the waiting workers.
+    const onWakeup = (): void => void (this.#isWaiting || listener.onWakeup());
+    void followWakeups(env, { ...listener, open: wakeups, onWakeup });
+    listener.signal.addEventListener('abort', () => this.#close(), { once: true });
+  }
+
+  claim(request: QueueClaimRequest, wait: ClaimWait): Promise<AwaitedClaim> | undefined {
+    if (this.#connection?.isCurrent === false) this.#close();
+    if (this.#call !== undefined) return this.#claim(this.#connection!, this.#call, request, wait);
+    if (this.#connection === undefined && this.#now >= this.#retryAt) void this.#open();
+    return undefined;
+  }
+
+  get #now(): number {
+    return this.#options.env.clock.monotonic();
+  }
+
+  async #open(): Promise<void> {
+    const { env, client, database, prefix, queue, listener } = this.#options;
+    const connection = OwnConnection.beside(client, queueKey(prefix, queue, 'meta'));
+    if (connection === undefined) return;
+    this.#connection = connection;
+    try {
+      const own = await withTimeout(env, REQUEST_TIMEOUT_MS, queue, async () => {
+        const opened = await connection.open();
+        await this.#readClock(connection);
+        return opened;
+      });
+      if (this.#connection !== connection) return;
+      this.#call = callOf(runOf(own, database), prefix);
+      listener.onWakeup();
+    } catch {
+      this.#fail(connection);
+    }
+  }
+
+  async #readClock(connection: OwnConnection): Promise<void> {
+    const sentAt = this.#now;
+    this.#reading = { serverMs: await connection.time(), sentAt };
+  }
+
+  async #claim(
+    connection: OwnConnection,
+    call: Call,
+    request: QueueClaimRequest,
+    wait: ClaimWait,
+  ): Promise<AwaitedClaim> {
+    const { env, run, prefix, queue, exchange } = this.#options;
+    const keys = tokenKeys(prefix, queue, request.claimId, request.versions);
+    const end = (): void => void run(END_WAIT, keys.slice(-1)).catch(() => {});
+    // Redis 5 accepts only whole seconds.
+    const seconds = Math.ceil(wait.silentMaxMs() / 1000);
+    const sentAt = this.#now;
+    let hasBlocked = true;
+    const send = (): ReturnType<typeof exchange> => {
+      if (sentAt - this.#reading.sentAt > CLOCK_READING_MS) this.#readClock(connection).catch(() => {});
+      // If only this is refused, the claim has still run.
+      const popped = connection.pop(keys, seconds).catch(() => {
+        hasBlocked = false;
+      });
+      return Promise.all([exchange(call, request), popped]).then(([response]) => response);
+    };
+    this.#isWaiting = true;
+    wait.signal.addEventListener('abort', end);
+    try {
+      const { jobs, dueInMs, isDrained, now } = await withTimeout(
+        env,
+        1000 * seconds + REQUEST_TIMEOUT_MS,
+        queue,
+        send,
+      );
+      if (hasBlocked) this.#failures = 0;
+      else this.#fail(connection);
+      const claimedAt = Math.max(sentAt, this.#reading.sentAt + now! - this.#reading.serverMs);
+      return { jobs, dueInMs, isDrained: isDrained === true, ageMs: Math.max(0, this.#now - claimedAt) };
+    } catch (error) {
+      this.#fail(connection);
+      throw error;
+    } finally {
+      this.#isWaiting = false;
+      wait.signal.removeEventListener('abort', end);
+    }
+  }
+
+  #fail(connection: OwnConnection): void {
+    if (this.#connection !== connection) return;
+    this.#retryAt = this.#now + retryDelayMs(++this.#failures);
+    this.#close();
+  }
+
+  #close(): void {
+    this.#connection?.[Symbol.dispose]();
+    this.#connection = this.#call = undefined;
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * The claim that an idle worker leaves in the server, so that a new job arrives without a further round trip. It takes
+ * the worker's free slots until it ends. Settlements and maintenance go on beside it.
+ */
+import { waitAtMost } from '@quorate/env/async';
+import { Instant } from '@quorate/patterns/base';
+import type { AwaitedClaim, ClaimWaiter, WakeupListener } from '../../ports/queue-claims.ts';
+import type { QueueClaimRequest } from '../../ports/queue-store.ts';
+import { QUIET_MS } from '../../runtime/async/wait-loop.ts';
+import { followWakeups } from '../../runtime/async/wakeups.ts';
+import type { WorkerConfig } from './attempt.ts';
+
+/** A worker that is paused or cut off can be given jobs for this long. They then wait until the claim expires. */
+const SILENT_MAX_MS = 1000;
+/** The same while jobs are rare, so that an idle process sends few requests. */
+const QUIET_SILENT_MAX_MS = 5000;
+/** Each waiting claim needs a connection and regular requests. With more workers, a coordinator has none. */
+const WORKERS_MAX = 4;
+/** A stopping worker waits this long for jobs that are on their way to it. */
+const CANCEL_MAX_MS = 1000;
+
+/** The workers of one coordinator whose claims could wait. */
+class WaitingWorkers {
+  count = 0;
+}
+
+export interface ReceivedClaim extends AwaitedClaim {
+  readonly request: QueueClaimRequest;
+  /** The claim lasts `ttlMs` from then at least. */
+  readonly claimedAt: Instant;
+}
+
+interface Pending {
+  readonly request: QueueClaimRequest;
+  readonly controller: AbortController;
+  readonly ended: Promise<void>;
+}
+
+export class WaitingClaim<Tx> {
+  readonly #config: WorkerConfig<Tx>;
+  readonly #waiter: ClaimWaiter | undefined;
+  readonly #onEnd: (received: ReceivedClaim | undefined) => void;
+  #pending: Pending | undefined;
+  #unconfirmed: QueueClaimRequest | undefined;
+  readonly #startedAt: Instant;
+  #hasStarted = false;
+
+  /**
+   * Also delivers the wake-ups of a store that has no waiting claims.
+   *
+   * @param onEnd Called when a claim has ended, with undefined if its outcome is unknown.
+   */
+  constructor(
+    config: WorkerConfig<Tx>,
+    listener: WakeupListener,
+    onEnd: (received: ReceivedClaim | undefined) => void,
+  ) {
+    const { context, name, store, settings } = config;
+    this.#config = config;
+    this.#onEnd = onEnd;
+    this.#startedAt = context.env.clock.monotonic();
+    // With a limit for the queue, a job does not become claimable by being added.
+    const couldWait = settings.isInternal !== true && settings.queueConcurrentMax === undefined;
+    this.#waiter = couldWait ? store.claimWaiter?.(name, listener) : undefined;
+    if (this.#waiter === undefined) {
+      void followWakeups(context.env, { ...listener, open: () => store.wakeups?.(name, listener.signal) });
+      return;
+    }
+    const workers = context.state(WaitingWorkers);
+    workers.count++;
+    listener.signal.addEventListener('abort', () => workers.count--, { once: true });
+  }
+
+  /** The number of jobs that the claim in the server may receive, or 0 if there is none. */
+  get limit(): number {
+    return this.#pending?.request.limit ?? 0;
+  }
+
+  /** Whether the last `start` has succeeded, and the next one probably will. */
+  get hasStarted(): boolean {
+    return this.#hasStarted && (this.#pending !== undefined || this.isAvailable);
+  }
+
+  /** Whether `start` can succeed. */
+  get isAvailable(): boolean {
+    if (this.#waiter === undefined || (this.#pending ?? this.#unconfirmed) !== undefined) return false;
+    return this.#config.context.state(WaitingWorkers).count <= WORKERS_MAX;
+  }
+
+  /**
+   * Returns false if the store cannot let a claim wait now.
+   *
+   * @param workedAt When the worker last had a job.
+   */
+  start(ordinary: QueueClaimRequest, workedAt: number = this.#startedAt): boolean {
+    const { clock } = this.#config.context.env;
+    // An expired claim counts as a crash. Paused workers can therefore make a job a suspect, but no more than that.
+    const request = { ...ordinary, acceptsSuspect: false };
+    const controller = new AbortController();
+    const silentMaxMs = (): number => (clock.monotonic() - workedAt < QUIET_MS ? SILENT_MAX_MS : QUIET_SILENT_MAX_MS);
+    const response = this.#waiter!.claim(request, { silentMaxMs, signal: controller.signal });
+    this.#hasStarted = response !== undefined;
+    if (response === undefined) return false;
+    const ended = response.then(
+      (claim) => this.#end(request, { ...claim, request, claimedAt: Instant.add(clock.monotonic(), -claim.ageMs) }),
+      () => this.#end(request, undefined),
+    );
+    this.#pending = { request, controller, ended };
+    return true;
+  }
+
+  /** Ends the claim soon. It may still receive jobs. */
+  cancel(): void {
+    if (this.#pending === undefined || this.#pending.controller.signal.aborted) return;
+    const { request, controller, ended } = this.#pending;
+    controller.abort();
+    void waitAtMost(this.#config.context.env, CANCEL_MAX_MS, ended).then(() => this.#end(request, undefined));
+  }
+
+  /** Returns a claim whose response was lost, once. An exchange must repeat it. */
+  takeUnconfirmed(): QueueClaimRequest | undefined {
+    const request = this.#unconfirmed;
+    this.#unconfirmed = undefined;
+    return request && { ...request, isRepeat: true };
+  }
+
+  #end(request: QueueClaimRequest, received: ReceivedClaim | undefined): void {
+    if (this.#pending?.request !== request) return;
+    this.#pending = undefined;
+    if (received === undefined) this.#unconfirmed = request;
+    this.#onEnd(received);
+  }
+}
