@@ -6,8 +6,6 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type NetConnectOpts, type Socket } from 'node:net';
 
-const HOP_MS = 8;
-
 /** A process or the server. */
 export interface Party {
   /** The longest chain of hops from the call to this party. It is negative infinity if none has arrived. */
@@ -20,12 +18,15 @@ export interface CountedProcess extends Party {
 
 export class CountingProxy implements Disposable {
   readonly #target: NetConnectOpts;
+  readonly #hopMs: number;
   readonly #server: Party = { hops: Number.NEGATIVE_INFINITY };
   readonly #parties: Party[] = [this.#server];
   readonly #stack = new DisposableStack();
   #count = 0;
 
-  constructor(target: NetConnectOpts) {
+  /** @param hopMs It must far exceed the time that the server takes for a request. */
+  constructor(target: NetConnectOpts, hopMs: number = 8) {
+    this.#hopMs = hopMs;
     this.#target = target;
   }
 
@@ -56,7 +57,7 @@ export class CountingProxy implements Disposable {
   #forward(from: Socket, to: Socket, sender: Party, receiver: Party): void {
     if (this.#stack.disposed) return void from.destroy();
     this.#stack.defer(() => from.destroy());
-    const later = (action: () => void): unknown => (this.#count === 0 ? action() : setTimeout(action, HOP_MS));
+    const later = (action: () => void): unknown => (this.#count === 0 ? action() : setTimeout(action, this.#hopMs));
     from.on('error', () => {}).on('close', () => later(() => to.destroy()));
     from.on('data', (chunk) => {
       const [count, hops] = [this.#count, sender.hops + 1];

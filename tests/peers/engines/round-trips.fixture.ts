@@ -94,11 +94,11 @@ let scenes = 0;
 
 /** Returns the lowest count of several tries. It stops early at `expected`. */
 export async function countRoundTrips(
-  server: StallServer & { readonly isPolled?: boolean },
+  server: StallServer & { readonly isPolled?: boolean; readonly hopMs?: number },
   path: TripPath,
   expected: number,
 ): Promise<number> {
-  using proxy = new CountingProxy(server.address());
+  using proxy = new CountingProxy(server.address(), server.hopMs);
   await using stack = new AsyncDisposableStack();
   const start = async () => {
     const party = await proxy.addProcess();

@@ -68,8 +68,8 @@ describe.skipIf(redis === undefined)('Redis', () => {
     {
       add: 1,
       append: 3,
-      signal: 4,
-      run: 15,
+      signal: 2,
+      run: 12,
     },
   );
 });
@@ -81,12 +81,13 @@ describe('a Quorate node', () => {
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
   testRoundTrips(
-    { address: () => ({ host: '127.0.0.1', port: cluster.nodes[0]!.port }), open: openCluster },
+    // Each write waits for the disk, so reads beside a run would get ahead of its steps with shorter hops.
+    { address: () => ({ host: '127.0.0.1', port: cluster.nodes[0]!.port }), open: openCluster, hopMs: 25 },
     {
-      add: 4,
+      add: 2,
       append: 3,
-      signal: 8,
-      run: 18,
+      signal: 3,
+      run: 13,
     },
   );
 });

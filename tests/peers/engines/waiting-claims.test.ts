@@ -1,12 +1,16 @@
 /** Claims that wait in Redis and in a Quorate node. `round-trips.test.ts` counts what they save. */
+
+import { type Client, connect, toText } from '@quorate/cluster/client';
 import { type RedisClient, redis } from '@quorate/engines/redis';
+import { createNodeEnv } from '@quorate/env/node';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createClientPool, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ProcessCluster } from '../../chaos/process-cluster.ts';
 import { HOUR_MS, WAIT } from './queue-store.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
-import { openRedis } from './stalls.fixture.ts';
+import { openCluster, openRedis } from './stalls.fixture.ts';
 import { testWaitingClaims } from './waiting-claims.fixture.ts';
 
 const [program] = redisPrograms();
@@ -32,12 +36,13 @@ describe.skipIf(program === undefined)('Redis', () => {
     ioredis: () => new Redis(server.port, { keyPrefix, db: 2, enableAutoPipelining: true }),
     'a cluster of ioredis': () => new Cluster([{ host: '127.0.0.1', port: cluster.port }], { keyPrefix }),
     'node-redis': () => createClient({ url: url(server.port), keyPrefix, database: 3 }).connect(),
-    'a pool of node-redis': () => createClientPool({ url: url(server.port), keyPrefix }, { maximum: 1 }).connect() as Promise<RedisClient>,
+    'a pool of node-redis': () =>
+      createClientPool({ url: url(server.port), keyPrefix }, { maximum: 1 }).connect() as Promise<RedisClient>,
     'a cluster of node-redis': () => createCluster({ rootNodes: [{ url: url(cluster.port) }], keyPrefix }).connect(),
   };
 
-  test.each(Object.entries(clients))('with %s, a claim waits on a connection of its own', async (name, connect) => {
-    const client = await connect();
+  test.each(Object.entries(clients))('with %s, a claim waits on a connection of its own', async (name, open) => {
+    const client = await open();
     onTestFinished(() => void (Object(client).destroy ?? Object(client).disconnect).call(client));
     await using shared = redis(client);
     const queue = shared.queue<number>(name);
@@ -78,4 +83,34 @@ describe.skipIf(program === undefined)('Redis', () => {
     for (let data = 0; data < 20; data++) expect(await queue.result(await queue.add(data))).toBe(data);
     expect(await refusals()).toBeLessThan(6);
   });
+});
+
+describe('a Quorate node', () => {
+  const env = createNodeEnv({ log: { level: 'silent' } });
+  let cluster: ProcessCluster;
+  let client: Client;
+  const address = () => ({ host: '127.0.0.1', port: cluster.nodes[0]!.port });
+  beforeAll(async () => {
+    cluster = await ProcessCluster.start(1);
+    client = await connect({ env, endpoints: [address()] });
+  });
+  afterAll(async () => {
+    await client?.close();
+    await cluster?.[Symbol.asyncDispose]();
+    env[Symbol.dispose]();
+  });
+
+  /** Counts the claims that can still be given a job. */
+  async function waiting(): Promise<number> {
+    const { kvs } = await client.range({ prefix: 'quorate/queue/1/' });
+    const revisions = new Map(kvs.map(({ key, modRevision }) => [toText(key), modRevision]));
+    return kvs.filter(({ key, value }) => {
+      const [queue, claim] = toText(key).split('/waiting/');
+      if (claim === undefined) return false;
+      const { wake, until } = JSON.parse(toText(value).replace(/^v\d+/, ''));
+      return wake === (revisions.get(`${queue}/wake`) ?? 0) && until > Date.now();
+    }).length;
+  }
+
+  testWaitingClaims({ address, open: openCluster, waiting });
 });

@@ -108,7 +108,7 @@ export function created(spec: StoredJob, at: Moment): Job {
 
 export function claimed(
   job: Job,
-  { claimId, ttlMs }: QueueClaimRequest,
+  { claimId, ttlMs }: Pick<QueueClaimRequest, 'claimId' | 'ttlMs'>,
   { now, wallMs = now }: Moment,
 ): Job | undefined {
   if (job.stage !== 'ready' && job.stage !== 'suspect') return undefined;

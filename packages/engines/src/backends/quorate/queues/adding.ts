@@ -13,13 +13,14 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { admit, idsToAdmit, usedIdsOf } from '../../queue-model/admission.ts';
 import type { Job } from '../../queue-model/job.ts';
 import { created, debounced, isStopping } from '../../queue-model/transitions.ts';
-import { type Reply, text } from '../client.ts';
+import { type Operation, type Reply, text } from '../client.ts';
 import { BUNDLE_JOBS, canBundle, positioned, scanIndex } from './bundles.ts';
 import { copyOf, isSmall } from './copies.ts';
 import { type Change, change, inRequests } from './directory.ts';
+import { type Candidate, canTake, handingOver, readCandidates } from './handovers.ts';
 import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
 import { bundleWrites, jobWrites } from './job-writes.ts';
-import { BACKLOG, dedupeKey, positionOf } from './layout.ts';
+import { BACKLOG, dedupeKey, ifShort, positionOf } from './layout.ts';
 
 /** A batch is left to its process for this long. */
 const BATCH_MS = 10_000;
@@ -67,10 +68,11 @@ const takenOver = (): EngineError =>
 export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], backlogMax: number): Promise<AddedIds> {
   const { directory, now } = table;
   const batchId = specs.length > 1 ? fingerprintOf([specs.map(({ id }) => id).join()]) : '';
-  const [backlog, earlier, former] = await Promise.all([
+  const [backlog, earlier, former, candidates] = await Promise.all([
     scanIndex(directory, BACKLOG, { limit: 0 }),
     specs.length > 1 ? directory.get(`batch/${batchId}`) : undefined,
     table.load(idsToAdmit(specs)),
+    specs.length === 1 ? readCandidates(table) : [],
   ]);
   // A repeated call must finish its batch, even if one of its jobs has been cancelled since.
   const existing = former.map(({ job }) => job).filter((job) => earlier === undefined || !isStopping(job));
@@ -88,6 +90,9 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     data: spec.data,
     replaces: spec.replaces,
   }));
+  // Workers take turns, so the claim that has waited longest gets the job.
+  const candidate = candidates.findLast((each) => canTake(each, additions[0]!.job));
+  if (candidate !== undefined && (await insertFor(table, candidate, additions[0]!))) return [specs[0]!.id];
   const insertions = bundledInsertions(table, additions);
   const twins: Twins = new Map();
   // A debounce takes a second request.
@@ -120,6 +125,17 @@ async function checkOvertaken(table: JobTable, specs: readonly NewQueueJob[], ha
 }
 
 const requestsOf = (insertions: readonly Insertion[]): Change[][] => inRequests(insertions.map((each) => each.change));
+
+/** Stores a job as claimed, if the claim is still waiting. Returns false, and does nothing, if the job exists. */
+async function insertFor(table: JobTable, candidate: Candidate, { job, data }: Addition): Promise<boolean> {
+  const { directory } = table;
+  const writesOf = (each: Job): Operation[] => jobWrites(directory, undefined, each, job.seq, copyOf(each, data));
+  const writes = [
+    handingOver(table, candidate, { job, data: ifShort(data) }, writesOf),
+    directory.put(`data/${job.id}`, data),
+  ];
+  return (await directory.commit([directory.isAt(`job/${job.id}`, 0)], [], writes)) !== undefined;
+}
 
 /** Stores a job unless it exists. For a duplicate, it reads the id of the twin instead. */
 function insertion({ directory }: JobTable, addition: Addition): Insertion {

@@ -13,6 +13,7 @@ import { CONFLICTS_MAX, contended, type JobTable, type UpdateOptions } from './j
 import { recordKey, restarting } from './journals.ts';
 import { dedupeKey, idIn, stagePrefix } from './layout.ts';
 import { type Choice, chooseReady, scanClaimable } from './reservations.ts';
+import type { StoredJob } from './stored-job.ts';
 
 /** The running jobs that are read at a time to find those of a repeated claim. */
 const RUNNING_PAGE = 5000;
@@ -21,6 +22,8 @@ const RUNNING_PAGE = 5000;
 export interface Claim {
   readonly job: Job;
   readonly data?: string | undefined;
+  /** The last records of its lists, where they are known. */
+  readonly last?: Readonly<Record<(typeof CLAIMED_LISTS)[number], string | undefined>>;
 }
 
 /** Returns the jobs whose settlement was applied. */
@@ -40,11 +43,21 @@ export async function settle(
     const writes = result === undefined ? [] : [table.directory.put(`result/${id}`, result)];
     return line === undefined ? writes : [...writes, table.directory.put(`ended/${id}`, line)];
   };
+  const onWritten = (stored: StoredJob): void => {
+    const settlement = byId.get(stored.job.id)!;
+    if (settlement.kind === 'release' && settlement.record !== undefined)
+      table.running.values.appended({
+        ...settlement,
+        position: settlement.follows!.journal,
+        record: settlement.record,
+      });
+    if (restartOf(settlement) === undefined) table.running.values.settled(stored, settlement.claimId);
+  };
   const done = await table.update(
     [...byId.keys()],
     (job, at) => settled(job, byId.get(job.id)!, at),
     // A worker that claims nothing will not take the jobs that it has returned or unblocked.
-    { wakes: isLast, also: values, keepsOrder: settlements.every(({ kind }) => kind === 'complete') },
+    { wakes: isLast, also: values, onWritten, keepsOrder: settlements.every(({ kind }) => kind === 'complete') },
     (id) => table.running.take(byId.get(id)!),
   );
   await Promise.all(
@@ -69,7 +82,7 @@ export async function claimJobs(table: JobTable, claim: QueueClaimRequest): Prom
 }
 
 /** Renews and returns the jobs that an earlier attempt of this request has claimed. */
-async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Claim[]> {
+export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Claim[]> {
   const prefix = stagePrefix('running');
   const ids: string[] = [];
   for (let from: string | undefined = ''; from !== undefined;) {
@@ -146,33 +159,35 @@ async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Ch
 }
 
 /** The record of a job has the lengths of its lists, and the records before them never change. */
-async function readLists({ directory }: JobTable, job: Job): Promise<ClaimedLists> {
+async function readLists({ directory }: JobTable, { job, last }: Claim): Promise<ClaimedLists> {
   const [journal, inbox] = await Promise.all(
     CLAIMED_LISTS.map((list) => {
       const position = lastPositionOf(job, list);
-      return position === undefined ? undefined : directory.get(recordKey(job.id, list, position));
+      if (position === undefined) return undefined;
+      return last?.[list] ?? directory.get(recordKey(job.id, list, position)).then((entry) => entry?.value);
     }),
   );
-  return listsOf(job, (list) => ({ journal, inbox })[list]?.value);
+  return listsOf(job, (list) => ({ journal, inbox })[list]);
 }
 
 /** Reads the payloads that are still missing, and the ends of the lists if the claim asks for them. */
 export async function withPayloads(
   table: JobTable,
   claims: readonly Claim[],
-  hasLists: boolean,
+  request: QueueClaimRequest | undefined,
 ): Promise<ClaimedQueueJob[]> {
   const [payloads, lists] = await Promise.all([
     Promise.all(
       claims.map(({ job, data }) => data ?? table.directory.get(`data/${job.id}`).then((entry) => entry?.value)),
     ),
-    hasLists ? Promise.all(claims.map(({ job }) => readLists(table, job))) : undefined,
+    request?.keyQueue === undefined ? undefined : Promise.all(claims.map((claim) => readLists(table, claim))),
   ]);
   return claims.flatMap(({ job: { id, options, key, attempt, crashes } }, index) => {
     const data = payloads[index];
     // This process has been paused for so long that the job has run elsewhere and been deleted.
-    return data === undefined
-      ? []
-      : { id, data, options, key, attempt, crashes, ...(lists && { lists: lists[index] }) };
+    if (data === undefined) return [];
+    const job = { id, data, options, key, attempt, crashes, ...(lists && { lists: lists[index] }) };
+    table.running.values.claimed(job, request!.claimId);
+    return job;
   });
 }

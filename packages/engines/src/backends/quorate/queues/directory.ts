@@ -157,8 +157,18 @@ export class Directory {
 
   /** Like `changes`, with the values that the key has had since the previous yield. */
   async *values(key: string, revision: number, signal: AbortSignal): AsyncGenerator<string[], void> {
-    const batches = this.#client.watch({ prefix: this.#prefix + key }, { fromRevision: revision + 1, signal });
-    for await (const { events } of batches) yield events.map(({ kv }) => text(kv.value));
+    for await (const entries of this.entries(key, revision, signal)) yield entries.map(({ value }) => value);
+  }
+
+  /** Like `values`, with the keys and their revisions. That of a deletion is 0. */
+  async *entries(prefix: string, revision: number, signal: AbortSignal): AsyncGenerator<Entry[], void> {
+    const batches = this.#client.watch({ prefix: this.#prefix + prefix }, { fromRevision: revision + 1, signal });
+    for await (const { events } of batches)
+      yield events.map(({ type, kv }) => ({
+        key: text(kv.key).slice(this.#prefix.length),
+        value: text(kv.value),
+        revision: type === 'put' ? kv.modRevision : 0,
+      }));
   }
 
   /** Holds if the key was last written at `revision`. That of a missing key is 0. */

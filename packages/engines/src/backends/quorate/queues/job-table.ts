@@ -30,6 +30,8 @@ export interface UpdateOptions {
   readonly keepsOrder?: boolean;
   /** Further writes that belong to the change of a job. */
   readonly also?: (job: Job, before: Job) => readonly Operation[];
+  /** Called with each record that `update` has written. */
+  readonly onWritten?: (stored: StoredJob) => void;
   /** Writes that go with the last request. */
   readonly last?: readonly Operation[];
   /** Conditions for the change of each job, besides that it is unchanged. */
@@ -149,9 +151,10 @@ export class JobTable {
       if (conflicts === CONFLICTS_MAX) throw contended();
       const jobs = await this.load(left, conflicts === 0 ? remembered : undefined, options.keepsOrder ? 0 : undefined);
       const { won, lost } = await this.tryUpdate(jobs, transition, options);
-      for (const { job } of won) {
-        updated.push(job);
-        unconfirmed.delete(job.id);
+      for (const stored of won) {
+        updated.push(stored.job);
+        unconfirmed.delete(stored.job.id);
+        options.onWritten?.(stored);
       }
       left = [...new Set([...lost, ...unconfirmed])];
       unconfirmed.clear();

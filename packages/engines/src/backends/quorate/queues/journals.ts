@@ -19,8 +19,10 @@ import { reopened } from '../../queue-model/transitions.ts';
 import { inboxResultOf } from '../../support/inbox-results.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
 import type { Operation } from '../client.ts';
+import { canTake, handingOver, readCandidates } from './handovers.ts';
 import { CONFLICTS_MAX, contended, type JobTable, type KnownJobs, type Transition } from './job-table.ts';
-import { listsPrefix } from './layout.ts';
+import { jobWrites } from './job-writes.ts';
+import { ifShort, listsPrefix } from './layout.ts';
 
 /**
  * A range is bounded only by a count, so a scan starts with this many records, and continues by their sizes. That many
@@ -61,6 +63,7 @@ export async function append(table: JobTable, writes: readonly JournalWrite[]): 
   };
   const known = remembered(table, byId, 'journal');
   const changed = await table.update([...byId.keys()], transition, { wakes: false, keepsOrder: true, also }, known);
+  for (const { id } of changed) table.running.values.appended(byId.get(id)!);
   const lengths = new Map([...changed, ...repeated].map(({ id, inbox = 0 }) => [id, inbox]));
   return writes.map(({ id }) => lengths.get(id));
 }
@@ -120,8 +123,32 @@ export async function post(table: JobTable, writes: readonly InboxWrite[]): Prom
   const also = ({ id, inbox }: Job): Operation[] => [
     table.directory.put(recordKey(id, 'inbox', inbox! - 1), byId.get(id)!.record),
   ];
+  const [jobs, candidates] = await Promise.all([
+    table.load([...byId.keys()]),
+    writes.length === 1 ? readCandidates(table) : [],
+  ]);
+  const [before] = jobs;
+  const woken =
+    candidates.length > 0 && before?.job.stage === 'delayed' ? transition(before.job, before.at) : undefined;
+  // The most recent claim is likely to be that of the worker which has suspended the run.
+  const candidate = woken && candidates.find((each) => canTake(each, woken));
+  if (candidate !== undefined) {
+    const { job, revision, at } = before!;
+    const handover = { job: woken!, previous: revision, message: ifShort(writes[0]!.record) };
+    const writesOf = (after: Job): Operation[] => [
+      ...jobWrites(table.directory, job, after, at.position),
+      ...also(after),
+    ];
+    const isUnchanged = [table.directory.isAt(`job/${job.id}`, revision)];
+    const committed = await table.directory.commit(
+      isUnchanged,
+      [],
+      [handingOver(table, candidate, handover, writesOf)],
+    );
+    return [committed === undefined ? 'locked' : results.get(job.id)!];
+  }
   // One attempt, so that a job that keeps changing cannot delay or fail the others.
-  const { lost } = await table.tryUpdate(await table.load([...byId.keys()]), transition, { wakes: true, also });
+  const { lost } = await table.tryUpdate(jobs, transition, { wakes: true, also });
   for (const id of lost) results.set(id, 'locked');
   return writes.map(({ id }) => results.get(id) ?? 'ended');
 }

@@ -18,6 +18,8 @@
  * - `ended/<id>`: announces the small result of a run to those callers. It is written and deleted with the result.
  * - `emitted`: written with each record of an output. Readers watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
+ * - `waiting/<time><claim id>`, `wake/handed`: the claims of idle workers, and the last job that one has received. See
+ *   `handovers.ts`.
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
@@ -39,6 +41,11 @@ export const LAYOUT = 1;
 
 export const ID_LENGTH = 24;
 export const POSITION_LENGTH = 18;
+
+/** Every idle worker receives each handover. A longer payload or record is left for the chosen one to read. */
+const HANDED_MAX_LENGTH = 2048;
+
+export const ifShort = (text: string): string | undefined => (text.length <= HANDED_MAX_LENGTH ? text : undefined);
 
 /**
  * Orders events without a counter, on which all writers would conflict. `revision` comes from a read that precedes the

@@ -9,6 +9,7 @@ import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { ENDED_STATES, retentionOf } from '../../support/queue-stages.ts';
 import { recoverBatches } from './adding.ts';
 import { change, type Entry, inRequests } from './directory.ts';
+import { sweepHandovers } from './handovers.ts';
 import type { JobTable } from './job-table.ts';
 import { changeOf } from './job-writes.ts';
 import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, timeIn } from './layout.ts';
@@ -30,6 +31,7 @@ export async function maintain(table: JobTable, retention: QueueRetention): Prom
   const remains = await Promise.all([
     advance(),
     recoverBatches(table),
+    sweepHandovers(table),
     ...ENDED_STATES.map((state) => deleteOld(table, state, retention)),
   ]);
   return remains.includes(true);

@@ -15,6 +15,7 @@ import type {
   JournalWrite,
   OutputWrite,
 } from '../../../ports/journal-store.ts';
+import type { ClaimWaiter, WakeupListener } from '../../../ports/queue-claims.ts';
 import type {
   AddedIds,
   CancelledJobs,
@@ -50,8 +51,10 @@ import { endingIn } from '../../support/ending-lines.ts';
 import { ENDED_STATES } from '../../support/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
+import { QuorateClaimWaiter } from './claim-waiter.ts';
 import { claimJobs, settle, withPayloads } from './claims.ts';
 import { Directory, type Entry } from './directory.ts';
+import { wakeRevisions } from './handovers.ts';
 import * as index from './job-index.ts';
 import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
@@ -109,7 +112,7 @@ export class QuorateQueues implements QueueStore {
     await Promise.allSettled([nextDue, claiming]);
     const rejected = without(settlements, await settling);
     const due = await nextDue;
-    const jobs = await withPayloads(table, await claiming, claim?.keyQueue !== undefined);
+    const jobs = await withPayloads(table, await claiming, claim);
     return { jobs, rejected, dueInMs: jobs.length === 0 ? due : Math.min(due ?? Infinity, claim!.ttlMs) };
   }
 
@@ -243,7 +246,11 @@ export class QuorateQueues implements QueueStore {
   }
 
   async *wakeups(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
-    for await (const _ of this.#watch(queue, 'wake', signal)) yield;
+    for await (const _ of wakeRevisions(this.#table(queue), signal)) yield;
+  }
+
+  claimWaiter(queue: string, listener: WakeupListener): ClaimWaiter {
+    return new QuorateClaimWaiter(this.#env, this.#table(queue), listener);
   }
 
   endings(queue: string, signal: AbortSignal): AsyncIterable<readonly Ending[] | undefined> {

@@ -1,11 +1,13 @@
 /** The records of the jobs that this process has claimed, so that changing them needs no read. */
 import type { QueueClaim } from '../../../ports/queue-store.ts';
+import { RunValues } from './run-values.ts';
 import type { StoredJob } from './stored-job.ts';
 
 /** Claims that are never settled leave their records here, until newer ones push them out. */
 const JOBS_MAX = 10_000;
 
 export class RunningJobs {
+  readonly values: RunValues = new RunValues();
   readonly #jobs = new Map<string, StoredJob>();
 
   add(stored: StoredJob): void {

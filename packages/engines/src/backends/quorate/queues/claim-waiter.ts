@@ -1,0 +1,153 @@
+/** The worker's side of `handovers.ts`: it keeps its claim in the cluster, and watches for jobs and wake-ups. */
+import type { AwaitedClaim, ClaimWait, ClaimWaiter, WakeupListener } from '../../../ports/queue-claims.ts';
+import type { QueueClaimRequest } from '../../../ports/queue-store.ts';
+import { type EngineEnv, sleepUnlessAborted, withTimeout } from '../../../runtime/async/time.ts';
+import { followWakeups } from '../../../runtime/async/wakeups.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { versionSpans } from '../../queue-model/job.ts';
+import { parseTagged, taggedJson } from '../../support/format-tag.ts';
+import type { Operation } from '../client.ts';
+import { type Claim, reclaim, withPayloads } from './claims.ts';
+import type { Entry } from './directory.ts';
+import { type Handover, type WaitingClaim, waitingKey, wakeRevisions } from './handovers.ts';
+import type { JobTable } from './job-table.ts';
+import { scanClaimable } from './reservations.ts';
+
+/** A claim is renewed after this part of the time for which it accepts a job. */
+const RENEWAL_FRACTION = 0.7;
+/** After a failure, no claim waits for this long. */
+const RETRY_MS = 1000;
+
+/** One waiting claim. */
+interface Wait extends ClaimWait {
+  readonly request: QueueClaimRequest;
+  readonly key: string;
+  readonly wake: number;
+  /** Aborts when the claim need not be renewed any more. */
+  readonly over: AbortController;
+  end(claims: Claim[]): void;
+}
+
+export class QuorateClaimWaiter implements ClaimWaiter {
+  readonly #env: EngineEnv;
+  readonly #table: JobTable;
+  /** The revision of `wake` of which the worker has been told. It is undefined unless the watch is open. */
+  #wake: number | undefined;
+  #wait: Wait | undefined;
+  /** The key of a claim that a wake-up has ended. The next claim deletes it. */
+  #leftKey: string | undefined;
+  #retryAt = Number.NEGATIVE_INFINITY;
+
+  constructor(env: EngineEnv, table: JobTable, listener: WakeupListener) {
+    this.#env = env;
+    this.#table = table;
+    const onWakeup = (revision: number): void => {
+      this.#wake = revision;
+      if (this.#wait === undefined) return listener.onWakeup();
+      this.#leftKey = this.#wait.key;
+      // The end of a claim without jobs is a wake-up too, and frees the worker's slots first.
+      this.#wait.end([]);
+    };
+    void followWakeups(env, { ...listener, open: () => this.#watch(listener.signal), onWakeup });
+  }
+
+  claim(request: QueueClaimRequest, terms: ClaimWait): Promise<AwaitedClaim> | undefined {
+    const wake = this.#wake;
+    return wake === undefined || this.#env.clock.monotonic() < this.#retryAt
+      ? undefined
+      : this.#claim(request, terms, wake);
+  }
+
+  async *#watch(signal: AbortSignal): AsyncGenerator<number, void> {
+    try {
+      yield* wakeRevisions(this.#table, signal, (entry) => this.#onHandover(entry));
+    } finally {
+      this.#wake = undefined;
+      this.#wait?.over.abort();
+    }
+  }
+
+  #onHandover({ value, revision }: Entry): void {
+    const wait = this.#wait;
+    if (wait === undefined || !value.includes(wait.request.claimId)) return;
+    const { job, data, previous, message }: Handover = parseTagged(value);
+    if (job.claim !== wait.request.claimId) return;
+    const { running } = this.#table;
+    running.add({ job, revision });
+    const known = running.values.recall(job.id, previous);
+    wait.end([{ job, data: data ?? known?.data, last: { journal: known?.lastRecord, inbox: message } }]);
+  }
+
+  async #claim(request: QueueClaimRequest, terms: ClaimWait, wake: number): Promise<AwaitedClaim> {
+    const table = this.#table;
+    const { promise, resolve, reject } = Promise.withResolvers<Claim[]>();
+    const over = new AbortController();
+    const leave = (): void => {
+      if (this.#wait === wait) this.#wait = undefined;
+      // Without a reason, it would create an exception with a stack trace.
+      over.abort(null);
+    };
+    const end = (claims: Claim[]): void => {
+      leave();
+      resolve(claims);
+    };
+    const wait: Wait = { ...terms, request, key: waitingKey(table.now, request.claimId), wake, over, end };
+    this.#wait = wait;
+    this.#stay(wait).catch((error: unknown) => {
+      leave();
+      reject(error);
+    });
+    const claims = await promise;
+    const jobs = await this.#request(() => withPayloads(table, claims, request));
+    const leftMs = Math.min(request.ttlMs, ...claims.map(({ job }) => job.due - table.now));
+    return { jobs, dueInMs: undefined, ageMs: request.ttlMs - leftMs };
+  }
+
+  /** Stores the claim and renews it. Withdraws it in the end, unless the watch has ended it. */
+  async #stay(wait: Wait): Promise<void> {
+    const { request, key, signal, over } = wait;
+    const table = this.#table;
+    const { directory } = table;
+    try {
+      const left = this.#leftKey === undefined ? [] : [directory.delete(this.#leftKey)];
+      this.#leftKey = undefined;
+      await this.#request(() => directory.commit([], [], [...left, this.#put(wait)]));
+      do await sleepUnlessAborted(this.#env, RENEWAL_FRACTION * wait.silentMaxMs(), signal, over.signal);
+      while (!signal.aborted && !over.signal.aborted && (await this.#request(() => this.#renew(wait))));
+    } catch {
+      // The worker's ordinary claim reports the error.
+    }
+    if (this.#wait !== wait) return;
+    const wasWaiting = await this.#request(() =>
+      directory.commit([directory.exists(key)], [], [directory.delete(key)]),
+    );
+    if (this.#wait === wait) wait.end(wasWaiting ? [] : await this.#request(() => reclaim(table, request)));
+  }
+
+  #put({ key, request: { claimId, ttlMs, versions }, wake, silentMaxMs }: Wait): Operation {
+    const { directory, now } = this.#table;
+    const claim: WaitingClaim = { claimId, ttlMs, versions, wake, from: now, until: now + silentMaxMs() };
+    return directory.put(key, taggedJson(claim));
+  }
+
+  /** Returns whether to go on waiting. No wake-up announces a job that another worker has meant to claim itself. */
+  async #renew(wait: Wait): Promise<boolean> {
+    const table = this.#table;
+    const spans = versionSpans(wait.request.versions);
+    const [renewed, ...claimable] = await Promise.all([
+      table.directory.commit([table.directory.exists(wait.key)], [], [this.#put(wait)]),
+      scanClaimable(table, 'ready', spans, 0),
+      scanClaimable(table, 'suspect', spans, 0),
+    ]);
+    return renewed !== undefined && claimable.every(({ count }) => count === 0);
+  }
+
+  async #request<T>(send: () => Promise<T>): Promise<T> {
+    try {
+      return await withTimeout(this.#env, REQUEST_TIMEOUT_MS, 'a waiting claim', send);
+    } catch (error) {
+      this.#retryAt = this.#env.clock.monotonic() + RETRY_MS;
+      throw error;
+    }
+  }
+}
