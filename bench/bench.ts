@@ -52,7 +52,8 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and in-process)
   --only a,b   run only these groups (patterns and in-process; for store: writes, reads, restart, growth;
-               for queue: redis, postgres, sqlite, cluster, drain, add, latency, keys, and on request backlog, long-transaction;
+               for queue: redis, postgres, sqlite, cluster, drain, add, latency, keys, shards, context,
+                 and on request backlog, long-transaction;
                for streams: append, replay, scale, postgres, redis;
                for backends: runs, alone, signal, late-signal, jobs, job-latency, events, event-latency, actors,
                  small, large, postgres, redis, sqlite, cluster, mariadb, restate, dbos, bee-queue, redis-streams;

@@ -1,11 +1,12 @@
 /** The job queues that are compared. Each peer has the settings that its documentation recommends for throughput. */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { Queue, Worker } from 'bullmq';
 import { type LogFunctionFactory, Logger, makeWorkerUtils, run } from 'graphile-worker';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { PgBoss } from 'pg-boss';
 import { connect } from 'quorate';
-import type { Coordinator } from 'quorate/engines';
+import type { Coordinator, WorkOptions } from 'quorate/engines';
 import { postgres } from 'quorate/engines/postgres';
 import { quorate } from 'quorate/engines/quorate';
 import { redis } from 'quorate/engines/redis';
@@ -178,6 +179,26 @@ export const SHARDED: Contender = {
   open: (address) => openOnRedis(address, 12),
 };
 
+async function openOnPostgres(address: Address, options?: WorkOptions): Promise<QueueClient> {
+  const pool = openPool(address);
+  const shared = postgres(pool, options);
+  await shared.prepare();
+  return quorateClient(shared, () => pool.end());
+}
+
+const store = new AsyncLocalStorage<object>();
+
+/** It is compared only with Quorate without these options. */
+export const WITH_CONTEXT: Contender = {
+  name: 'Quorate, context and around',
+  server: 'PostgreSQL',
+  open: (address) =>
+    openOnPostgres(address, {
+      context: () => ({ tenant: 'acme', requestId: '5d1c7e0a-3b9f-4c62-a8d4-0f6e2b7c9a13' }),
+      around: ({ id, context }, next) => store.run({ ...context, id }, next),
+    }),
+};
+
 export const CONTENDERS: readonly Contender[] = [
   bullmq,
   { name: 'bee-queue', server: 'Redis', open: ({ port }) => openBeeQueue<Payload>(port) },
@@ -185,16 +206,8 @@ export const CONTENDERS: readonly Contender[] = [
   SHARDED,
   graphileWorker,
   pgBoss,
-  {
-    name: 'Quorate',
-    server: 'PostgreSQL',
-    async open(address) {
-      const pool = openPool(address);
-      const shared = postgres(pool);
-      await shared.prepare();
-      return quorateClient(shared, () => pool.end());
-    },
-  },
+  { name: 'Quorate', server: 'PostgreSQL', open: (address) => openOnPostgres(address) },
+  WITH_CONTEXT,
   {
     name: 'Quorate',
     server: 'cluster',

@@ -5,7 +5,7 @@ import { installPeers } from '../peers.ts';
 import { measureOneCaller } from './bare-driver.ts';
 import { BEE_QUEUE } from './bee-queue.ts';
 import { benchCluster } from './cluster.ts';
-import { CONTENDERS, type Contender, type ServerKind, SHARDED } from './contenders.ts';
+import { CONTENDERS, type Contender, type ServerKind, SHARDED, WITH_CONTEXT } from './contenders.ts';
 import { Site } from './site.ts';
 import { benchSqlite } from './sqlite/main.ts';
 import { Workers } from './workers.ts';
@@ -28,7 +28,7 @@ export interface QueueBenchOptions {
   readonly only: readonly string[];
 }
 
-const USUAL_ROWS = ['drain', 'add', 'latency', 'keys', 'shards'] as const;
+const USUAL_ROWS = ['drain', 'add', 'latency', 'keys', 'shards', 'context'] as const;
 const ROWS = [...USUAL_ROWS, 'backlog', 'long-transaction'] as const;
 const SERVERS: Readonly<Record<string, ServerKind>> = { redis: 'Redis', postgres: 'PostgreSQL' };
 const WORKERS = 4;
@@ -46,7 +46,9 @@ async function measureRow(
 ): Promise<readonly Figure[]> {
   const { jobs, keyedJobs, forMs, backlog, transactionMs } = options.short ? SHORT : FULL;
   const { print, site } = rig;
-  const contenders = CONTENDERS.filter((each) => each.server === site.kind && each !== SHARDED);
+  const contenders = CONTENDERS.filter(
+    (each) => each.server === site.kind && each !== SHARDED && each !== WITH_CONTEXT,
+  );
   const own = contenders.at(-1)!;
   const rate = (label: string, target?: number): Measure => ({
     label: `${site.kind}: ${label}`,
@@ -126,6 +128,24 @@ async function measureRow(
         [rate(`draining ${count(jobs)} jobs`, 0.8)],
         variants,
         async ({ contender }) => [await measureDrain(rig, contender, { jobs })],
+        print,
+      );
+    }
+    case 'context': {
+      if (site.kind !== 'PostgreSQL') return [];
+      const variants = [
+        { name: 'without context and around', contender: own },
+        { name: WITH_CONTEXT.name, contender: WITH_CONTEXT },
+      ];
+      const measures = [`draining ${count(jobs)} jobs`, 'adding one at a time', `adding singly, ${CALLERS} callers`];
+      return measureAlternating(
+        options.runs,
+        measures.map((label) => rate(`${label}, with a context`, 0.9)),
+        variants,
+        async ({ contender }) => [
+          await measureDrain(rig, contender, { jobs }),
+          ...(await measureAdding(rig, contender, forMs)).slice(0, 2),
+        ],
         print,
       );
     }
