@@ -65,6 +65,8 @@ function ignoringRetryable(feature: Feature): Feature {
 
 const FAULTS: Record<Exclude<CheckName, 'connections'>, Fault> = {
   context: { feature: ACTOR_CALLS, sabotage: bypassHandlers, message: /to deeply equal \[\]/ },
+  around: { feature: QUEUES, sabotage: bypassHandlers, message: /the name that around has received/ },
+  aroundFails: { feature: QUEUES, sabotage: bypassHandlers, message: /the faults that around has not met/ },
   errors: { feature: failingWith(({ message }) => new Error(message)), message: /to match object/ },
   hidesStack: {
     feature: failingWith((error) => Object.assign(error, { trace: error.stack })),

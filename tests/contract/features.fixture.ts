@@ -9,6 +9,8 @@ import { defineActor, startActors } from 'quorate/actors';
 /** The checks in rules.fixture.ts. */
 export type CheckName =
   | 'context'
+  | 'around'
+  | 'aroundFails'
   | 'errors'
   | 'hidesStack'
   | 'outcomes'
@@ -70,10 +72,22 @@ const UNDECLARED = {
   hotReload: 'There is no declaration to replace.',
 };
 
-const EXCLUSIVE = { ...AWAITED, ...UNDECLARED, outcomes: 'The caller receives the result, and nothing records it.' };
+/** For a callback that is no background handler. */
+const UNWRAPPED = {
+  around: 'It runs in the async context of its caller or its declaration, and stores no work.',
+  aroundFails: 'The option around does not wrap it.',
+};
+
+const EXCLUSIVE = {
+  ...AWAITED,
+  ...UNDECLARED,
+  ...UNWRAPPED,
+  outcomes: 'The caller receives the result, and nothing records it.',
+};
 
 /** For a listener, which Quorate neither awaits nor repeats. */
 const LISTENER = {
+  ...UNWRAPPED,
   outcomes: 'Its result is ignored.',
   conflicts: 'Every listener receives every change.',
   hotReload: UNDECLARED.hotReload,
@@ -170,7 +184,7 @@ function startWorkers({ shared, name, handle }: Application) {
 export const ACTOR_CALLS: Feature = {
   name: 'actor calls',
   capability: 'actors',
-  except: { ...ACTOR, drains: AWAITED.drains },
+  except: { ...ACTOR, drains: AWAITED.drains, aroundFails: 'The caller receives the error, and decides.' },
   async start(application) {
     const actors = await startWorkers(application);
     return { submit: (input) => actors.worker(input).run() };
@@ -207,7 +221,7 @@ export const FEATURES: readonly Feature[] = [
   QUEUES,
   {
     name: 'once',
-    except: { ...AWAITED, ...UNDECLARED, aborts: 'It has no signal. close() waits for it.' },
+    except: { ...AWAITED, ...UNDECLARED, ...UNWRAPPED, aborts: 'It has no signal. close() waits for it.' },
     start: async ({ shared, name, handle }) => ({
       submit: (input) => shared.once(`${name}/${input}`, () => handle(input)),
     }),
@@ -216,6 +230,7 @@ export const FEATURES: readonly Feature[] = [
     name: 'the idempotency middleware',
     except: {
       ...UNDECLARED,
+      ...UNWRAPPED,
       outcomes: 'A response with an error status is the outcome to replay.',
       errors: 'It stores the response of the application, never an error.',
       retries: 'The client retries.',
@@ -316,7 +331,7 @@ export const FEATURES: readonly Feature[] = [
   },
   {
     name: 'caches',
-    except: { ...AWAITED, yields: 'Each load replaces a call that its caller would have made directly.' },
+    except: { ...AWAITED, ...UNWRAPPED, yields: 'Each load replaces a call that its caller would have made directly.' },
     async start({ shared, name, handle }) {
       const cache = shared.cache(name, async (key, { signal }) => [await handle(key, signal)], { freshMs: 60_000 });
       return { submit: (input) => cache.get(input) };
@@ -365,6 +380,7 @@ export const FEATURES: readonly Feature[] = [
     name: 'cells',
     except: {
       ...UNDECLARED,
+      ...UNWRAPPED,
       outcomes: 'The response goes to the client.',
       errors: 'Errors of a handler go to the framework, unchanged.',
       retries: 'The router replays a request only if its first guard refused.',

@@ -5,6 +5,7 @@ import { errorDetailsOf } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
 import { expect, vi } from 'vitest';
 import { ACTOR_CALLS, type CheckName, QUEUES, type Started, TTL_MS } from './features.fixture.ts';
+import { AROUND, AROUND_FAILS } from './hooks.fixture.ts';
 import { type Facility, type Instance, type Trial, whenAborted } from './trial.fixture.ts';
 
 interface Check {
@@ -59,6 +60,8 @@ async function otherFeatures(trial: Trial, instance: Instance): Promise<() => Pr
 }
 
 export const CHECKS: Readonly<Record<CheckName, Check>> = {
+  around: AROUND,
+  aroundFails: AROUND_FAILS,
   context: {
     title: "Context: a callback sees its own caller's async context or none",
     async run(trial) {

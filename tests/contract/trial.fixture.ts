@@ -1,5 +1,12 @@
 /** The instances of an application that one check of the contract runs, and the faults that it can inject. */
-import { type Backend, type Capability, type Codec, Coordinator, EngineError } from '@quorate/engines';
+import {
+  type Backend,
+  type Capability,
+  type Codec,
+  Coordinator,
+  EngineError,
+  type WorkOptions,
+} from '@quorate/engines';
 import { allowPlainText, processEnv } from '@quorate/engines/internal';
 import { MemoryBackend } from '@quorate/engines/memory';
 import type { Env } from '@quorate/env';
@@ -80,7 +87,7 @@ export interface Instance {
   gate?: ((send: () => unknown, method: string, parameters: readonly unknown[]) => unknown) | undefined;
 }
 
-interface InstanceOptions {
+interface InstanceOptions extends WorkOptions {
   /** Another object than the site's stands for another process. */
   readonly env?: Env;
   /** Makes the backend report a pool of this size. */
@@ -124,7 +131,7 @@ export class Trial {
     this.#sabotage = sabotage;
   }
 
-  instance({ env = this.env, poolSize, hotReload, codec }: InstanceOptions = {}): Instance {
+  instance({ env = this.env, poolSize, ...options }: InstanceOptions = {}): Instance {
     const connection = this.#site.connect(env);
     const state: Omit<Instance, 'shared'> = { connection, link: 'open', blockedRequests: [] };
     const send = async (method: string, call: (...args: unknown[]) => unknown, args: unknown[]): Promise<unknown> => {
@@ -151,8 +158,7 @@ export class Trial {
     const shared = new Coordinator(backend, env, undefined, {
       onWarning: () => {},
       handleSignals: false,
-      hotReload,
-      codec,
+      ...options,
     });
     // Trials share a namespace, in which another may have used a codec.
     allowPlainText(shared.context);

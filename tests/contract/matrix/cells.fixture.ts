@@ -60,6 +60,11 @@ export type Rows = Readonly<Record<string, Row>>;
 export const testedIn = (file: string, title: string): Reference => ({ file, title });
 /** A check of the contract suite for a feature of features.fixture.ts. */
 export const inContract = (feature: string, check: CheckName): Reference => ({ feature, check });
+/** The checks of the options `context` and `around` for a feature. */
+export const wrapped = (feature: string): Reference[] => [
+  inContract(feature, 'around'),
+  inContract(feature, 'aroundFails'),
+];
 /** The round trips of a carrier of values.fixture.ts. */
 export const carriedBy = (carrier: string): Reference => ({ carrier });
 

@@ -33,6 +33,7 @@ import {
   type Row,
   type Rows,
   testedIn,
+  wrapped,
 } from './cells.fixture.ts';
 import { IN_TRANSACTION, SMALL_HEAP } from './queue-rows.fixture.ts';
 import { CRON, DECLARED_CRON, ONCE, PAUSED_CRON, PAUSED_DECLARED_CRON, SETTINGS } from './scenes.fixture.ts';
@@ -133,7 +134,7 @@ const CRON_JOBS: Rows = {
   'Coordinator.cron': {
     ...LOCAL,
     declarations: declares('cron jobs'),
-    callbacks: inContract('cron jobs', 'context'),
+    callbacks: [...wrapped('cron jobs'), inContract('cron jobs', 'context')],
     outcomes: inContract('cron jobs', 'outcomes'),
   },
   'Job.history': reads(DECLARED_CRON, (job) => job.history()),

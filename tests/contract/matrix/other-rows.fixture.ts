@@ -23,6 +23,7 @@ import {
   type Row,
   type Rows,
   testedIn,
+  wrapped,
 } from './cells.fixture.ts';
 import { CONVERTS, taking } from './coordinator-rows.fixture.ts';
 import { SMALL_HEAP } from './queue-rows.fixture.ts';
@@ -54,7 +55,7 @@ const ACTORS: Rows = {
     identity: keyPromisesOnce,
     declarations: [inContract('actor calls', 'conflicts'), inContract('actor calls', 'hotReload')],
     values: carriedBy('actors'),
-    callbacks: inContract('actor calls', 'context'),
+    callbacks: [...wrapped('actor alarms'), inContract('actor calls', 'around'), inContract('actor calls', 'context')],
     outcomes: inContract('actor calls', 'outcomes'),
     memory: SMALL_HEAP,
   }),

@@ -1,6 +1,17 @@
 /** The rows of queues, schedules, streams and outboxes. */
 import type { Coordinator, StreamConsumer } from '@quorate/engines';
-import { type Cell, carriedBy, ENDS, each, inContract, LOCAL, type Row, type Rows, testedIn } from './cells.fixture.ts';
+import {
+  type Cell,
+  carriedBy,
+  ENDS,
+  each,
+  inContract,
+  LOCAL,
+  type Row,
+  type Rows,
+  testedIn,
+  wrapped,
+} from './cells.fixture.ts';
 import { OUTBOX, PAUSED_QUEUE, QUEUE, STREAM, YEARLY } from './scenes.fixture.ts';
 import { promisesOnce, reads, stores, writes, writesAll } from './storage-checks.fixture.ts';
 import {
@@ -23,7 +34,7 @@ export const handles = (feature: string, carrier: string, cells: Partial<Row> = 
   ...LOCAL,
   declarations: [inContract(feature, 'conflicts'), inContract(feature, 'hotReload')],
   values: carriedBy(carrier),
-  callbacks: [inContract(feature, 'context'), outlastsCodec(carrier)],
+  callbacks: [...wrapped(feature), inContract(feature, 'context'), outlastsCodec(carrier)],
   outcomes: inContract(feature, 'outcomes'),
   memory: 'It holds only the work that it has claimed, which its options limit.',
   ...cells,

@@ -1,7 +1,7 @@
 /** The rows of workflows, sagas and synchronous transactions. */
 import type { Coordinator, Within, WorkflowScope } from '@quorate/engines';
 import { expect } from 'vitest';
-import { type Check, carriedBy, each, inContract, LOCAL, type Row, type Rows } from './cells.fixture.ts';
+import { type Check, carriedBy, each, inContract, LOCAL, type Row, type Rows, wrapped } from './cells.fixture.ts';
 import { handles, IN_TRANSACTION, SMALL_HEAP, triggers } from './queue-rows.fixture.ts';
 import { ONCE, QUEUE, SAGAS, STREAM, WORKFLOW } from './scenes.fixture.ts';
 import { promisesOnce, reads, stores, writes, writesAll } from './storage-checks.fixture.ts';
@@ -103,7 +103,7 @@ const SCOPE: Rows = {
   'WorkflowScope.step': {
     ...makesRunStuck((wf, options) => wf.step('a', () => {}, options)),
     values: INPUTS,
-    callbacks: inContract('workflows', 'context'),
+    callbacks: [...wrapped('workflows'), inContract('workflows', 'context')],
   },
   'WorkflowScope.transaction': {
     ...makesRunStuck((wf, options) => wf.transaction('a', () => {}, options)),
@@ -153,7 +153,7 @@ const SAGA_ROWS: Rows = {
     ...writes(SAGAS, (sagas) => sagas.run('new', 1)),
     identity: promisesOnce(SAGAS, (sagas, input, options) => sagas.run('new', input, options)),
     values: carriedBy('sagas'),
-    callbacks: inContract('sagas', 'context'),
+    callbacks: [...wrapped('sagas'), inContract('sagas', 'context')],
   },
   'Sagas.recover': { ...LOCAL, callbacks: inContract('sagas', 'context'), outcomes: inContract('sagas', 'outcomes') },
   'Sagas.stuck': reads(SAGAS, (sagas) => sagas.stuck()),

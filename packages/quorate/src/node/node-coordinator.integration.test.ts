@@ -12,6 +12,7 @@ test('an embedded node has one coordinator, whose locks stop() releases', async 
     await using node = await startNode(settings);
     await expect(node.shared({ prefx: 'x' } as never)).rejects.toMatchObject({ code: 'invalid-argument' });
     const [shared, again] = await Promise.all([node.shared(), node.shared()]);
+    await expect(node.shared({ context: () => ({}) })).rejects.toThrow('without this context');
     expect(again).toBe(shared);
     const started = new Promise((resolve) => {
       void shared.lock('report', { ttlMs: 600_000 }).run(({ signal }) => {

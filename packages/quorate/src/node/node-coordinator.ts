@@ -1,5 +1,5 @@
 import type { Client } from '@quorate/cluster/client';
-import { type Codec, type Coordinator, EngineError } from '@quorate/engines';
+import { type Coordinator, EngineError } from '@quorate/engines';
 import { type QuorateOptions, quorate } from '@quorate/engines/quorate';
 
 interface ClientOptions {
@@ -17,13 +17,19 @@ export interface NodeSharedOptions extends ClientOptions, QuorateOptions {}
 interface Opened {
   readonly client: Client;
   readonly shared: Coordinator;
-  readonly codec: Codec | undefined;
+  readonly options: QuorateOptions;
 }
 
-/** Later options are ignored, but ignoring a codec would store plain text. */
-function sharedOf(opened: Opened, { codec }: QuorateOptions): Coordinator {
-  if (codec === undefined || codec === opened.codec) return opened.shared;
-  throw new EngineError('invalid-argument', 'node.shared() was first called without this codec: pass it to that call');
+/** Later options are ignored. Ignoring one of these would store plain text, or run work without its tenant. */
+const BINDING_OPTIONS = ['codec', 'context', 'around', 'onFailed'] as const;
+
+function sharedOf(opened: Opened, options: QuorateOptions): Coordinator {
+  const name = BINDING_OPTIONS.find((each) => options[each] !== undefined && options[each] !== opened.options[each]);
+  if (name === undefined) return opened.shared;
+  throw new EngineError(
+    'invalid-argument',
+    `node.shared() was first called without this ${name}: pass it to that call`,
+  );
 }
 
 /** The one coordinator of an embedded node. It has its own client, so that bulk requests cannot delay renewals. */
@@ -41,7 +47,7 @@ export class NodeCoordinator {
     if (this.#opened !== undefined) return sharedOf(this.#opened, options);
     const client = await this.#connect({ signal, ...(user !== undefined && { user, password }) });
     try {
-      this.#opened ??= { client, shared: quorate(client, options), codec: options.codec };
+      this.#opened ??= { client, shared: quorate(client, options), options };
       if (this.#isClosed) await this.close();
       return sharedOf(this.#opened, options);
     } finally {

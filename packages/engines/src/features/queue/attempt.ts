@@ -341,8 +341,11 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     const { context, name, schema, isOwnHandler } = this.#config;
     const { attempt, data } = this.job;
     const { id, key } = this;
+    const isInBatch = this.#config.handler.kind === 'batch';
     const callOnce = async (): Promise<unknown> => {
       const decoded = context.values.decode(data);
+      // A context that cannot be decoded must fail only its own job, and not the whole batch.
+      if (isInBatch && context.hooks.hasAround) context.values.decode(this.#options.context);
       const payload = schema === undefined ? decoded : await validated(schema, decoded, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
       this.#hasStarted = true;
@@ -350,7 +353,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     };
     const describe = isOwnHandler === true ? undefined : () => this.describe();
     // In a batch, `handler` only joins the one call of the application's function.
-    const run = this.#config.handler.kind === 'batch' ? callOnce : () => invoke(describe, callOnce);
+    const run = isInBatch ? callOnce : () => invoke(describe, callOnce);
     if (!RUN.isObserved) return run();
     const traceContext = this.#options.trace;
     const call: OperationCall<'queue.run'> = { engine: context.backend.name, name, id, key, attempt, traceContext };
