@@ -7,10 +7,10 @@ import { describe, expect, test } from 'vitest';
 const examples = fileURLToPath(new URL('../../examples/', import.meta.url));
 /**
  * The example programs. `embedded` prints in no fixed order, and `cells-postgres` is a server, so they have separate
- * tests.
+ * tests. The other files of `web-process` belong to its `main.mjs`.
  */
 const programs = readdirSync(examples, { recursive: true, encoding: 'utf8' })
-  .filter((path) => path.endsWith('.mjs') && !/^(?:embedded|cells-postgres)/.test(path))
+  .filter((path) => path.endsWith('.mjs') && !/^(?:embedded|cells-postgres|web-process.(?!main))/.test(path))
   .sort();
 
 /** Builds a pattern from the expected output in a program's header comment, where `…` matches any text on a line. */

@@ -2,10 +2,12 @@ import { Inject, Injectable, Scope } from '@nestjs/common';
 import { LazyModuleLoader, REQUEST } from '@nestjs/core';
 import {
   Coordinator,
+  defineWorkflow,
   type QueueJob,
   type Stream,
   type StreamEvent,
   type Workflow,
+  type WorkflowClientOf,
   type WorkflowScope,
 } from 'quorate/engines';
 import {
@@ -238,6 +240,25 @@ describe('workflows and streams', () => {
     await box.advance(5000);
     expect([await workflow.result('old'), await workflow.result('new')]).toEqual(['posted desk', 'shipped lamp']);
     expect(await workflow.replay(['old', 'new'])).toEqual({ checked: 2, mismatches: [] });
+  });
+
+  test('an application needs only the contract to start runs, and a processor applies its schemas', async () => {
+    const box = openSandbox();
+    const validate = (value: unknown) => ({ value: String(value).toUpperCase() });
+    const contract = defineWorkflow('orders', { schema: { '~standard': { version: 1, validate } } });
+    const web = await start(box, { imports: [QuorateModule.registerWorkflow(contract)] });
+    const client = web.get<WorkflowClientOf<typeof contract>>(getWorkflowToken(contract));
+    const registrations = [contract, { contract, version: 2 }];
+    for (const [index, registration] of registrations.entries()) {
+      await client.start(`${index}`, 'lamp');
+      const worker = await start(box, {
+        imports: [QuorateModule.registerWorkflow(registration)],
+        providers: [orders()],
+      });
+      await box.advance(5000);
+      expect(await client.get(`${index}`)).toMatchObject({ result: 'shipped LAMP', version: index + 1 });
+      await worker.close();
+    }
   });
 
   test('a workflow that could not run as registered is refused', async () => {

@@ -26,10 +26,8 @@ import { type LostLock, LostLocks } from './features/lock/lost-locks.ts';
 import { MultiLock } from './features/lock/multi-lock.ts';
 import { ReadWriteLock, type ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
 import { ELECTION, HANDLE, LOCK, MULTI_LOCK } from './features/lock/signatures.ts';
-import type { Claim } from './features/once/claims.ts';
 import { type OnceOptions, once } from './features/once/once.ts';
 import { RequestKeys } from './features/once/request-keys.ts';
-import { retentionFor } from './features/once/retention.ts';
 import { Outbox } from './features/outbox/outbox.ts';
 import { OUTBOX } from './features/outbox/signatures.ts';
 import type { QueueOptions } from './features/queue/options.ts';
@@ -54,11 +52,18 @@ import { Stream } from './features/stream/stream.ts';
 import { WITHIN } from './features/transactions/signatures.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
-import type { WorkflowOptions } from './features/workflow/options.ts';
+import type { AnyWorkflowContract } from './features/workflow/contract.ts';
+import {
+  openWorkflow,
+  type WorkflowClientOf,
+  type WorkflowFunctionOf,
+  type WorkflowOf,
+  type WorkflowOptionsOf,
+} from './features/workflow/open.ts';
+import type { WorkflowClientOptions, WorkflowOptions } from './features/workflow/options.ts';
 import type { WorkflowSignals } from './features/workflow/schemas.ts';
 import type { WorkflowFunction } from './features/workflow/scope.ts';
-import { WORKFLOW } from './features/workflow/signatures.ts';
-import { Workflow } from './features/workflow/workflow.ts';
+import type { Workflow } from './features/workflow/workflow.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
 import type { OutboxStatus } from './ports/outbox-store.ts';
@@ -117,8 +122,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** Runs and pauses jobs, retries dead letters and resumes sagas by name, without the application's code. */
-  get admin(): Admin {
-    return ADMIN.expose(this.#context.state(Admin));
+  get admin(): Admin<Tx> {
+    return ADMIN.expose(this.#context.state(Admin<Tx>));
   }
 
   /** The SQL that `prepare()` runs, for use with your own migration tool. Empty if the backend needs no schema. */
@@ -416,6 +421,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return SAGAS.expose(new Sagas(this.#context, name, steps, options));
   }
 
+  /** Returns the runs of a contract from `defineWorkflow()`, for a process without the function. */
+  workflow<C extends AnyWorkflowContract>(contract: C, options?: WorkflowClientOptions): WorkflowClientOf<C, Tx>;
+  /** Defines the function of a contract from `defineWorkflow()`. */
+  workflow<C extends AnyWorkflowContract, I = unknown, R = unknown>(
+    contract: C,
+    run: WorkflowFunctionOf<NoInfer<C>, Tx, I, R>,
+    options?: NoInfer<WorkflowOptionsOf<C, Tx, I>>,
+  ): WorkflowOf<C, Tx, I, R>;
   /**
    * Defines a durable workflow: a function that continues after crashes, and can wait for signals, timers and other
    * workflows. Throws `unsupported` on etcd, Consul and ZooKeeper.
@@ -432,8 +445,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     name: string,
     run: WorkflowFunction<I, R, Tx, NoInfer<S>, NoInfer<In>> & NoInfer<StoredInput<I>>,
     options?: WorkflowOptions<Tx, S, In, I>,
-  ): Workflow<In, StoredValue<R>, Tx, S> {
-    return WORKFLOW.expose(new Workflow(this.#context, name, run, options));
+  ): Workflow<In, StoredValue<R>, Tx, S>;
+  workflow(named: string | AnyWorkflowContract, run?: unknown, options?: object): unknown {
+    return openWorkflow(this.#context, named, run, options);
   }
 
   /** Lists the workflows that have runs, sorted by name, with the number of runs in each state. */
@@ -449,21 +463,6 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */
   async openSagas(name?: string, options?: SagaListOptions): Promise<readonly SagaStatus[]> {
     return listSagas(this.#context, name === undefined ? undefined : checkName(name), options);
-  }
-
-  /**
-   * Returns the stored result for `key`, or a claim to produce it: `once` for work that outlives one function call.
-   * @internal
-   */
-  async claim(
-    key: string,
-    fingerprint: string,
-    ttlMs?: number,
-    keepMs?: number,
-    unfinished?: string,
-  ): Promise<string | Claim> {
-    const retention = retentionFor(this.backend, keepMs);
-    return this.requestKeys.claim({ key, fingerprint, retention, replyIfUnfinished: unfinished }, ttlMs);
   }
 
   /**

@@ -131,6 +131,14 @@ export type {
 export type { Stream, StreamAdmin } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
 export type { AdminWorkflow } from './features/workflow/admin-workflow.ts';
+export type { WorkflowClient } from './features/workflow/client.ts';
+export {
+  type AnyWorkflowContract,
+  defineWorkflow,
+  type WorkflowContract,
+  type WorkflowSchemas,
+  type WorkflowTypeOf,
+} from './features/workflow/contract.ts';
 export type { WorkflowTriggerAction } from './features/workflow/events/trigger.ts';
 export type { WorkflowRedriveAllOptions } from './features/workflow/finding/bulk.ts';
 export type {
@@ -140,6 +148,14 @@ export type {
   WorkflowRunPage,
 } from './features/workflow/finding/filter.ts';
 export type {
+  WorkflowClientOf,
+  WorkflowFunctionOf,
+  WorkflowOf,
+  WorkflowOptionsOf,
+  WorkflowScopeOf,
+} from './features/workflow/open.ts';
+export type {
+  WorkflowClientOptions,
   WorkflowOptions,
   WorkflowRedriveOptions,
   WorkflowRequestOptions,
@@ -158,6 +174,14 @@ export type {
 } from './features/workflow/run-info.ts';
 export type { WorkflowRuns } from './features/workflow/runs.ts';
 export type {
+  WorkflowChunkInput,
+  WorkflowChunkValue,
+  WorkflowNameFor,
+  WorkflowReplyInput,
+  WorkflowReplyValue,
+  WorkflowRequestArguments,
+  WorkflowRequestSchemas,
+  WorkflowRequests,
   WorkflowSignalArguments,
   WorkflowSignalInput,
   WorkflowSignals,

@@ -16,6 +16,7 @@ export { type Check, Inspection, type Symptom } from './features/problems/check.
 export { checksFor } from './features/problems/problems.ts';
 export { storedIdsOf } from './features/queue/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
+export { isContract } from './features/workflow/contract.ts';
 export { queueOf as queueOfWorkflow, signalQueueOf } from './features/workflow/storage/format.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { OpenError, parseBackendUrl, withoutSecrets } from './open/url.ts';

@@ -48,8 +48,9 @@ function parametersOf(text: string, node: Node): Parameter[] {
   return (node['params'] as Node[]).flatMap((parameter): Parameter[] => {
     const type = parameter['typeAnnotation'].typeAnnotation;
     const typeText = text.slice(type.start, type.end);
-    if (typeText.startsWith('WorkflowSignalArguments'))
+    if (/^Workflow(Signal|Request)Arguments/.test(typeText))
       return [
+        ...(typeText.startsWith('WorkflowRequest') ? [{ name: 'name', isOptional: false, isOptions: false }] : []),
         { name: 'value', isOptional: true, isOptions: false },
         { name: 'options', isOptional: true, isOptions: true },
       ];

@@ -2,7 +2,7 @@
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Coordinator, Sharing } from '@quorate/engines';
+import { type Coordinator, defineWorkflow, type Sharing } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import { redis } from '@quorate/engines/redis';
 import { sqlite } from '@quorate/engines/sqlite';
@@ -43,6 +43,7 @@ async function features(shared: Coordinator): Promise<Subjects> {
     Outbox: shared.outbox(),
     Workflow: workflow,
     WorkflowRuns: [workflow, shared.admin.workflow('runs')],
+    WorkflowClient: shared.workflow(defineWorkflow('runs')),
     AdminWorkflow: shared.admin.workflow('runs'),
     Sagas: shared.sagas('sagas', [{ name: 'a', run() {} }]),
     StepTools: await received((keep) =>

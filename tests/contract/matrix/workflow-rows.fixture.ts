@@ -1,5 +1,5 @@
 /** The rows of workflows, sagas and synchronous transactions. */
-import type { Coordinator, Within, WorkflowScope } from '@quorate/engines';
+import { type Coordinator, defineWorkflow, type Within, type WorkflowScope } from '@quorate/engines';
 import { expect } from 'vitest';
 import { type Check, carriedBy, each, inContract, LOCAL, type Row, type Rows, wrapped } from './cells.fixture.ts';
 import { handles, IN_TRANSACTION, SMALL_HEAP, triggers } from './queue-rows.fixture.ts';
@@ -29,6 +29,14 @@ const RUNS: Rows = {
     ),
     memory: SMALL_HEAP,
   },
+  'WorkflowClient.start': {
+    ...stores(WORKFLOW, INPUTS, (_, input, shared, name) => shared.workflow(defineWorkflow(name)).start('new', input)),
+    identity: promisesOnce(WORKFLOW, ({ name }, input, options, shared) =>
+      shared.workflow(defineWorkflow(name)).start('new', input, options),
+    ),
+    memory: SMALL_HEAP,
+  },
+  defineWorkflow: { ...LOCAL, arguments: { call: (options: object) => defineWorkflow('runs', options) } },
   'Workflow.work': handles('workflows', 'workflow inputs, steps and results', { order: FAILED_RUNS }),
   'Workflow.on': triggers((shared, name, decide, options) =>
     shared.workflow(name, async () => {}).on(shared.stream(name), decide, options),

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { memory } from '../backends/memory/index.ts';
 import { PortLink } from '../conformance/port-link.ts';
+import { claimOf } from '../conformance/request-claim.ts';
 import { Coordinator } from '../coordinator.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { simulated as inSimulation } from './simulated.fixture.ts';
@@ -115,7 +116,7 @@ test('registering a job on a silent backend, or waiting for a saga, does not out
 type Call = (shared: Coordinator, work: () => Promise<string>) => Promise<unknown>;
 
 const request: Call = async (shared, work) => {
-  const claim = await shared.claim('k', '', undefined, undefined, 'broken off');
+  const claim = await claimOf(shared, 'k', '', undefined, undefined, 'broken off');
   return typeof claim === 'string' ? claim : claim.keep(await work());
 };
 const saga: Call = async (shared, run) => {

@@ -1,5 +1,7 @@
 /** A request that has timed out may still be applied, even after the request that was meant to undo it. */
+
 import { expect, test } from 'vitest';
+import { claimOf } from '../conformance/request-claim.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { EngineError, leaseLost } from '../runtime/errors/engine-error.ts';
 import { simulated } from './simulated.fixture.ts';
@@ -35,7 +37,7 @@ test("the retry of an idempotent request runs, however late the first attempt's 
       records.put = put;
       return sleep(env, 7000).then(() => put(key, value, revision));
     };
-    const claim = () => shared.claim('x', '', undefined, undefined, 'broken off');
+    const claim = () => claimOf(shared, 'x', '', undefined, undefined, 'broken off');
     await expect(claim()).rejects.toMatchObject({ retryable: true });
     await sleep(env, 3000);
     expect(await claim()).toHaveProperty('keep');
@@ -45,7 +47,7 @@ test("the retry of an idempotent request runs, however late the first attempt's 
 test('an idempotent request whose lease expires before it starts can be retried', () =>
   simulated(async (shared, _env, { records }) => {
     records.put = (name) => Promise.reject(leaseLost({ name, token: 1n }));
-    const claim = shared.claim('x', '', undefined, undefined, 'broken off');
+    const claim = claimOf(shared, 'x', '', undefined, undefined, 'broken off');
     await expect(claim).rejects.toMatchObject({ retryable: true, outcome: 'not-applied' });
   }));
 

@@ -1,7 +1,7 @@
 /** The signatures of the public methods of the coordinator. */
 
 import type { Names } from '@quorate/patterns/base';
-import { ANY, Defined, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
+import { ANY, Defined, FILTER, rejects, throws } from '@quorate/patterns/base';
 import type { CacheOptions } from '../features/cache/options.ts';
 import { CRON_OPTIONS } from '../features/cron/option-names.ts';
 import type { IdsOptions } from '../features/ids/ids.ts';
@@ -122,6 +122,5 @@ export const COORDINATOR: Boundary = boundaryOf('', {
   workflow: throws(ANY, ANY, WORKFLOW),
   workflows: rejects(COUNTS),
   schedules: rejects(COUNTS),
-  claim: INTERNAL,
   close: rejects(CLOSE_OPTIONS),
 });

@@ -6,7 +6,9 @@ import type { SagaOptions, Sagas } from '../features/saga/sagas.ts';
 import type { Step } from '../features/saga/steps.ts';
 import type { StreamOptions } from '../features/stream/options.ts';
 import type { Stream } from '../features/stream/stream.ts';
-import type { WorkflowOptions } from '../features/workflow/options.ts';
+import type { AnyWorkflowContract } from '../features/workflow/contract.ts';
+import type { WorkflowClientOf, WorkflowFunctionOf, WorkflowOf, WorkflowOptionsOf } from '../features/workflow/open.ts';
+import type { WorkflowClientOptions, WorkflowOptions } from '../features/workflow/options.ts';
 import type { WorkflowSignals } from '../features/workflow/schemas.ts';
 import type { WorkflowFunction } from '../features/workflow/scope.ts';
 import type { Workflow } from '../features/workflow/workflow.ts';
@@ -25,6 +27,14 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Own, In>;
   /** See {@link Coordinator.stream}. */
   stream<E = unknown, In = E>(name: string, options?: StreamOptions<In, E>): Stream<E, Tx, Own, In>;
+  /** See {@link Coordinator.workflow}. */
+  workflow<C extends AnyWorkflowContract>(contract: C, options?: WorkflowClientOptions): WorkflowClientOf<C, Tx>;
+  /** See {@link Coordinator.workflow}. */
+  workflow<C extends AnyWorkflowContract, I = unknown, R = unknown>(
+    contract: C,
+    run: WorkflowFunctionOf<NoInfer<C>, Own, I, R>,
+    options?: NoInfer<WorkflowOptionsOf<C, Own, I>>,
+  ): WorkflowOf<C, Tx, I, R>;
   /** See {@link Coordinator.workflow}. */
   workflow<I = void, R = unknown, S extends WorkflowSignals = WorkflowSignals, In = I>(
     name: string,

@@ -7,6 +7,7 @@ import { sleep } from '../runtime/async/time.ts';
 import type { EngineError } from '../runtime/errors/engine-error.ts';
 import { randomId } from '../runtime/random-id.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
+import { claimOf } from './request-claim.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 
 /** Increments a counter in the backend, within the transaction if there is one. Returns the new count. */
@@ -119,7 +120,7 @@ export const onceCases: readonly EngineCase[] = [
         const key = randomId(subject.env);
         const clear = (): Promise<boolean> => second!.shared.clearOnce(key);
         expectEqual(await clear(), false, 'clearing an unused key');
-        const claim = (await first!.shared.claim(key, '', undefined, undefined, '"interrupted"')) as Claim;
+        const claim = (await claimOf(first!.shared, key, '', undefined, undefined, '"interrupted"')) as Claim;
         await expectCode(clear, 'in-progress', 'clearing a running request');
         await claim.keep('1');
         expectEqual(await clear(), true, 'clearing a finished request');
@@ -248,7 +249,7 @@ export const expiryCases: readonly EngineCase[] = [
         let id = '';
         let count = 0;
         const send = (): Promise<number> => shared.once(`token ${id}`, () => ++count, options);
-        const begin = (): Promise<unknown> => shared.claim(`request ${id}`, 'a', subject.ttlMs, options.keepMs);
+        const begin = (): Promise<unknown> => claimOf(shared, `request ${id}`, 'a', subject.ttlMs, options.keepMs);
         let meanwhile: unknown[] = [];
         // On a slow server the calls can take longer than keepMs, which proves nothing. Then try a longer one.
         for (let attempt = 0; attempt < 3; attempt++) {

@@ -1,6 +1,7 @@
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
 import { memory } from '../backends/memory/index.ts';
+import { claimOf } from '../conformance/request-claim.ts';
 import type { Coordinator } from '../coordinator.ts';
 import { sleep } from '../runtime/async/time.ts';
 import type { RecordStore } from './backend.ts';
@@ -32,7 +33,7 @@ test('a reloaded value does not expire with its predecessor', () =>
 
 test('the result of work that took longer than keepMs does not expire early', () =>
   swept(async (shared, minute) => {
-    const claim = () => shared.claim('k', 'body', undefined, 30_000, 'broken off');
+    const claim = () => claimOf(shared, 'k', 'body', undefined, 30_000, 'broken off');
     const first = await claim();
     await minute();
     if (typeof first !== 'string') await first.keep('paid');

@@ -87,7 +87,7 @@ export interface JobReopening {
   readonly before: string;
   /** The new payload, as JSON text. */
   readonly data: string;
-  /** Replaces the job's version. */
+  /** Replaces the job's version. For `reopen`, 0 removes it. */
   readonly version?: number | undefined;
 }
 

@@ -244,7 +244,7 @@ export function reopened(job: Job, { data, version = job.version }: JobReopening
   if (!isFinished(job.stage)) return undefined;
   const open: Job = {
     ...job,
-    version,
+    version: version || undefined,
     size: data.length,
     attempt: 0,
     crashes: 0,

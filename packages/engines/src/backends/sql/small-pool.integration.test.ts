@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { claimOf } from '../../conformance/request-claim.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import type { MemoryBackend } from '../memory/index.ts';
@@ -52,7 +53,7 @@ test('a burst of claims is served for half a minute, and no lock is lost', () =>
     const held = await shared.lock('other').acquire();
     const ends = await Promise.allSettled(
       names(1000).map((key) =>
-        shared.claim(key, '').then((claim) => (typeof claim === 'string' ? undefined : claim.keep('1'))),
+        claimOf(shared, key, '').then((claim) => (typeof claim === 'string' ? undefined : claim.keep('1'))),
       ),
     );
     const refusals = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []));

@@ -36,7 +36,7 @@ export interface AdminOptions {
  *   if (state === 'stuck') await shared.admin.retrySaga(name, id);
  * }
  */
-export class Admin {
+export class Admin<Tx = never> {
   readonly #context: Context<unknown>;
 
   /** @internal */
@@ -61,16 +61,18 @@ export class Admin {
   }
 
   /** Returns a queue, to add or manage its jobs and schedules. Its workers apply their `schema` to what is added. */
-  queue(name: string, options?: AdminOptions): Queue {
+  queue(name: string, options?: AdminOptions): Queue<unknown, unknown, Tx> {
     const timeoutMs = timeoutOf(options);
-    const queue: Queue = new Queue(this.#context as Context<never>, name, { timeoutMs });
+    const queue = new Queue<unknown, unknown, Tx>(this.#context as Context<Tx>, name, { timeoutMs });
     return new PlainTextGuard(this.#context, timeoutMs).queue(queue);
   }
 
   /** Returns the runs of a workflow, to start, inspect, signal, cancel, terminate or redrive them. */
-  workflow(name: string, options?: AdminOptions): AdminWorkflow {
+  workflow(name: string, options?: AdminOptions): AdminWorkflow<Tx> {
     const timeoutMs = timeoutOf(options);
-    return new PlainTextGuard(this.#context, timeoutMs).workflow(new AdminWorkflow(this.#context, name, timeoutMs));
+    return new PlainTextGuard(this.#context, timeoutMs).workflow(
+      new AdminWorkflow<Tx>(this.#context, name, { timeoutMs }),
+    );
   }
 
   /** Returns a stream, to browse or delete it, or to pause, move, unblock or remove its groups. */

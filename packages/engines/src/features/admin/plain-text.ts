@@ -42,11 +42,11 @@ export class PlainTextGuard {
     this.#isNeeded = !context.values.hasCodec && !this.#use.allowsPlainText;
   }
 
-  queue(queue: Queue): Queue {
+  queue<Tx>(queue: Queue<unknown, unknown, Tx>): Queue<unknown, unknown, Tx> {
     return this.#isNeeded ? this.#withSchedules(this.#guard(queue, QUEUE)) : queue;
   }
 
-  workflow(workflow: AdminWorkflow): AdminWorkflow {
+  workflow<Tx>(workflow: AdminWorkflow<Tx>): AdminWorkflow<Tx> {
     return this.#isNeeded ? this.#withSchedules(this.#guard(workflow, WORKFLOW)) : workflow;
   }
 

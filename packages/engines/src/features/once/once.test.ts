@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { memory } from '../../backends/memory/index.ts';
+import { claimOf } from '../../conformance/request-claim.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Claim } from './claims.ts';
@@ -100,7 +101,7 @@ test.each([true, false])('results expire, by a separate request unless put() set
   simulated(async (shared, env, { records }) => {
     const [put, expire] = [records.put.bind(records), vi.spyOn(records, 'expire')];
     if (!ttlApplied) records.put = (key, value, revision, under) => put(key, value, revision, under);
-    const claim = () => shared.claim('request', 'f', undefined, 1000, 'interrupted');
+    const claim = () => claimOf(shared, 'request', 'f', undefined, 1000, 'interrupted');
     await shared.once('k', () => 'old', { keepMs: 1000 });
     await ((await claim()) as Claim).keep('old');
     expect(expire).toHaveBeenCalledTimes(ttlApplied ? 0 : 3);

@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { claimOf } from '../../conformance/request-claim.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { Claim } from './claims.ts';
 
@@ -8,9 +9,9 @@ test.each([
   [60_000, 'booked'],
 ])('with a requestsMs of %i, a handler that takes a lock after a second ends with %s', (requestsMs, expected) =>
   simulated(async (shared, env) => {
-    await ((await shared.claim('before', '')) as Claim).keep('done');
-    const claim = (await shared.claim('k', '')) as Claim;
-    await Promise.allSettled([shared.claim('before', ''), shared.claim('k', '')]);
+    await ((await claimOf(shared, 'before', '')) as Claim).keep('done');
+    const claim = (await claimOf(shared, 'k', '')) as Claim;
+    await Promise.allSettled([claimOf(shared, 'before', ''), claimOf(shared, 'k', '')]);
     const work = vi.fn();
     await shared.cron('x', { everyMs: 1000 }, work);
     const closed = Promise.all([shared.close({ requestsMs }), shared.close()]);

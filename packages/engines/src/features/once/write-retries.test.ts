@@ -1,5 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { claimOf } from '../../conformance/request-claim.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -10,7 +11,7 @@ test.each([undefined, 'interrupted'])(
   (unfinished) =>
     simulated(async (shared, env, { records }) => {
       const keys = Array.from({ length: 500 }, (_, i) => `k${i}`);
-      const claim = (key: string) => shared.claim(key, 'f', undefined, undefined, unfinished);
+      const claim = (key: string) => claimOf(shared, key, 'f', undefined, undefined, unfinished);
       const claims = (await Promise.all(keys.map(claim))) as Claim[];
       const put = records.put.bind(records);
       let [queue, writes] = [Promise.resolve(), 0];

@@ -46,13 +46,22 @@ export async function validated(
   what: string,
   owner: Owner = 'queue',
 ): Promise<unknown> {
-  let result: QueueSchemaResult<unknown>;
-  try {
-    result = await schema['~standard'].validate(payload);
-  } catch (cause) {
+  return validatedEagerly(schema, payload, what, owner);
+}
+
+/** Like `validated`, but returns a promise only if the schema does. */
+export function validatedEagerly(schema: QueueSchema, payload: unknown, what: string, owner: Owner): unknown {
+  const fail = (cause: unknown): never => {
     throw schemaFailure(what, owner, cause);
+  };
+  let result: ReturnType<QueueSchema['~standard']['validate']>;
+  try {
+    result = schema['~standard'].validate(payload);
+  } catch (cause) {
+    return fail(cause);
   }
-  return outputOf(result, what, owner);
+  if (!('then' in result)) return outputOf(result, what, owner);
+  return Promise.resolve(result).then((settled) => outputOf(settled, what, owner), fail);
 }
 
 /** Like `validated`, inside a synchronous transaction. Refuses a schema that validates asynchronously. */
@@ -61,14 +70,14 @@ export function validateSynchronously(
   payload: unknown,
   what: string,
   owner: Owner = 'queue',
-): void {
+): unknown {
   let result: unknown;
   try {
     result = schema['~standard'].validate(payload);
   } catch (cause) {
     throw schemaFailure(what, owner, cause);
   }
-  outputOf(expectSynchronous(`the ${owner}'s schema`, result, false) as QueueSchemaResult<unknown>, what, owner);
+  return outputOf(expectSynchronous(`the ${owner}'s schema`, result, false) as QueueSchemaResult<unknown>, what, owner);
 }
 
 /** A schema rejects a value by returning issues. An exception may come from a service that it has asked. */

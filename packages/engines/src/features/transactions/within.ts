@@ -14,6 +14,7 @@ import type { Schedules, SchedulesWithin } from '../schedule/schedules.ts';
 import type { StreamEntry } from '../stream/events.ts';
 import type { StreamAppendOptions } from '../stream/options.ts';
 import type { Stream } from '../stream/stream.ts';
+import type { WorkflowClient } from '../workflow/client.ts';
 import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/options.ts';
 import type { WorkflowRuns } from '../workflow/runs.ts';
 import type { WorkflowSignalArguments, WorkflowSignalInput } from '../workflow/schemas.ts';
@@ -69,7 +70,7 @@ export class Within<Tx = never> {
 
   /** Starts a run, like {@link Workflow.start}, unless one with this id exists. */
   start<I, R, Own, S>(
-    workflow: Workflow<I, R, Own, S>,
+    workflow: Workflow<I, R, Own, S> | WorkflowClient<I, R, Own, S>,
     id: string,
     input: NoInfer<I>,
     options: Omit<WorkflowStartOptions, 'tx'> = {},
@@ -79,7 +80,7 @@ export class Within<Tx = never> {
 
   /** Sends a value to a run, like {@link WorkflowRuns.signal}. A worker delivers it after the commit. */
   signal<I, R, Own, S, Name extends keyof S & string>(
-    workflow: Workflow<I, R, Own, S> | WorkflowRuns<I, R, Own, S>,
+    workflow: Workflow<I, R, Own, S> | WorkflowClient<I, R, Own, S> | WorkflowRuns<I, R, Own, S>,
     id: string,
     name: Name,
     ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, Omit<WorkflowSignalOptions, 'tx'>>

@@ -4,18 +4,18 @@ import { VERSION_MAX } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../runtime/identity.ts';
-import { checkAbove, checkFunction, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFunction, type Names } from '../../runtime/validation/arguments.ts';
 import type { JobOptionsFor } from '../queue/job-options.ts';
 import { checkInteger, type QueueResultOptions, type QueueWorkOptions } from '../queue/options.ts';
-import { checkSchema, type QueueSchema } from '../queue/schema.ts';
+import type { QueueSchema } from '../queue/schema.ts';
+import { type CheckedSchemas, checkSchemas, checkWorkflowName, type WorkflowSchemas } from './contract.ts';
 import type { WorkflowRunState } from './run-info.ts';
-import { checkSignals, type WorkflowSignals } from './schemas.ts';
+import type { WorkflowSignals } from './schemas.ts';
 import type { WorkflowAttemptOptions, WorkflowFunction } from './scope.ts';
 import { DEFAULT_LIMITS } from './storage/format.ts';
 
 /** Options of `shared.workflow()`. */
-export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = WorkflowSignals, In = unknown, I = In>
-  extends WorkflowAttemptOptions {
+export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, I = In> extends WorkflowAttemptOptions {
   /** A Standard Schema for the input. `start()` rejects what it does not accept, and the function gets its output. */
   readonly schema?: QueueSchema<In, I> | undefined;
   /** A Standard Schema for each signal and request, by name. Other names are then refused, and do not compile. */
@@ -24,8 +24,13 @@ export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = Workflo
   readonly whenFailed?: 'compensate' | 'stuck' | undefined;
   /** The version of the function. Raise it when you add, remove, rename or reorder calls. Default 1. */
   readonly version?: number | undefined;
-  /** The functions of earlier versions, by version number, for runs that started with them and have not finished. */
-  readonly before?: Readonly<Record<number, WorkflowFunction<never, unknown, Tx>>> | undefined;
+  /**
+   * The functions of earlier versions, by version number, for runs that started with them and have not finished. Their
+   * parameters have the current types, unless they declare others.
+   */
+  readonly before?:
+    | NoInfer<Readonly<Record<number, WorkflowFunction<I, unknown, Tx, S, In> | CallableFunction>>>
+    | undefined;
   /**
    * Lets runs of earlier releases continue although their calls or signals may now come in another order. Set it only
    * when the error of a stuck run suggests it. Default false.
@@ -45,6 +50,9 @@ export interface WorkflowOptions<Tx = never, S extends WorkflowSignals = Workflo
   /** The timeout of each request of `start()`, `signal()` and the other calls, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number | undefined;
 }
+
+/** Options of `shared.workflow()` for a contract without a function. */
+export type WorkflowClientOptions = Pick<WorkflowOptions, 'shards' | 'timeoutMs'>;
 
 /** Options of {@link Workflow.start}. With a `key`, runs are ordered or limited like the jobs of a queue. */
 export interface WorkflowStartOptions<Tx = never> extends JobOptionsFor<'start'> {
@@ -100,19 +108,15 @@ export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'p
 
 export const ATTEMPT_OPTIONS: Names<WorkflowAttemptOptions> = { attemptsMax: true, retryDelayMs: true, runMaxMs: true };
 
-/** Leaves room for the prefix of its queue. */
-const NAME_MAX_LENGTH = 100;
 const OUTPUT_MAX_BYTES = 16 * 2 ** 20;
 
 /** The validated arguments of `shared.workflow()`. */
-export interface Definition {
+export interface Definition extends CheckedSchemas {
   readonly context: Context<unknown>;
   readonly name: string;
   readonly version: number;
   readonly functions: ReadonlyMap<number, WorkflowFunction<never, unknown, unknown>>;
   readonly attempts: WorkflowAttemptOptions;
-  readonly schema: QueueSchema | undefined;
-  readonly signals: ReadonlyMap<string, QueueSchema> | undefined;
   readonly whenFailed: 'compensate' | 'stuck';
   readonly acceptsNewOrder: boolean;
   readonly entriesMax: number;
@@ -124,7 +128,7 @@ export function definitionOf(
   context: Context<unknown>,
   name: string,
   run: WorkflowFunction<never, unknown, unknown>,
-  options: WorkflowOptions<unknown>,
+  options: WorkflowOptions<unknown> & WorkflowSchemas,
 ): Definition {
   checkFunction('the workflow', run);
   const version = checkInteger('version', options.version ?? 1, 1, VERSION_MAX);
@@ -132,9 +136,9 @@ export function definitionOf(
   for (const [number, earlier] of Object.entries(options.before ?? {})) {
     checkFunction(`before[${number}]`, earlier);
     if (functions.has(Number(number))) throw invalid(`before has the current version, ${version}: raise version`);
-    functions.set(checkInteger('a version number in before', Number(number), 1, VERSION_MAX), earlier);
+    functions.set(checkInteger('a version number in before', Number(number), 1, VERSION_MAX), earlier as typeof run);
   }
-  const { schema, signals, whenFailed = 'compensate', acceptsNewOrder = false } = options;
+  const { whenFailed = 'compensate', acceptsNewOrder = false } = options;
   if (typeof acceptsNewOrder !== 'boolean')
     throw invalid(`acceptsNewOrder must be true or false, not ${shown(acceptsNewOrder)}`);
   if (whenFailed !== 'compensate' && whenFailed !== 'stuck')
@@ -145,19 +149,13 @@ export function definitionOf(
     version,
     functions,
     attempts: checkAttempts(options),
-    schema: schema === undefined ? undefined : checkSchema(schema),
-    signals: signals === undefined ? undefined : checkSignals(signals),
+    ...checkSchemas(options),
     whenFailed,
     acceptsNewOrder,
     entriesMax: checkInteger('entriesMax', options.entriesMax ?? DEFAULT_LIMITS.entriesMax, 1),
     sizeMaxBytes: checkInteger('sizeMaxBytes', options.sizeMaxBytes ?? DEFAULT_LIMITS.sizeMaxBytes, 1),
     outputMaxBytes: checkInteger('outputMaxBytes', options.outputMaxBytes ?? OUTPUT_MAX_BYTES, 1024),
   };
-}
-
-export function checkWorkflowName(name: string): string {
-  if (checkName(name) !== '' && name.length <= NAME_MAX_LENGTH && !name.includes('/')) return name;
-  throw invalid(`the name of a workflow must have 1 to ${NAME_MAX_LENGTH} characters and no "/", not ${shown(name)}`);
 }
 
 export function checkAttempts(options: WorkflowAttemptOptions): WorkflowAttemptOptions {

@@ -1,10 +1,12 @@
 /** Checks code against the journal of a run. No step runs, and nothing is written. */
 
+import { reasonOf } from '@quorate/patterns/base';
 import { continuedJournal } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { isSameValue } from '../../runtime/values/compare.ts';
 import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import { describeDefect, FunctionHost, isDelivery } from './execution/function-host.ts';
+import { checkedResult } from './execution/outgoing-values.ts';
 import { seedOf } from './execution/random.ts';
 import type { Definition } from './options.ts';
 import { pendingRedrive } from './redrive-plan.ts';
@@ -88,12 +90,14 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
     await host.deliver(deliveries);
   }
   if (end !== undefined && host.restart !== undefined) return 'the run has completed, but the function restarts it';
-  if (end !== undefined) return compareResults(unpackItem(WITHOUT_CODEC, end as Outcome, 'decode'), host.kernel.end);
-  return compareFailures(entries, host.kernel.end);
+  const replayed = host.kernel.end;
+  if (end === undefined) return compareFailures(entries, replayed);
+  const recorded = unpackItem(WITHOUT_CODEC, end as Outcome, 'decode');
+  if (replayed === undefined) return 'the run has completed, but the function makes further calls';
+  return checkedResult(definition, version, replayed).then((outcome) => compareResults(recorded, outcome), reasonOf);
 }
 
-function compareResults(recorded: Outcome, replayed: Outcome | undefined): string | undefined {
-  if (replayed === undefined) return 'the run has completed, but the function makes further calls';
+function compareResults(recorded: Outcome, replayed: Outcome): string | undefined {
   if (replayed.kind === 'failed') return `the run has completed, but the function throws: ${replayed.error.message}`;
   const isSame = recorded.kind === 'done' && isSameValue(recorded.value, replayed.value);
   return isSame ? undefined : 'the run has completed, but the function returns another result';

@@ -5,11 +5,13 @@ import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.t
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
+import type { Reading } from '../../runtime/values/values.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { startAnyVersion } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
 import { scheduleTargetOf } from './companions.ts';
+import { type CheckedSchemas, checkWorkflowName } from './contract.ts';
 import { cancelRuns, redriveRuns, type WorkflowRedriveAllOptions } from './finding/bulk.ts';
 import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
@@ -23,13 +25,7 @@ import {
 } from './finding/filter.ts';
 import { countRuns, findPage } from './finding/queries.ts';
 import { MissingVersions } from './missing-versions.ts';
-import {
-  checkWorkflowName,
-  type Definition,
-  type WorkflowRedriveOptions,
-  type WorkflowRequestOptions,
-  type WorkflowSignalOptions,
-} from './options.ts';
+import type { Definition, WorkflowRedriveOptions, WorkflowRequestOptions, WorkflowSignalOptions } from './options.ts';
 import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
 import { applyProposal, proposalFor } from './redrive.ts';
 import type { WorkflowRedrivePlan } from './redrive-plan.ts';
@@ -43,9 +39,16 @@ import {
   type WorkflowRunState,
   type WorkflowRunSummary,
 } from './run-info.ts';
-import type { WorkflowSignalArguments, WorkflowSignalInput, WorkflowSignals } from './schemas.ts';
+import type {
+  WorkflowChunkValue,
+  WorkflowReplyValue,
+  WorkflowRequestArguments,
+  WorkflowSignalArguments,
+  WorkflowSignalInput,
+  WorkflowSignals,
+} from './schemas.ts';
 import { SignalSender } from './signal-sender.ts';
-import { cancelMessage, jobIdOf, type RunLimits } from './storage/format.ts';
+import { cancelMessage, jobIdOf } from './storage/format.ts';
 import type { PostResult } from './storage/inbox-writer.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
 import { snapshotOf } from './storage/snapshot.ts';
@@ -65,7 +68,7 @@ const pageLimitsOf = ({ limit = 100, valueMaxBytes }: QueueListOptions): { limit
 
 /**
  * Inspects and controls the runs of one workflow. It does not need the workflow's code. Get it from
- * `shared.workflow()`, or from `shared.admin.workflow()`.
+ * `shared.workflow()` or from `shared.admin.workflow()`.
  */
 export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSignals> {
   /** The name of the workflow. */
@@ -73,8 +76,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   /** @internal */
   protected readonly store: RunStore;
   readonly #context: Context<unknown>;
-  /** Undefined without the workflow's code. */
-  readonly #limits: RunLimits | undefined;
+  /** A tool that has neither the code nor the contract may also lack the codec. */
+  readonly #reading: Reading;
   readonly #signals: Definition['signals'];
   readonly #schema: Definition['schema'];
   readonly #sender: SignalSender;
@@ -84,11 +87,11 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     context: Context<unknown>,
     name: string,
     timeoutMs: number = REQUEST_TIMEOUT_MS,
-    definition?: Definition,
+    definition?: Definition | CheckedSchemas,
   ) {
     this.name = checkWorkflowName(name);
     this.#context = context;
-    this.#limits = definition;
+    this.#reading = definition === undefined ? 'inspect' : 'decode';
     this.#signals = definition?.signals;
     this.#schema = definition?.schema;
     this.store = context.state(RunStores).of(name, checkAbove('timeoutMs', timeoutMs, 0));
@@ -148,23 +151,21 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * @example
    * const answer = await chats.request<string>('chat-7', 'ask', 'Where is my order?', { dedupeKey: message.id });
    */
-  request<Reply = unknown, Name extends keyof S & string = keyof S & string>(
+  request<Reply = unknown, Name extends keyof S & string = never>(
     id: string,
     name: Name,
     ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, WorkflowRequestOptions>
-  ): Promise<Reply>;
-  async request(
-    id: string,
-    name: string,
-    value: unknown = true,
-    options: WorkflowRequestOptions = {},
-  ): Promise<unknown> {
+  ): Promise<WorkflowReplyValue<S, Name, Reply>>;
+  /** The same call with the type of its reply, which must not contradict the schema of the request. */
+  request<Reply>(id: string, ...rest: WorkflowRequestArguments<S, Reply, WorkflowRequestOptions>): Promise<Reply>;
+  async request(id: string, ...rest: readonly unknown[]): Promise<unknown> {
+    const [name, value = true, options = {}] = rest as [string, unknown?, WorkflowRequestOptions?];
     this.jobId(id);
     const signal = this.#sender.message(name, value, options);
     if (this.#signals !== undefined) await this.#sender.validate(signal);
     const target: RequestTarget = {
       store: this.store,
-      reading: this.#limits === undefined ? 'inspect' : 'decode',
+      reading: this.#reading,
       send: (message) => this.#sender.send(id, message, options),
       result: (wait) => this.result(id, wait),
     };
@@ -251,9 +252,12 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * @example
    * for await (const { position, value } of chats.output('chat-7', { after, signal })) send(position, value);
    */
-  output<T = unknown>(id: string, options: WorkflowOutputOptions = {}): AsyncGenerator<WorkflowChunk<T>, void> {
+  output<T extends WorkflowChunkValue<S> = WorkflowChunkValue<S>>(
+    id: string,
+    options: WorkflowOutputOptions = {},
+  ): AsyncGenerator<WorkflowChunk<T>, void> {
     this.jobId(id);
-    return readOutput(this.store, id, this.#limits === undefined ? 'inspect' : 'decode', options);
+    return readOutput(this.store, id, this.#reading, options);
   }
 
   /**

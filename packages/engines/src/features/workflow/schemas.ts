@@ -1,34 +1,85 @@
-/** Validates the input of a workflow and its signals, with Standard Schemas. */
+/** The types that the schemas of a workflow give to its signals, requests and output. */
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { checkName } from '../../runtime/validation/arguments.ts';
 import type { StoredValue } from '../../runtime/values/stored.ts';
-import { checkSchema, type QueueSchema } from '../queue/schema.ts';
+import type { QueueSchema } from '../queue/schema.ts';
 
-/** The signals and requests of a workflow: a Standard Schema for each name. */
+/** The signals of a workflow: a Standard Schema for each name. */
 export type WorkflowSignals = Readonly<Record<string, QueueSchema>>;
 
-type TypesOf<Schema> = Schema extends QueueSchema<infer In, infer Out> ? { input: In; output: Out } : never;
+/** The Standard Schemas of one request. */
+export interface WorkflowRequestSchemas {
+  /** For what the caller sends. */
+  readonly value: QueueSchema;
+  /** For what the function passes to `reply()`. */
+  readonly reply: QueueSchema;
+}
+
+/** The requests of a workflow, by name. */
+export type WorkflowRequests = Readonly<Record<string, WorkflowRequestSchemas>>;
+
+/** The type parameter `S` of a workflow has its signals and requests by name, and its output under this key. */
+export declare const OUTPUT: unique symbol;
+
+type TypesOf<Schema> =
+  Schema extends QueueSchema<infer In, infer Out> ? { input: In; output: Out } : { input: unknown; output: unknown };
+type ValueOf<Entry> = TypesOf<Entry extends WorkflowRequestSchemas ? Entry['value'] : Entry>;
+type ReplyOf<Entry> = TypesOf<Entry extends WorkflowRequestSchemas ? Entry['reply'] : undefined>;
+type ChunkOf<S> = TypesOf<S extends { readonly [OUTPUT]: infer Schema } ? Schema : undefined>;
 
 /** What the sender of a signal passes. */
-export type WorkflowSignalInput<S, Name extends keyof S> = TypesOf<S[Name]>['input'];
+export type WorkflowSignalInput<S, Name extends keyof S> = ValueOf<S[Name]>['input'];
 
 /** What the workflow receives: `T` if the caller names it, and otherwise the output of the signal's schema. */
 export type WorkflowSignalValue<S, Name extends keyof S, T> = StoredValue<
-  unknown extends T ? (string extends keyof S ? T : TypesOf<S[Name]>['output']) : T
+  unknown extends T ? (string extends keyof S ? T : ValueOf<S[Name]>['output']) : T
 >;
+
+/** What the function passes to `reply()`: the input of the schema, or `Reply` if there is none. */
+export type WorkflowReplyInput<S, Name extends keyof S, Reply> = unknown extends ReplyOf<S[Name]>['input']
+  ? Reply
+  : ReplyOf<S[Name]>['input'];
+
+/** What the caller of a request gets: the output of the schema, or `Reply` if there is none. */
+export type WorkflowReplyValue<S, Name extends keyof S, Reply> = S[Name] extends WorkflowRequestSchemas
+  ? StoredValue<ReplyOf<S[Name]>['output']>
+  : Reply;
+
+/** What a step passes to `emit()`. */
+export type WorkflowChunkInput<S> = ChunkOf<S>['input'];
+
+/** What a reader of the output gets. */
+export type WorkflowChunkValue<S> = StoredValue<ChunkOf<S>['output']>;
+
+/** `Yes` if a type argument does not contradict the type that a schema declares. It may be wider or narrower. */
+type IfAgrees<Named, Declared, Yes> = unknown extends Declared
+  ? Yes
+  : [Named] extends [Declared]
+    ? Yes
+    : [Declared] extends [Named]
+      ? Yes
+      : never;
+
+/** The names whose schemas agree with the type arguments of `wf.receive()` or `wf.request()`. */
+export type WorkflowNameFor<S, T, Reply = unknown> = {
+  [Name in keyof S & string]: IfAgrees<T, ValueOf<S[Name]>['output'], IfAgrees<Reply, ReplyOf<S[Name]>['input'], Name>>;
+}[keyof S & string];
+
+/**
+ * The arguments of `request()` after the id. A type argument stops the inference of the name, so this is a union that
+ * ties each name to its value.
+ */
+export type WorkflowRequestArguments<S, Reply, Options> = {
+  [Name in keyof S & string]: IfAgrees<
+    Reply,
+    ReplyOf<S[Name]>['output'],
+    [name: Name, ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, Options>]
+  >;
+}[keyof S & string];
 
 /** The arguments of a sender after the name. The value may be left out if its default, `true`, is valid. */
 export type WorkflowSignalArguments<Value, Options> = true extends Value
   ? [value?: Value, options?: Options]
   : [value: Value, options?: Options];
-
-export function checkSignals(signals: WorkflowSignals): ReadonlyMap<string, QueueSchema> {
-  if (typeof signals !== 'object' || signals === null || Array.isArray(signals) || signals instanceof Map)
-    throw invalid(`signals must be an object with a schema for each name, not ${shown(signals)}`);
-  return new Map(
-    Object.entries(signals).map(([name, schema]) => [checkName(name, 'the name of a signal'), checkSchema(schema)]),
-  );
-}
 
 /** Returns undefined if the workflow declares no signals, and throws if it declares only others. */
 export function schemaOf(signals: ReadonlyMap<string, QueueSchema> | undefined, name: string): QueueSchema | undefined {

@@ -3,7 +3,14 @@
 import type { StoredValue } from '../../runtime/values/stored.ts';
 import type { JobOptionsFor } from '../queue/job-options.ts';
 import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
-import type { WorkflowSignals, WorkflowSignalValue } from './schemas.ts';
+import type { WorkflowContract } from './contract.ts';
+import type {
+  WorkflowChunkInput,
+  WorkflowNameFor,
+  WorkflowReplyInput,
+  WorkflowSignals,
+  WorkflowSignalValue,
+} from './schemas.ts';
 
 /** One attempt of a step. */
 export interface WorkflowAttempt {
@@ -16,12 +23,12 @@ export interface WorkflowAttempt {
 }
 
 /** What the callback of {@link WorkflowScope.step} receives. */
-export interface WorkflowStepAttempt extends WorkflowAttempt {
+export interface WorkflowStepAttempt<Chunk = unknown> extends WorkflowAttempt {
   /**
    * Appends a value of up to 512 KiB to the run's output, which `workflow.output()` reads. It is stored in the
    * background, and before the step's result. After the attempt has ended, a call has no effect.
    */
-  readonly emit: (value: unknown) => void;
+  readonly emit: { emit(value: Chunk): void }['emit'];
 }
 
 /** One attempt of a compensation. `T` is the result type of the call that it undoes. */
@@ -45,12 +52,12 @@ export interface WorkflowAttemptOptions {
   readonly runMaxMs?: number | undefined;
 }
 
-/** What {@link WorkflowScope.child} needs of a workflow. Pass the result of `shared.workflow()`. */
+/** What {@link WorkflowScope.child} needs of a workflow. Pass a result of `shared.workflow()`, or a contract. */
 export interface WorkflowReference<I = unknown, R = unknown> {
   /** The name of the workflow. */
   readonly name: string;
-  /** The version that the child starts with. */
-  readonly version: number;
+  /** The version that the child starts with. Without it, the child gets the newest. */
+  readonly version?: number;
   /** Determines the type of the input. */
   start(id: string, input: I): Promise<boolean>;
   /** Determines the type of the result. */
@@ -123,19 +130,21 @@ export interface WorkflowRequest<T = unknown, Reply = unknown> {
 /**
  * The first argument of a workflow function. The function runs again from the top whenever its run resumes, and these
  * methods then return what they returned before. It must therefore await nothing else, and must read changing
- * data only inside steps. A name may be used more than once, for example in a loop. `S` is the type of the workflow's
- * `signals`, and `In` that of its input.
+ * data only inside steps. A name may be used more than once, for example in a loop. `S` describes the workflow's
+ * signals, requests and output, and `In` is the type of its input.
  *
  * Results and errors are stored copies, also the first time. An error keeps its `name`, `message`, `stack`, `cause` and
  * plain fields, but not its class.
  */
 export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
+  /** Exists only for the compiler, which then lets a function that takes any `wf` accept a typed one. */
+  readonly '~names'?: { readonly [Name in keyof S]-?: unknown };
   /** The id of the run. */
   readonly id: string;
   /** Runs `work` at least once, and records its result. If it throws, it is retried unless `retryable` is false. */
   step<T>(
     name: string,
-    work: (attempt: WorkflowStepAttempt) => T | PromiseLike<T>,
+    work: (attempt: WorkflowStepAttempt<WorkflowChunkInput<S>>) => T | PromiseLike<T>,
     options?: WorkflowStepOptions<StoredValue<T>>,
   ): Promise<StoredValue<T>>;
   /**
@@ -189,22 +198,22 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   restart(input: In): Promise<never>;
   /** Waits for the next request with this name. The function must `reply()` to it, or `reject()` it. */
   request<T = unknown, Reply = unknown, Name extends keyof S & string = keyof S & string>(
-    name: Name,
+    name: Name & WorkflowNameFor<S, NoInfer<T>, NoInfer<Reply>>,
     options?: WorkflowCallOptions & { readonly timeoutMs?: undefined },
-  ): Promise<WorkflowRequest<WorkflowSignalValue<S, Name, T>, Reply>>;
+  ): Promise<WorkflowRequest<WorkflowSignalValue<S, Name, T>, WorkflowReplyInput<S, Name, Reply>>>;
   /** Waits for the next request with this name, or returns undefined after `timeoutMs`. */
   request<T = unknown, Reply = unknown, Name extends keyof S & string = keyof S & string>(
-    name: Name,
+    name: Name & WorkflowNameFor<S, NoInfer<T>, NoInfer<Reply>>,
     options: WorkflowReceiveOptions,
-  ): Promise<WorkflowRequest<WorkflowSignalValue<S, Name, T>, Reply> | undefined>;
+  ): Promise<WorkflowRequest<WorkflowSignalValue<S, Name, T>, WorkflowReplyInput<S, Name, Reply>> | undefined>;
   /** Waits for the next signal with this name, and returns its value. A signal that arrived earlier is kept. */
   receive<T = unknown, Name extends keyof S & string = keyof S & string>(
-    name: Name,
+    name: Name & WorkflowNameFor<S, NoInfer<T>>,
     options?: WorkflowCallOptions & { readonly timeoutMs?: undefined },
   ): Promise<WorkflowSignalValue<S, Name, T>>;
   /** Waits for the next signal with this name, and returns its value, or undefined after `timeoutMs`. */
   receive<T = unknown, Name extends keyof S & string = keyof S & string>(
-    name: Name,
+    name: Name & WorkflowNameFor<S, NoInfer<T>>,
     options: WorkflowReceiveOptions,
   ): Promise<WorkflowSignalValue<S, Name, T> | undefined>;
   /**
@@ -212,7 +221,7 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
    */
   child<I, R>(
     name: string,
-    workflow: WorkflowReference<I, R>,
+    workflow: WorkflowReference<I, R> | WorkflowContract<I, R, unknown, unknown, unknown>,
     input: NoInfer<I>,
     options?: WorkflowChildOptions<R>,
   ): Promise<R>;

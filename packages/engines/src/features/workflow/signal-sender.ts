@@ -6,6 +6,7 @@ import { randomId } from '../../runtime/random-id.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
 import { committedRun } from './committed-starts.ts';
+import type { CheckedSchemas } from './contract.ts';
 import type { Definition, WorkflowSignalOptions } from './options.ts';
 import { stateOf } from './run-info.ts';
 import { schemaOf } from './schemas.ts';
@@ -18,12 +19,15 @@ type Options = Omit<WorkflowSignalOptions, 'tx'>;
 
 export class SignalSender {
   readonly #store: RunStore;
-  /** Undefined without the workflow's code. */
+  /** Undefined without the workflow's code or contract. */
+  readonly #schemas: CheckedSchemas | undefined;
+  /** Undefined without its code. */
   readonly #definition: Definition | undefined;
 
-  constructor(store: RunStore, definition: Definition | undefined) {
+  constructor(store: RunStore, known: Definition | CheckedSchemas | undefined) {
     this.#store = store;
-    this.#definition = definition;
+    this.#schemas = known;
+    this.#definition = known !== undefined && 'version' in known ? known : undefined;
   }
 
   /** Returns whether the run has the signal. In a transaction that is not known yet. */
@@ -34,7 +38,7 @@ export class SignalSender {
     options: WorkflowSignalOptions<unknown>,
   ): Promise<boolean | undefined> {
     const signal = this.message(name, value, options);
-    if (this.#definition?.signals !== undefined) await this.validate(signal);
+    if (this.#schemas?.signals !== undefined) await this.validate(signal);
     if (options.tx === undefined) return this.send(id, signal, options);
     const { data, key } = this.#relayJob(id, signal, options);
     await this.#store.signalQueue.add(data, { tx: options.tx, key });
@@ -43,7 +47,7 @@ export class SignalSender {
 
   signalWithin(tx: unknown, id: string, name: string, value: unknown, options: Options): void {
     const signal = this.message(name, value, options);
-    const schema = schemaOf(this.#definition?.signals, name);
+    const schema = schemaOf(this.#schemas?.signals, name);
     const what = `the signal ${shown(name)}`;
     if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
     this.#store.signalQueue.addWithin(tx, [this.#relayJob(id, signal, options)]);
@@ -66,7 +70,7 @@ export class SignalSender {
   /** The schema gets a copy, which it may change. */
   validate({ name, value }: Signal): Promise<unknown> {
     const what = `the signal ${shown(name)}`;
-    return validated(schemaOf(this.#definition?.signals, name)!, storable(what, value), what, 'workflow');
+    return validated(schemaOf(this.#schemas?.signals, name)!, storable(what, value), what, 'workflow');
   }
 
   /** Returns false if `ifRunning` is set, and the run does not exist or its function has ended. */
@@ -83,7 +87,7 @@ export class SignalSender {
     if (await this.#post(id, signal, options)) return true;
     const mayBeFromSql = isFirst && store.port.hasIntake === true;
     if (options.ifRunning && !mayBeFromSql) return false;
-    const job = await committedRun(store, jobIdOf(store.workflow, id), this.#definition?.schema);
+    const job = await committedRun(store, jobIdOf(store.workflow, id), this.#schemas?.schema);
     if (job !== undefined && mayBeFromSql) return this.#deliver(id, signal, options, false);
     if (options.ifRunning) return false;
     const run = `run ${id} of workflow ${store.workflow}`;

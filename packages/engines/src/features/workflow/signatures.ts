@@ -8,6 +8,7 @@ import { PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
 import { TRIGGER_OPTIONS } from '../queue/triggers.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { AdminWorkflow } from './admin-workflow.ts';
+import { WorkflowClient } from './client.ts';
 import { WorkflowRuns } from './runs.ts';
 import { Workflow } from './workflow.ts';
 
@@ -57,7 +58,14 @@ export const WORKFLOW: ExposedClass = exposedClass<Omit<Workflow, keyof Workflow
   RUNS,
 );
 
-export const ADMIN_WORKFLOW: ExposedClass = exposedClass<Omit<AdminWorkflow, keyof WorkflowRuns>>(
+export const WORKFLOW_CLIENT: ExposedClass = exposedClass<Omit<WorkflowClient, keyof WorkflowRuns>>(
+  WorkflowClient,
+  'workflow',
+  { start: rejects(ANY, ANY, START), startWithin: INTERNAL },
+  RUNS,
+);
+
+export const ADMIN_WORKFLOW: ExposedClass = exposedClass<Pick<AdminWorkflow, 'start'>>(
   AdminWorkflow,
   'workflow',
   {

@@ -3,6 +3,7 @@ import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect, expectTypeOf, test } from 'vitest';
 import type { WorkflowScope } from './scope.ts';
 import { DAY, permanent, simulated, untilAborted } from './workflow.fixture.ts';
+import type { Workflow } from './workflow.ts';
 
 test('a run goes through steps, a signal, children and a sleep, and each step runs once', () =>
   simulated(async ({ shared, pass, warnings }) => {
@@ -271,9 +272,7 @@ test.each<[string, (wf: WorkflowScope, pass: (ms: number) => Promise<void>) => P
 
 test('a child with the ordered key of its parent is refused', () =>
   simulated(async ({ shared }) => {
-    const self: ReturnType<typeof shared.workflow<void, unknown>> = shared.workflow('self', (wf) =>
-      wf.child('c', self, undefined, { key: 'k' }),
-    );
+    const self: Workflow<void> = shared.workflow('self', (wf) => wf.child('c', self, undefined, { key: 'k' }));
     self.work();
     await self.start('1', undefined, { key: 'k' });
     await expect(self.result('1')).rejects.toThrow('would wait for the parent forever');

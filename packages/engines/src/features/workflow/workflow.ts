@@ -9,7 +9,7 @@ import { declareShards } from '../queue/store.ts';
 import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from '../queue/triggers.ts';
 import type { QueueWorker } from '../queue/worker.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import { newestVersion } from './any-version.ts';
+import { ANY_VERSION, newestVersion } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
 import { deadlineOf } from './deadline.ts';
 import { RunTrigger, type WorkflowTriggerAction } from './events/trigger.ts';
@@ -77,7 +77,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     const copy = storableInput('the input', input);
     // The application may change its context during the awaits below.
     const caller = context.hooks.callerOf(options);
-    if (schema !== undefined && version === this.version)
+    if (schema !== undefined && (version === this.version || version === ANY_VERSION))
       await validated(schema, storable('the input', copy), 'the input', 'workflow');
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
     const job = this.#newRun(id, copy, options, version, undefined, caller);
@@ -88,10 +88,13 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   }
 
   /** @internal */
-  startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): void {
+  startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>, version?: number): void {
     const { schema } = this.#definition;
     if (schema !== undefined) validateSynchronously(schema, storable('the input', input), 'the input', 'workflow');
-    const { mismatch } = this.store.startWithin(tx, this.#newRun(id, storableInput('the input', input), options));
+    const { mismatch } = this.store.startWithin(
+      tx,
+      this.#newRun(id, storableInput('the input', input), options, version),
+    );
     if (mismatch !== undefined && comparesContent(options)) throw mismatch;
   }
 
@@ -141,7 +144,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     const trigger = new RunTrigger({
       store: this.store,
       schema,
-      signal: (id, name, value, own) => (this as WorkflowRuns<I, R, Tx> as WorkflowRuns).signal(id, name, value, own),
+      signal: (id, name, value, own) => (this as unknown as WorkflowRuns).signal(id, name, value, own),
       newRun: async (id, input, own, origin) => {
         const copy = storableInput('the input', input);
         if (schema !== undefined) await validated(schema, storable('the input', copy), 'the input', 'workflow');

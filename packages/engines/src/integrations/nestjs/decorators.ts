@@ -1,5 +1,6 @@
 import { Inject, Injectable } from '@nestjs/common';
 import {
+  type AnyWorkflowContract,
   Coordinator,
   type QueueJob,
   type QueueWorkOptions,
@@ -13,8 +14,9 @@ import type { CronOptions, CronSchedule } from './options.ts';
 /** Returns the injection token of a queue, for example to override it in a test. */
 export const getQueueToken = (name: string): string => `QuorateQueue_${name}`;
 
-/** Returns the injection token of a workflow. */
-export const getWorkflowToken = (name: string): string => `QuorateWorkflow_${name}`;
+/** Returns the injection token of a workflow, from its name or its contract. */
+export const getWorkflowToken = (workflow: string | AnyWorkflowContract): string =>
+  `QuorateWorkflow_${typeof workflow === 'string' ? workflow : workflow.name}`;
 
 /** Returns the injection token of a stream. */
 export const getStreamToken = (name: string): string => `QuorateStream_${name}`;
@@ -26,7 +28,8 @@ export const InjectCoordinator = (): ParameterDecorator & PropertyDecorator => I
 export const InjectQueue = (name: string): ParameterDecorator & PropertyDecorator => Inject(getQueueToken(name));
 
 /** Injects a workflow that `QuorateModule.registerWorkflow()` has registered. */
-export const InjectWorkflow = (name: string): ParameterDecorator & PropertyDecorator => Inject(getWorkflowToken(name));
+export const InjectWorkflow = (workflow: string | AnyWorkflowContract): ParameterDecorator & PropertyDecorator =>
+  Inject(getWorkflowToken(workflow));
 
 /** Injects a stream that `QuorateModule.registerStream()` has registered. */
 export const InjectStream = (name: string): ParameterDecorator & PropertyDecorator => Inject(getStreamToken(name));
@@ -68,10 +71,14 @@ export abstract class WorkflowHost<I = unknown, R = unknown, Tx = never> {
  *   run(wf: WorkflowScope, order: Order) { return wf.step('charge', () => charge(order)); }
  * }
  */
-export function WorkflowProcessor(workflow: string, options: WorkflowWorkOptions = {}): ClassDecorator {
+export function WorkflowProcessor(
+  workflow: string | AnyWorkflowContract,
+  options: WorkflowWorkOptions = {},
+): ClassDecorator {
   return (target) => {
     makeInjectable(target);
-    markClass(target, 'run', { kind: 'workflow', name: workflow, options });
+    const named = typeof workflow === 'string' ? { name: workflow } : { name: workflow.name, contract: workflow };
+    markClass(target, 'run', { kind: 'workflow', ...named, options });
   };
 }
 

@@ -1,11 +1,11 @@
 /** Starts the decorated handlers of an application, each exactly once. */
 import type { ModuleRef, ModulesContainer } from '@nestjs/core';
-import type { Coordinator, Queue, Stream, Workflow } from '../../index.ts';
-import { invalid, shown } from '../../internal.ts';
+import type { AnyWorkflowContract, Coordinator, Queue, Stream, Workflow } from '../../index.ts';
+import { invalid, isContract, shown } from '../../internal.ts';
 import type { CronRegistry } from './cron-registry.ts';
 import { getQueueToken, getStreamToken, getWorkflowToken } from './decorators.ts';
 import type { DecoratedMethod } from './metadata.ts';
-import type { CronSchedule, RegisterWorkflowOptions } from './options.ts';
+import type { CronSchedule, RegisterContractOptions, RegisterWorkflowOptions } from './options.ts';
 import { findHandlerProviders, findRegistered, type HandlerProvider, type Method, moduleTreeOf } from './providers.ts';
 
 interface Plan {
@@ -14,6 +14,7 @@ interface Plan {
   start(): unknown;
 }
 
+type Registration = RegisterWorkflowOptions | RegisterContractOptions;
 type Decorated<Kind> = DecoratedMethod & { readonly kind: Kind };
 
 export class Handlers {
@@ -23,7 +24,9 @@ export class Handlers {
   readonly #seen: HandlerProvider[] = [];
   /** Describes the handler of each subject. */
   readonly #owners = new Map<string, string>();
-  readonly #workflows = new Map<string, RegisterWorkflowOptions>();
+  readonly #workflows = new Map<string, Registration>();
+  /** The contract of each injectable workflow that has no function. */
+  readonly #contracts = new WeakMap<object, AnyWorkflowContract>();
 
   constructor(shared: Coordinator<unknown>, modules: ModulesContainer, registry: CronRegistry) {
     this.#shared = shared;
@@ -57,9 +60,22 @@ export class Handlers {
     for (const plan of plans) await plan.start();
   }
 
+  /** Returns what `@InjectWorkflow()` injects. */
+  register(registration: Registration | AnyWorkflowContract): object {
+    if (!isContract(registration)) return this.#define(registration);
+    const client = this.#shared.workflow(registration);
+    this.#contracts.set(client, registration);
+    return client;
+  }
+
   /** Creates a workflow whose functions are methods of its processor, which may not exist yet. */
-  defineWorkflow(registration: RegisterWorkflowOptions): Workflow<unknown, unknown, unknown> {
-    const { name, before = {}, ...options } = registration;
+  #define(registration: Registration): Pick<Workflow, 'work'> {
+    const {
+      contract,
+      name = contract!.name,
+      before = {},
+      ...options
+    }: Partial<RegisterWorkflowOptions & RegisterContractOptions> = registration;
     const earlier = this.#workflows.get(name) ?? registration;
     if (versionsOf(earlier) !== versionsOf(registration))
       throw invalid(`the workflow ${name} is registered with different versions: pass the same version and before`);
@@ -69,7 +85,8 @@ export class Handlers {
       throw invalid(`before[${version}] must be the name of a method of the processor, not ${shown(method)}`);
     });
     const run = this.#workflowFunction(name, 'run');
-    return this.#shared.workflow<unknown>(name, run, { ...options, before: Object.fromEntries(functions) });
+    const all = { ...options, before: Object.fromEntries(functions) };
+    return contract ? this.#shared.workflow(contract, run, all) : this.#shared.workflow<unknown>(name, run, all);
   }
 
   #workflowFunction(name: string, method: string): Method {
@@ -118,13 +135,20 @@ export class Handlers {
     return { subject: `the cron job ${name}`, start };
   }
 
-  #planWorkflow(provider: HandlerProvider, { name, options }: Decorated<'workflow'>): Plan {
+  #planWorkflow(provider: HandlerProvider, { name, contract, options }: Decorated<'workflow'>): Plan {
     if (!provider.isSingleton)
       throw invalid(
         `${provider.describe('run')} is replayed, so its provider must be a singleton: resolve request-scoped providers inside a step, with ModuleRef`,
       );
     for (const method of Object.values(this.#workflows.get(name)?.before ?? {})) provider.handler(method);
-    const workflow = this.#registered<Workflow>(provider, getWorkflowToken(name)) ?? this.defineWorkflow({ name });
+    const injected = this.#registered<Workflow>(provider, getWorkflowToken(name));
+    const known = contract ?? (injected && this.#contracts.get(injected));
+    const registration = this.#workflows.get(name) ?? (known ? { contract: known } : { name });
+    if (contract !== undefined && !('contract' in registration))
+      throw invalid(
+        `the processor of the workflow ${name} has a contract: register it with { contract }, not { name }`,
+      );
+    const workflow = injected === undefined || this.#contracts.has(injected) ? this.#define(registration) : injected;
     return { subject: `the workflow ${name}`, start: () => workflow.work?.(options) };
   }
 
@@ -134,7 +158,7 @@ export class Handlers {
   }
 }
 
-const versionsOf = ({ version = 1, before = {} }: RegisterWorkflowOptions): string => JSON.stringify([version, before]);
+const versionsOf = ({ version = 1, before = {} }: Registration): string => JSON.stringify([version, before]);
 
 function checked(schedule: CronSchedule): CronSchedule {
   if (typeof schedule === 'object' && schedule !== null && !('then' in schedule)) return schedule;

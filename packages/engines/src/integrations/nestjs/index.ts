@@ -23,6 +23,7 @@ export type {
   QuorateModuleAsyncOptions,
   QuorateModuleOptions,
   QuorateOptionsFactory,
+  RegisterContractOptions,
   RegisterQueueOptions,
   RegisterStreamOptions,
   RegisterWorkflowOptions,

@@ -1,12 +1,17 @@
 /** What the decorators record. Each appends to a list, so that several can be applied to one class or method. */
-import type { QueueWorkOptions, StreamConsumeOptions, WorkflowWorkOptions } from '../../index.ts';
+import type { AnyWorkflowContract, QueueWorkOptions, StreamConsumeOptions, WorkflowWorkOptions } from '../../index.ts';
 import { invalid } from '../../internal.ts';
 import type { CronSchedule } from './options.ts';
 import { requireRootModule } from './root-check.ts';
 
 export type HandlerMetadata =
   | { readonly kind: 'queue'; readonly name: string; readonly options: QueueWorkOptions }
-  | { readonly kind: 'workflow'; readonly name: string; readonly options: WorkflowWorkOptions }
+  | {
+      readonly kind: 'workflow';
+      readonly name: string;
+      readonly contract?: AnyWorkflowContract;
+      readonly options: WorkflowWorkOptions;
+    }
   | { readonly kind: 'cron'; readonly schedule: CronSchedule | ((provider: never) => CronSchedule) }
   | {
       readonly kind: 'consume' | 'consumeBatches';

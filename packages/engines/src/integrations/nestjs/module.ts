@@ -1,6 +1,6 @@
 import type { DynamicModule, FactoryProvider, Provider } from '@nestjs/common';
 import { APP_INTERCEPTOR, LazyModuleLoader, ModulesContainer } from '@nestjs/core';
-import { Coordinator } from '../../index.ts';
+import { type AnyWorkflowContract, Coordinator } from '../../index.ts';
 import { attach, checkKnown, invalid, type Names } from '../../internal.ts';
 import { CronRegistry } from './cron-registry.ts';
 import { getQueueToken, getStreamToken, getWorkflowToken } from './decorators.ts';
@@ -11,6 +11,7 @@ import type {
   QuorateModuleAsyncOptions,
   QuorateModuleOptions,
   QuorateOptionsFactory,
+  RegisterContractOptions,
   RegisterQueueOptions,
   RegisterStreamOptions,
   RegisterWorkflowOptions,
@@ -80,12 +81,14 @@ export class QuorateModule {
     return { module: QuorateModule, providers, exports: providers };
   }
 
-  /** Makes workflows available to `@InjectWorkflow()`. */
-  static registerWorkflow(...workflows: readonly RegisterWorkflowOptions[]): DynamicModule {
+  /** Makes workflows available to `@InjectWorkflow()`. A contract by itself needs no processor in this application. */
+  static registerWorkflow(
+    ...workflows: readonly (RegisterWorkflowOptions | RegisterContractOptions | AnyWorkflowContract)[]
+  ): DynamicModule {
     const providers = workflows.map((options) => ({
-      provide: getWorkflowToken(options.name),
+      provide: getWorkflowToken('contract' in options ? options.contract : options.name),
       inject: [Handlers],
-      useFactory: (handlers: Handlers) => handlers.defineWorkflow(options),
+      useFactory: (handlers: Handlers) => handlers.register(options),
     }));
     return { module: QuorateModule, providers: [...providers, distinct()], exports: providers };
   }

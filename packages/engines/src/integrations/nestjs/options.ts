@@ -1,5 +1,6 @@
 import type { FactoryProvider, ModuleMetadata, Type } from '@nestjs/common';
 import type {
+  AnyWorkflowContract,
   CloseOptions,
   Coordinator,
   JobOptions,
@@ -62,6 +63,12 @@ export interface RegisterWorkflowOptions extends Omit<WorkflowOptions, 'before'>
   readonly name: string;
   /** The names of the processor's methods that have the earlier versions, such as `{ 1: 'runV1' }`. */
   readonly before?: Readonly<Record<number, string>> | undefined;
+}
+
+/** Options of `QuorateModule.registerWorkflow()` for a contract whose processor is in this application. */
+export interface RegisterContractOptions extends Omit<RegisterWorkflowOptions, 'name' | 'schema' | 'signals'> {
+  /** The result of `defineWorkflow()`. */
+  readonly contract: AnyWorkflowContract;
 }
 
 /** What the function of `@Cron()` returns: the options of `shared.cron()`, including `cron` or `everyMs`. */

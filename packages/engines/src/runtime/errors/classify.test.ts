@@ -5,6 +5,7 @@ import { translateError as fromMysql } from '../../backends/mysql/errors.ts';
 import { certificateFault } from '../../backends/net/certificates.ts';
 import { translateError as fromPostgres } from '../../backends/postgres/errors.ts';
 import { reasonOfHttpRefusal } from '../../backends/support/server-refusals.ts';
+import { claimOf } from '../../conformance/request-claim.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { Claim } from '../../features/once/claims.ts';
 import type { RecordStore } from '../../ports/backend.ts';
@@ -36,7 +37,7 @@ test.each([
 
 test.each([300, 20_000])('a request stores its response if a privilege is missing for %i ms', (forMs) =>
   simulated(async (shared, env, { records }) => {
-    const claim = () => shared.claim('k', 'f', undefined, undefined, 'broken off');
+    const claim = () => claimOf(shared, 'k', 'f', undefined, undefined, 'broken off');
     const first = (await claim()) as Claim;
     denyWrites(env, records, forMs);
     await Promise.allSettled([first.keep('paid', 'too large'), sleep(env, 30_000)]);
@@ -46,7 +47,7 @@ test.each([300, 20_000])('a request stores its response if a privilege is missin
 
 test('a request that is refused before its handler runs leaves its key free', () =>
   simulated(async (shared, env, { records }) => {
-    const claim = () => shared.claim('k', 'f', undefined, 60_000, 'broken off');
+    const claim = () => claimOf(shared, 'k', 'f', undefined, 60_000, 'broken off');
     // As with a schema without the expiry table.
     const put = records.put.bind(records);
     records.put = (key, value, revision, under) => put(key, value, revision, under);

@@ -56,7 +56,7 @@ if not job or not hasEnded(job) or readField(DATA, new.id) ~= new.before then re
 allowWhenFull()
 write(DATA, new.id, new.data)
 write(RESULTS, new.id, false)
-job.size, job.version = #new.data, new.version or job.version
+job.size, job.version = #new.data, new.version ~= 0 and (new.version or job.version) or nil
 job.attempt, job.crashes, job.error, job.cancelling, job.closed = nil, nil, nil, nil, nil
 schedule(job, now)
 commit()

@@ -39,6 +39,7 @@ import { recordKept, spawnsLast } from './kept-calls.ts';
 import { ListsAtClaim } from './lists-at-claim.ts';
 import { Terminated } from './messages.ts';
 import { checkerOf, startFunction } from './opening.ts';
+import { checkedResult } from './outgoing-values.ts';
 import { isLasting, Postponed } from './persist.ts';
 import type { RunProgress } from './progress.ts';
 import { restartOutcome } from './restart.ts';
@@ -459,11 +460,12 @@ export class Activation implements StepRun, ParentRun {
       warnOfLeftovers(this, this.#host);
       return restartOutcome(this, this.#host, restart.input);
     }
+    const outcome = await checkedResult(this.definition, this.data.version, finished.outcome);
     const follows = await this.journal.finish();
     const { parent } = this.data;
-    if (parent !== undefined) await this.#children.report(parent, finished.outcome, this.#worker.keepMs);
+    if (parent !== undefined) await this.#children.report(parent, outcome, this.#worker.keepMs);
     warnOfLeftovers(this, this.#host);
-    return { follows: { ...follows, ...this.journal.follows }, ...finishedOutcome(this, finished) };
+    return { follows: { ...follows, ...this.journal.follows }, ...finishedOutcome(this, { ...finished, outcome }) };
   }
 
   /**

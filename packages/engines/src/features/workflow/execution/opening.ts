@@ -11,6 +11,7 @@ import type { RunStore } from '../storage/run-store.ts';
 import { checkChild } from './children.ts';
 import type { FunctionHost, Task } from './function-host.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
+import { checkedReply } from './outgoing-values.ts';
 import { seedOf } from './random.ts';
 
 export async function startFunction(
@@ -23,8 +24,10 @@ export async function startFunction(
   const { format, id, deadline } = data;
   if (deadline !== undefined) host.kernel.setDeadline(deadline.atMs, deadlineError(name, id, deadline.ms));
   host.nowMs = () => Math.floor(context.serverClock.now());
-  host.sendReply = (replyTo, reply) =>
-    store.reply(jobId, replyTo, { ...reply, fingerprint: journal.messages.fingerprints.get(replyTo) });
+  host.sendReply = async (replyTo, outcome, request) => {
+    const reply = await checkedReply(definition, request, outcome);
+    await store.reply(jobId, replyTo, { ...reply, fingerprint: journal.messages.fingerprints.get(replyTo) });
+  };
   host.pauses = whenFailed === 'stuck';
   let { input } = context.values.unpack(data, ['input']);
   // The schema belongs to the current version. Its output is recorded, so that it need not be the same twice.

@@ -18,6 +18,7 @@ import type { OutputWriter } from '../output/writer.ts';
 import { type CallEntry, keyOf, stepKeyOf, storable } from '../storage/format.ts';
 import type { StepRequest, Task } from './function-host.ts';
 import { claimLost, type Journal, type Reservation } from './journal.ts';
+import { CheckedChunks } from './outgoing-values.ts';
 import type { RunProgress } from './progress.ts';
 import { eventAfter, isConflict } from './step-failure.ts';
 import type { Admission, GatedRun, StepGate } from './step-gate.ts';
@@ -73,6 +74,7 @@ export class StepAttempt implements HandlerRun {
   #isAnnounced = false;
   #hasLostPermit = false;
   #hasEmitted = false;
+  #chunks: CheckedChunks | undefined;
 
   constructor(run: StepRun, task: Task, request: StepRequest) {
     this.#run = run;
@@ -229,9 +231,11 @@ export class StepAttempt implements HandlerRun {
     const describe = this.#task.type === 'reply' ? undefined : () => this.#describe();
     if (this.#task.type === 'transaction') return invoke(describe, () => this.#transact(callback));
     return this.#checked(
-      await invoke(describe, async () =>
-        awaitOutcome(this.#run.definition.context.env, 'the step', await callback(this.#view())),
-      ),
+      await invoke(describe, async () => {
+        const result = await awaitOutcome(this.#run.definition.context.env, 'the step', await callback(this.#view()));
+        if (this.#chunks !== undefined) await this.#chunks.drain();
+        return result;
+      }),
     );
   }
 
@@ -264,12 +268,17 @@ export class StepAttempt implements HandlerRun {
 
   #emitter(key: () => string): (value: unknown) => void {
     let emit: ((value: unknown) => void) | undefined;
-    return (value) => {
+    const store = (value: unknown): void => {
       if (this.#hasEnded || this.#run.isOver) return;
       this.#hasEmitted = true;
       emit ??= this.#run.output.open({ call: this.#request.call, key: key(), attempt: this.#request.attempt });
       emit(value);
     };
+    const { output } = this.#run.definition;
+    if (output === undefined) return store;
+    const chunks = new CheckedChunks(output, store);
+    this.#chunks = chunks;
+    return (value) => void (this.#hasEnded || chunks.add(value));
   }
 
   /** The key of the step that a compensation undoes, or the id of the child. */

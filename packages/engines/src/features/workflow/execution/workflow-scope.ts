@@ -5,6 +5,8 @@ import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../../runtime/validation/arguments.ts';
 import { JOB_OPTIONS } from '../../queue/job-options.ts';
+import { ANY_VERSION } from '../any-version.ts';
+import { isContract } from '../contract.ts';
 import { ATTEMPT_OPTIONS, checkAttempts } from '../options.ts';
 import type {
   WorkflowAttemptOptions,
@@ -134,7 +136,7 @@ export interface ScopeTarget {
   patched(name: string): boolean;
   /** @param validate Returns the input, or throws if it is invalid. */
   requestRestart(validate: () => unknown): Promise<never>;
-  sendReply(replyTo: string, outcome: Outcome): Promise<void>;
+  sendReply(replyTo: string, outcome: Outcome, name: string): Promise<void>;
   /** Reports an invalid call, and returns the promise for it. */
   refuse(what: string, error: unknown): Promise<never>;
 }
@@ -174,7 +176,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     target.call('reply', name, undefined, () => {
       const outcome = outcomeOf();
       const work = async (): Promise<void> => {
-        if (replyTo !== undefined) await target.sendReply(replyTo, outcome);
+        if (replyTo !== undefined) await target.sendReply(replyTo, outcome, name);
       };
       return { isCleanup: true, replyTo, work };
     });
@@ -212,11 +214,15 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
       receive(name, options, { wrap: (value, replyTo) => requestOf(name, value, replyTo) }),
     child: (name, workflow, input, options = {}) =>
       target.call('child', name, branch, () => {
-        if (typeof workflow?.start !== 'function')
-          throw invalid(`the workflow must come from shared.workflow(), and is ${shown(workflow)}`);
+        if (!isContract(workflow) && typeof workflow?.start !== 'function')
+          throw invalid(`the workflow must come from shared.workflow() or defineWorkflow(), and is ${shown(workflow)}`);
         const call = { isCleanup: isCleanup(options, CHILD_OPTIONS), compensate: compensationOf(options.compensate) };
         const { compensate: _compensate, cleanup: _cleanup, ...rest } = options;
-        const { name, version, limits } = workflow as typeof workflow & { readonly limits?: RunLimits };
+        const {
+          name,
+          version = ANY_VERSION,
+          limits,
+        } = workflow as { name: string; version?: number; limits?: RunLimits };
         return {
           ...call,
           child: {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { memory } from '../../../backends/memory/index.ts';
+import { claimOf } from '../../../conformance/request-claim.ts';
 import type { Coordinator } from '../../../coordinator.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { admit } from './admission.ts';
@@ -27,7 +28,7 @@ async function post(
 
 test('a response that an earlier version stored without sender is replayed only for its credentials', async () => {
   await using shared = memory();
-  const claim = await shared.claim(RECORD, FINGERPRINT);
+  const claim = await claimOf(shared, RECORD, FINGERPRINT);
   if (typeof claim === 'string') return expect.fail('the key is new');
   const caller = fingerprintOf([RECORD, 'ann', 'sid=1']);
   await claim.keep(JSON.stringify({ status: 201, headers: [], body: btoa('invoice'), caller }));
@@ -48,7 +49,7 @@ test.each([
 
 test('a response stored by an earlier version, without a digest of credentials, is still replayed', async () => {
   await using shared = memory();
-  const claim = await shared.claim(RECORD, FINGERPRINT);
+  const claim = await claimOf(shared, RECORD, FINGERPRINT);
   if (typeof claim === 'string') return expect.fail('the key is new');
   await claim.keep(JSON.stringify({ status: 201, headers: [], body: btoa('old invoice') }));
   expect(await post(shared, 'ann')).toBe('old invoice');
@@ -57,7 +58,7 @@ test('a response stored by an earlier version, without a digest of credentials, 
 test('credentials are not stored', async () => {
   await using shared = memory();
   await post(shared, 'Bearer secret', 'sid=secret');
-  const stored = await shared.claim(RECORD, FINGERPRINT);
+  const stored = await claimOf(shared, RECORD, FINGERPRINT);
   expect(stored).toContain('"status":201');
   expect(stored).not.toContain('secret');
 });

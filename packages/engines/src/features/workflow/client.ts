@@ -1,0 +1,39 @@
+import type { Context } from '../../runtime/context.ts';
+import { ANY_VERSION } from './any-version.ts';
+import { checkSchemas, type WorkflowSchemas } from './contract.ts';
+import type { WorkflowClientOptions, WorkflowStartOptions } from './options.ts';
+import { WorkflowRuns } from './runs.ts';
+import type { WorkflowSignals } from './schemas.ts';
+import { Workflow } from './workflow.ts';
+
+/** Starts and controls the runs of a workflow without its code. Get it from `shared.workflow(contract)`. */
+export class WorkflowClient<I = unknown, R = unknown, Tx = never, S = WorkflowSignals> extends WorkflowRuns<
+  I,
+  R,
+  Tx,
+  S
+> {
+  readonly #declared: Workflow<unknown, void, Tx>;
+
+  /** @internal */
+  constructor(context: Context<unknown>, name: string, options: WorkflowClientOptions, schemas?: WorkflowSchemas) {
+    super(context, name, options.timeoutMs, schemas && checkSchemas(schemas));
+    // Only a worker calls the function, and this declaration has none.
+    this.#declared = new Workflow(context, name, async () => {}, { ...options, schema: schemas?.schema });
+  }
+
+  /**
+   * Starts a run, like {@link Workflow.start}. The worker that first claims it gives it the newest version.
+   *
+   * @example
+   * await shared.workflow(orders).start(order.id, order, { tx });
+   */
+  start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<boolean> {
+    return this.#declared.startVersion(ANY_VERSION, id, input, options);
+  }
+
+  /** @internal */
+  startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): void {
+    this.#declared.startWithin(tx, id, input, options, ANY_VERSION);
+  }
+}

@@ -1,0 +1,140 @@
+/** The contract of a workflow: its name and its schemas, without its code. */
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import type { StoredValue } from '../../runtime/values/stored.ts';
+import { checkSchema, type QueueSchema } from '../queue/schema.ts';
+import type { OUTPUT, WorkflowRequestSchemas, WorkflowRequests, WorkflowSignals } from './schemas.ts';
+
+/** Leaves room for the prefix of its queue. */
+const NAME_MAX_LENGTH = 100;
+
+/** Options of {@link defineWorkflow}. Each schema is a Standard Schema, such as one of Zod, Valibot or ArkType. */
+export interface WorkflowSchemas {
+  /** For the input. `start()` rejects what it does not accept, and the function gets its output. */
+  readonly schema?: QueueSchema | undefined;
+  /** For what the function returns. A run with another result is stuck. */
+  readonly result?: QueueSchema | undefined;
+  /** For each signal, by name. Names that are neither here nor in `requests` are then refused. */
+  readonly signals?: WorkflowSignals | undefined;
+  /** For the value and the reply of each request, by name. */
+  readonly requests?: WorkflowRequests | undefined;
+  /** For the values that steps pass to `emit()`. */
+  readonly output?: QueueSchema | undefined;
+}
+
+/**
+ * The name and the schemas of a workflow, from {@link defineWorkflow}. `In` and `I` are the types of the input before
+ * and after its schema, `Returned` and `R` those of the result, and `S` describes its signals, requests and output.
+ */
+export interface WorkflowContract<In = unknown, R = unknown, S = WorkflowSignals, I = In, Returned = R>
+  extends WorkflowSchemas {
+  /** The name of the workflow. */
+  readonly name: string;
+  /** Exists only for the compiler. */
+  readonly '~types': {
+    readonly passed: In;
+    readonly input: I;
+    readonly returned: Returned;
+    readonly result: R;
+    readonly messages: S;
+  };
+}
+
+/** A contract of any workflow. */
+export type AnyWorkflowContract = WorkflowContract<unknown, unknown, unknown>;
+
+/** The type that a contract declares, or `Otherwise` if it has no such schema. */
+export type WorkflowTypeOf<
+  C extends AnyWorkflowContract,
+  Part extends keyof C['~types'],
+  Otherwise = unknown,
+> = unknown extends C['~types'][Part] ? Otherwise : C['~types'][Part];
+
+type None = Record<never, never>;
+
+/** Without `signals` and `requests`, every name is accepted. */
+type MessagesOf<Signals, Requests, Output> = ([keyof Signals | keyof Requests] extends [never]
+  ? WorkflowSignals
+  : Signals & Requests) &
+  ([Output] extends [undefined] ? unknown : { readonly [OUTPUT]: Output });
+
+const SCHEMAS: Names<WorkflowSchemas> = { schema: true, result: true, signals: true, requests: true, output: true };
+/** It is registered, so that a contract also works with another copy of the package. */
+const IS_CONTRACT = Symbol.for('quorate.workflow-contract');
+
+/**
+ * Defines the contract of a workflow. A process that has only the contract can start, signal and inspect runs, with
+ * types and validation. It does no I/O, and needs no coordinator.
+ *
+ * @example
+ * export const orders = defineWorkflow('orders', { schema: Order, signals: { payment: Payment } });
+ *
+ * await shared.workflow(orders).start(order.id, order); // in a web process
+ * shared.workflow(orders, run).work(); // in a worker
+ */
+export function defineWorkflow<
+  In = unknown,
+  R = unknown,
+  I = In,
+  Returned = R,
+  Signals extends WorkflowSignals = None,
+  Requests extends WorkflowRequests = None,
+  Output extends QueueSchema | undefined = undefined,
+>(
+  name: string,
+  options: {
+    readonly schema?: QueueSchema<In, I> | undefined;
+    readonly result?: QueueSchema<Returned, R> | undefined;
+    readonly signals?: Signals | undefined;
+    readonly requests?: Requests | undefined;
+    readonly output?: Output;
+  } = {},
+): NoInfer<WorkflowContract<In, StoredValue<R>, MessagesOf<Signals, Requests, Output>, I, Returned>> {
+  checkKnown('the options of defineWorkflow()', options, SCHEMAS);
+  checkSchemas(options);
+  return Object.freeze({ ...options, name: checkWorkflowName(name), [IS_CONTRACT]: true }) as never;
+}
+
+export const isContract = (value: unknown): value is AnyWorkflowContract => IS_CONTRACT in Object(value);
+
+export function checkWorkflowName(name: string): string {
+  if (checkName(name) !== '' && name.length <= NAME_MAX_LENGTH && !name.includes('/')) return name;
+  throw invalid(`the name of a workflow must have 1 to ${NAME_MAX_LENGTH} characters and no "/", not ${shown(name)}`);
+}
+
+/** The validated schemas of a workflow. */
+export interface CheckedSchemas {
+  readonly schema: QueueSchema | undefined;
+  readonly result: QueueSchema | undefined;
+  /** For the values of signals and of requests. */
+  readonly signals: ReadonlyMap<string, QueueSchema> | undefined;
+  readonly replies: ReadonlyMap<string, QueueSchema>;
+  readonly output: QueueSchema | undefined;
+}
+
+export function checkSchemas({ schema, result, signals, requests, output }: WorkflowSchemas): CheckedSchemas {
+  const values = new Map(entriesOf('signals', signals).map(([name, each]) => [name, checkSchema(each)]));
+  const replies = new Map<string, QueueSchema>();
+  for (const [name, request] of entriesOf<WorkflowRequestSchemas>('requests', requests)) {
+    if (values.has(name)) throw invalid(`${shown(name)} is in both signals and requests: keep it only in requests`);
+    if (request?.value === undefined || request.reply === undefined)
+      throw invalid(`the request ${shown(name)} needs the schemas { value, reply }, not ${shown(request)}`);
+    checkKnown(`the request ${shown(name)}`, request, { value: true, reply: true });
+    values.set(name, checkSchema(request.value));
+    replies.set(name, checkSchema(request.reply));
+  }
+  const optional = (each: QueueSchema | undefined) => (each === undefined ? undefined : checkSchema(each));
+  return {
+    schema: optional(schema),
+    result: optional(result),
+    signals: signals === undefined && replies.size === 0 ? undefined : values,
+    replies,
+    output: optional(output),
+  };
+}
+
+function entriesOf<T>(what: string, byName: Readonly<Record<string, T>> = {}): [string, T][] {
+  if (typeof byName !== 'object' || byName === null || Array.isArray(byName) || byName instanceof Map)
+    throw invalid(`${what} must be an object with a schema for each name, not ${shown(byName)}`);
+  return Object.entries(byName).map(([name, each]) => [checkName(name, 'the name of a signal'), each]);
+}
