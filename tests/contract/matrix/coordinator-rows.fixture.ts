@@ -65,7 +65,10 @@ const COORDINATOR: Rows = {
   ...each('Coordinator', 'stream kv within', LOCAL),
   'Coordinator.queue': {
     ...LOCAL,
-    namespaces: refusesInternalName((shared) => shared.queue('workflow/orders').add(1), 'queues'),
+    namespaces: [
+      refusesInternalName((shared) => shared.queue('workflow/orders').add(1), 'queues'),
+      refusesInternalName((shared) => shared.queue('workflow/orders').schedules.put('s', { everyMs: 1000 }), 'queues'),
+    ],
   },
   ...each('Admin', 'queue workflow stream', LOCAL),
   'Coordinator.outbox': {

@@ -234,7 +234,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
 
   test('a job waits for the transaction that added its duplicate, and other keys do not', async () => {
     const queue = open('twins');
-    const id = await queue.add(1, { key: 'a', dedupeKey: 'd' });
+    const id = await queue.add(1, { key: 'a', dedupeKey: 'd', debounce: true });
     const tx = await begin();
     expect(await queue.add(2, { tx, key: 'a', dedupeKey: 'd', debounce: true })).toBe(id);
     queue.work(({ data }) => data, { pollMs: 50 });

@@ -139,7 +139,10 @@ describe.skipIf(program === undefined)('with shards', () => {
     const queue = open().queue('jobs', SHARDS);
     for (const round of numbers(4)) {
       const add = (data: number) =>
-        queue.add(data, { dedupeKey: 'one', debounce: true, key: data === round ? undefined : `${round} ${data}` });
+        queue.add(data, {
+          dedupeKey: 'one',
+          ...(data === round || data === 7 ? { debounce: true } : { key: `${round} ${data}` }),
+        });
       const ids = [];
       for (const data of numbers(8)) ids.push(await add(data));
       expect(new Set(ids).size).toBe(1);

@@ -53,6 +53,31 @@ export const queueOrderCases: readonly EngineCase[] = [
     },
   ),
 
+  queueCase(
+    'each key has its own debounce, and its dead letter is found by its dedupeKey',
+    async ({ queue, until }) => {
+      const handled: string[] = [];
+      for (const key of [undefined, 'a', 'b'])
+        for (const data of ['old', 'new'])
+          await queue.add(`${data} ${key}`, { dedupeKey: 'page', debounce: true, key });
+      await queue.add('other', { dedupeKey: 'other', debounce: true });
+      queue.work(
+        ({ data, key }) => {
+          if (handled.push(`${data} under ${key}`) <= 4) throw new Error('down');
+        },
+        { pollMs: 50, attemptsMax: 1 },
+      );
+      await until('the dead letters', async () => (await queue.counts()).dead === 4);
+      const expected = ['new a under a', 'new b under b', 'new undefined under undefined', 'other under undefined'];
+      expectEqual(handled.toSorted(), expected, 'the attempts');
+      const { jobs } = await queue.list('dead', { dedupeKey: 'page' });
+      expectEqual(jobs.map(({ key, dedupeKey }) => key ?? dedupeKey).sort(), ['a', 'b', 'page'], 'the dead letters');
+      const held = await queue.add('held', { dedupeKey: 'page', debounce: true });
+      expectEqual(await queue.redriveAll({ dedupeKey: 'page' }), 3, 'the number of redriven jobs');
+      await queue.result(held);
+    },
+  ),
+
   queueCase('the latest payload of a debounce is handled last, also after a retry', async ({ queue, until }) => {
     const debounced = { dedupeKey: 'product', debounce: true };
     const attempts: string[] = [];

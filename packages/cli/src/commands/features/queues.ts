@@ -31,11 +31,14 @@ async function listQueues(shared: Shared, time: ListOptions): ReturnType<Listing
 }
 
 async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['ask']> {
-  const { limit = LIMIT_DEFAULT, key } = flags;
-  const filter = key === undefined ? {} : { key };
-  const states = key === undefined ? STATES : STATES.filter((each) => each !== 'completed' && each !== 'cancelled');
+  const { limit = LIMIT_DEFAULT, key, dedupeKey } = flags;
+  const filter = definedOnly({ key, dedupeKey });
+  const keyed = STATES.filter((each) => each !== 'completed' && each !== 'cancelled');
+  const states = dedupeKey !== undefined ? (['dead'] as const) : key === undefined ? STATES : keyed;
   if (flags.state !== undefined && !states.some((each) => each === flags.state))
-    throw new SettingsError(`--key lists the jobs that are ${states.join(', ')}, not ${flags.state}`);
+    throw new SettingsError(
+      `--${dedupeKey === undefined ? 'key' : 'dedupe-key'} lists the jobs that are ${states.join(', ')}, not ${flags.state}`,
+    );
   const jobs: ListedJob[] = [];
   for (const state of states.filter((each) => each === (flags.state ?? each))) {
     let left = limit;
@@ -58,7 +61,7 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
     } while (cursor !== undefined && left > 0);
     if (cursor !== undefined) writeError(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
   }
-  if (jobs.length === 0 && (flags.state ?? key) === undefined)
+  if (jobs.length === 0 && (flags.state ?? key ?? dedupeKey) === undefined)
     writeError(`quorate: queue ${queue.name} has no jobs; quorate queues lists the queues\n`);
   return listed(['ID', 'STATE', 'KEY', 'PRIORITY', 'ATTEMPTS', 'ADDED', 'ERROR'], jobs, (job) => {
     const { id, state, key, priority, attempts, addedAt, error } = job;
@@ -153,14 +156,15 @@ const actions: readonly Action[] = [
   {
     name: 'redrive',
     arguments: ['<name>', '<id | --all>'],
-    description: 'run a dead letter again, with a fresh count of attempts; --all takes --key',
+    description: 'run a dead letter again, with a fresh count of attempts; --all takes --key or --dedupe-key',
     isLong: true,
-    flags: ['key'],
-    run: onQueue(async (queue, id, { key }) => {
-      if (id !== undefined && key !== undefined) throw new SettingsError('--key needs --all in place of an id');
+    flags: ['key', 'dedupeKey'],
+    run: onQueue(async (queue, id, flags) => {
+      const [key, filter] = [flags.key ?? flags.dedupeKey, definedOnly({ key: flags.key, dedupeKey: flags.dedupeKey })];
+      if (id !== undefined && key !== undefined) throw new SettingsError('a filter needs --all in place of an id');
       const count =
         id === undefined
-          ? await inBulk('redriving', (options) => queue.redriveAll({ ...options, ...(key !== undefined && { key }) }))
+          ? await inBulk('redriving', (options) => queue.redriveAll({ ...options, ...filter }))
           : +(await queue.redrive(id));
       if (count > 0)
         return { message: `queue ${queue.name}: requeued ${pluralize(count, 'dead letter')}`, object: { id, count } };
@@ -307,6 +311,7 @@ export const queues: Listing = {
       wholeNumber(1),
     ),
     new Option('--key <key>', 'the key of the job to add, or of the jobs to list, cancel or redrive'),
+    new Option('--dedupe-key <key>', 'the dedupe key of the dead letters to list or redrive'),
     new Option('--id <id>', 'the id of the job to add; nothing is added while it is in use'),
     whenUsedOption(),
     new Option('--unencoded', 'store the payload in plain text, although the application uses a codec'),
@@ -314,7 +319,7 @@ export const queues: Listing = {
     new Option('--delay <seconds>', 'the delay, from now').argParser(delaySeconds),
   ],
   allFlag: 'redrive every dead letter, cancel every waiting and delayed job, or delete the queue',
-  flags: ['key'],
+  flags: ['key', 'dedupeKey'],
   actions,
   ask: (shared, name, time, flags) =>
     name === undefined ? listQueues(shared, time) : listJobs(shared.queue(name, time), flags),

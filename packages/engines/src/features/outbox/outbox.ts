@@ -122,7 +122,9 @@ export class Outbox<Tx = never, M = unknown> {
    */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = this.#stored(messages);
-    if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);
+    const length = written.reduce((sum, { body }) => sum + body.length, 0);
+    if (written.length > 0)
+      await this.#context.pendingCalls.run(length, () => this.#store.append(tx as Tx, this.name, written));
     else if (isMessage(tx)) throw invalid('send() needs the transaction first, then the message');
     // A relay in this process polls again after a short delay, by which time the transaction has usually committed.
     this.#context.state(NewMessages).notify(this.name);

@@ -4,7 +4,7 @@ import type { FinishedJobState, QueueCounts, QueueJobState } from '../../ports/q
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { boundOption, checkFunction } from '../../runtime/validation/arguments.ts';
-import { keyedIds, readKeyed, type Target } from './keyed-jobs.ts';
+import { keyedIds, readKeyed, type Selection, type Target } from './keyed-jobs.ts';
 import { FOREVER_MS, type QueueBulkOptions } from './options.ts';
 
 /** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
@@ -36,8 +36,8 @@ export class BulkChange {
     if (this.#onProgress !== undefined) checkFunction('onProgress', this.#onProgress);
   }
 
-  async redrive(key?: string): Promise<number> {
-    if (key !== undefined) return this.#redriveKey(key);
+  async redrive(selection?: Selection): Promise<number> {
+    if (selection !== undefined) return this.#redriveSelected(selection);
     const { name, store } = this.#target;
     return this.#inPages((await this.#begin(['dead'])).dead, (limit) => store.redrive(name, limit));
   }
@@ -93,10 +93,10 @@ export class BulkChange {
     return this.#done;
   }
 
-  async #redriveKey(key: string): Promise<number> {
+  async #redriveSelected(selection: Selection): Promise<number> {
     const { name, store } = this.#target;
     const target: Target = { name, store, request: (send) => this.#request(send) };
-    const left = (await keyedIds(target, { key, isDead: true })).reverse();
+    const left = (await keyedIds(target, { ...selection, isDead: true })).reverse();
     this.#total = left.length;
     let redriven = 0;
     while (left.length > 0) {

@@ -8,6 +8,10 @@ import { fingerprintOf } from '../../runtime/fingerprint.ts';
 export const debounceKeyOf = (dedupeKey: string): string =>
   DEBOUNCE_KEY_PREFIX + fingerprintOf([dedupeKey]).slice(0, 24);
 
+/** The dedupe key that is stored for a debounce. The waiting job cannot change its key, so each key has its own. */
+export const storedDedupeKeyOf = (dedupeKey: string, key: string | undefined): string =>
+  key === undefined ? dedupeKey : DEBOUNCE_KEY_PREFIX + fingerprintOf([dedupeKey, key]).slice(0, 24);
+
 /** Returns the key that the application has set. */
 export const visibleKeyOf = ({ key }: { readonly key: string | undefined }): string | undefined =>
   key?.startsWith(DEBOUNCE_KEY_PREFIX) ? undefined : key;

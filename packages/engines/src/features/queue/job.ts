@@ -133,6 +133,8 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
   readonly log: readonly QueueLogLine[];
   /** True for a dead letter that holds back the later jobs of its ordered key or its debounce. */
   readonly holdsKey?: true;
+  /** The `dedupeKey` of a debounced job that has no `key`. */
+  readonly dedupeKey?: string;
   /** True if `valueMaxBytes` has left out the payload and the result. `data` is then null. */
   readonly isAbridged?: true;
 }
@@ -140,7 +142,7 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
 const dateOf = (ms: number | undefined): Date | undefined => (ms === undefined ? undefined : new Date(ms));
 
 export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<D, R> {
-  const { id = job.id, errors = [], log = [] } = historyIn(values, job.options);
+  const { id = job.id, errors = [], log = [], dedupeKey } = historyIn(values, job.options);
   return {
     id,
     state: job.state,
@@ -160,6 +162,7 @@ export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<
     errors: errors.map(({ attempt, at, error }) => ({ attempt, at: new Date(at), ...error })),
     log: log.map(({ attempt, at, message }) => ({ attempt, at: new Date(at), message })),
     ...(job.holdsKey === true && { holdsKey: true }),
+    ...(job.key !== visibleKeyOf(job) && dedupeKey !== undefined && { dedupeKey }),
     ...(job.isAbridged === true && { isAbridged: true }),
   };
 }

@@ -1,5 +1,9 @@
-/** Finds the unfinished jobs and the dead letters of one key. */
+/** Finds the unfinished jobs and the dead letters of one key, and the dead letters of one dedupe key. */
 import type { KeyedJobs, QueueJobState, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
+import { storedDedupeKeyOf } from './debounce-keys.ts';
+import { optionsIn } from './new-jobs.ts';
 
 export const UNFINISHED: readonly QueueJobState[] = ['delayed', 'waiting', 'running'];
 
@@ -17,21 +21,41 @@ export interface Target {
   request<T>(send: () => Promise<T>): Promise<T>;
 }
 
+/** Has one of the two. */
+export type Selection = { readonly key?: string | undefined; readonly dedupeKey?: string | undefined };
+
+/** Returns the filter of a call on the jobs in `state`, or undefined if it has none. */
+export function selectionOf({ key, dedupeKey }: Selection, state: QueueJobState): Selection | undefined {
+  if (dedupeKey === undefined) return key === undefined ? undefined : { key: checkName(key, 'key') };
+  if (key !== undefined || state !== 'dead') throw invalid('dedupeKey selects only dead letters, and without a key');
+  return { dedupeKey: checkName(dedupeKey, 'dedupeKey') };
+}
+
+function isSelected(job: StoredQueueJob, { key, dedupeKey }: Selection): boolean {
+  if (dedupeKey === undefined) return job.key === key;
+  const stored = optionsIn(job.options).dedupeKey;
+  return stored !== undefined && (stored === dedupeKey || stored === storedDedupeKeyOf(dedupeKey, job.key));
+}
+
 /** Returns a page of the ids of the key's dead letters, or else of its unfinished jobs. */
 async function keyedPage(
   { name, store, request }: Target,
-  { key, isDead }: { readonly key: string; readonly isDead: boolean },
+  filter: Selection & { readonly isDead: boolean },
   limit: number,
   cursor: string | undefined,
 ): Promise<KeyedJobs> {
+  const { key, isDead } = filter;
   const method = isDead ? 'listDeadOfKey' : 'listKey';
-  if (store[method] !== undefined) return request(() => store[method]!(name, key, limit, cursor));
+  if (key !== undefined && store[method] !== undefined) return request(() => store[method]!(name, key, limit, cursor));
   // A store without that index is read state by state.
   const states = isDead ? (['dead'] as const) : UNFINISHED;
   const part = Number(cursor?.[0] ?? 0);
   const { jobs, next } = await request(() => store.list(name, states[part]!, limit, cursor?.slice(1) || undefined, 0));
   const following = part + 1 < states.length ? `${part + 1}` : undefined;
-  return { ids: jobs.filter((job) => job.key === key).map(({ id }) => id), next: next ? part + next : following };
+  return {
+    ids: jobs.filter((job) => isSelected(job, filter)).map(({ id }) => id),
+    next: next ? part + next : following,
+  };
 }
 
 /** Returns the ids on all pages of `keyedPage`, each once. */
@@ -79,7 +103,7 @@ async function areAllHeld(target: Target): Promise<boolean> {
 /** Reads jobs in order, if they have the key and one of the states. */
 export async function readKeyed(
   { name, store, request }: Target,
-  { key, states }: { readonly key: string; readonly states: readonly QueueJobState[] },
+  filter: Selection & { readonly states: readonly QueueJobState[] },
   ids: readonly string[],
   valueMaxBytes: number | undefined,
 ): Promise<StoredQueueJob[]> {
@@ -87,21 +111,21 @@ export async function readKeyed(
   const found = new Map((await request(() => store.get(name, ids, valueMaxBytes))).map((job) => [job.id, job]));
   return [...new Set(ids)]
     .flatMap((id) => found.get(id) ?? [])
-    .filter((job) => job.key === key && states.includes(job.state));
+    .filter((job) => isSelected(job, filter) && filter.states.includes(job.state));
 }
 
 /** Like `QueueStore.list`, for one key. */
 export async function listKeyed(
   target: Target,
-  filter: { readonly key: string; readonly state: QueueJobState },
+  filter: Selection & { readonly state: QueueJobState },
   page: { readonly limit: number; readonly cursor: string | undefined; readonly valueMaxBytes: number | undefined },
 ): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }> {
-  const { key, state } = filter;
+  const { state } = filter;
   const { valueMaxBytes } = page;
   const limit = (valueMaxBytes ?? Infinity) > 65_536 ? Math.min(page.limit, LARGE_JOBS_MAX) : page.limit;
   for (let { cursor } = page; ;) {
-    const { ids, next } = await keyedPage(target, { key, isDead: state === 'dead' }, limit, cursor);
-    const jobs = await readKeyed(target, { key, states: [state] }, ids, valueMaxBytes);
+    const { ids, next } = await keyedPage(target, { ...filter, isDead: state === 'dead' }, limit, cursor);
+    const jobs = await readKeyed(target, { ...filter, states: [state] }, ids, valueMaxBytes);
     if (jobs.length > 0 || next === undefined) return { jobs, next };
     cursor = next;
   }

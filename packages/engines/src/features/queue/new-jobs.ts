@@ -9,7 +9,7 @@ import { comparesContent } from '../../runtime/identity.ts';
 import { checkAbove, checkFrom, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import type { IsolationNote } from './crashes.ts';
-import { debounceKeyOf } from './debounce-keys.ts';
+import { debounceKeyOf, storedDedupeKeyOf } from './debounce-keys.ts';
 import { newJobId, storedIdOf } from './job-ids.ts';
 import { checkInteger, type QueueJobOptions } from './options.ts';
 import type { RequestedJob, UsedJobIds } from './used-ids.ts';
@@ -79,7 +79,8 @@ export function newJob(
   queue: string = '',
   { context, trace }: Caller = NO_CALLER,
 ): NewQueueJob {
-  const { id, key, keyConcurrentMax, dedupeKey, debounce = false, attemptsMax, runMaxMs } = options;
+  const { id, key, keyConcurrentMax, debounce = false, attemptsMax, runMaxMs } = options;
+  let { dedupeKey } = options;
   if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
   if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
   if (debounce && dedupeKey === undefined) throw invalid('debounce needs a dedupeKey');
@@ -89,6 +90,7 @@ export function newJob(
     throw invalid(`a dedupeKey merges jobs whatever their payloads: set an id for whenUsed: 'refuse'`);
   if (key !== undefined && checkName(key, 'key').startsWith(DEBOUNCE_KEY_PREFIX))
     throw invalid(`key must not start with ${DEBOUNCE_KEY_PREFIX}, which is reserved`);
+  if (debounce) dedupeKey = storedDedupeKeyOf(checkName(dedupeKey!, 'dedupeKey'), key);
   if (id !== undefined && dedupeKey !== undefined) throw invalid('set either id or dedupeKey, not both');
   if (id !== undefined && checkName(id, 'id') === '') throw invalid('id must not be empty');
   if (attemptsMax !== undefined) checkInteger('attemptsMax', attemptsMax, 1);

@@ -76,7 +76,7 @@ export interface QueueJobOptions extends QueueDelay, WhenUsedOptions {
   readonly dedupeKey?: string | undefined;
   /**
    * With `dedupeKey`: the existing job takes over the new payload and delay. If that job has started, the new one waits
-   * for it, like a job with the same `key`. Default false.
+   * for it, like a job with the same `key`. Each `key` has a debounce of its own. Default false.
    */
   readonly debounce?: boolean | undefined;
   /** Overrides the worker's `attemptsMax` for this job. */
@@ -181,6 +181,8 @@ export interface QueueBulkOptions {
 export interface QueueRedriveAllOptions extends QueueBulkOptions {
   /** Redrives only the dead letters with this key. */
   readonly key?: string;
+  /** Redrives only those with this dedupe key, such as one that holds back a debounce. */
+  readonly dedupeKey?: string;
 }
 
 /** Options of {@link Queue.cancelAll}. */

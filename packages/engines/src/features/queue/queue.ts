@@ -28,7 +28,7 @@ import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } 
 import { storedIdsOf } from './job-ids.ts';
 import { JOB_OPTIONS } from './job-options.ts';
 import { jobTargetOf, type QueueTriggerAction } from './job-trigger.ts';
-import { KEYED_STATES, listKeyed } from './keyed-jobs.ts';
+import { KEYED_STATES, listKeyed, selectionOf } from './keyed-jobs.ts';
 import { addedId, BATCH_MAX, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import {
   batchSettings,
@@ -408,9 +408,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#changeOne(id, (ids) => this.#store.redrive(this.name, ids));
   }
 
-  /** Makes all dead letters run again, or those of one `key`, and returns their number. */
+  /** Makes all dead letters run again, or those of one `key` or `dedupeKey`, and returns their number. */
   async redriveAll(options: QueueRedriveAllOptions = {}): Promise<number> {
-    return this.#inBulk(options).redrive('key' in options ? checkName(options.key!, 'key') : undefined);
+    return this.#inBulk(options).redrive(selectionOf(options, 'dead'));
   }
 
   /** Deletes the completed, dead or cancelled jobs, which frees their ids, and returns their number. */
@@ -468,21 +468,22 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /**
    * Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. A
    * page ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice. With `key`, it
-   * lists only the jobs of that key, and the state must not be `completed` or `cancelled`.
+   * lists only the jobs of that key, and the state must not be `completed` or `cancelled`. `dedupeKey` selects among
+   * the dead letters.
    */
   async list(
     state: QueueJobState,
-    options: QueueListOptions & { readonly key?: string } = {},
+    options: QueueListOptions & { readonly key?: string; readonly dedupeKey?: string } = {},
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
-    const key = options.key === undefined ? undefined : checkName(options.key, 'key');
-    checkState(state, key === undefined ? STATES : KEYED_STATES);
+    const selection = selectionOf(options, state);
+    checkState(state, selection === undefined ? STATES : KEYED_STATES);
     const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);
     const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
     const valueMaxBytes =
       options.valueMaxBytes === undefined ? undefined : checkInteger('valueMaxBytes', options.valueMaxBytes, 0);
-    const { jobs, next } = await (key === undefined
+    const { jobs, next } = await (selection === undefined
       ? this.#request(() => this.#store.list(this.name, state, limit, cursor, valueMaxBytes))
-      : listKeyed(this.#target, { key, state }, { limit, cursor, valueMaxBytes }));
+      : listKeyed(this.#target, { ...selection, state }, { limit, cursor, valueMaxBytes }));
     return { jobs: jobs.map((job) => infoOf(this.#context.values, job)), next };
   }
 

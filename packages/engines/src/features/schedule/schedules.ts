@@ -4,6 +4,7 @@ import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../runtime/handlers/caller.ts';
 import { boundary, checked, checkFrom, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { checkMissed } from '../cron/missed.ts';
 import { storedIdOf } from '../queue/job-ids.ts';
 import { JOB_OPTIONS, jobOptionsFor } from '../queue/job-options.ts';
@@ -227,6 +228,7 @@ export class Schedules<I = unknown, Tx = never> {
 
   #stored(definition: ScheduleDefinition<I>): StoredDefinition {
     const { cron, timeZone, everyMs, overlap = 'skip' } = definition ?? {};
+    if (this.#kind === 'queue') refuseReserved('queue', this.#owner.queue);
     const jobOptions = jobOptionsFor('schedule', definition ?? {});
     if ((cron === undefined) === (everyMs === undefined)) throw invalid('a schedule needs either cron or everyMs');
     if (cron !== undefined) checkName(cron, 'cron');
