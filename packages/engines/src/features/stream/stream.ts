@@ -244,8 +244,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     // Otherwise an append that follows this call would usually be stored before the group, which would never get it.
     if (owned !== undefined || settings.from === 'latest') appender.waitFor(consumer.started);
     const task = { kind: 'consumer', name: this.name, part: group } as const;
-    const failure = () => (consumer.refusal === undefined ? undefined : { count: 1, error: consumer.refusal });
-    context.state(ProcessDirectory).addTask(consumer.stopping, () => ({ ...task, failure: failure() }));
+    context.state(ProcessDirectory).addTask(consumer.stopping, () => ({ ...task, failure: consumer.refusal.failure }));
     return stopOnAbort(context, options.signal, consumer);
   }
 

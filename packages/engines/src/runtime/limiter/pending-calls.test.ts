@@ -8,7 +8,7 @@ const CALLS: Record<string, (shared: Coordinator) => Promise<unknown>> = {
   'semaphore.run': (shared) => shared.semaphore('s', { size: 2 }).run(() => {}),
   'cache.get': (shared) => shared.cache('c', String, { freshMs: 1000 }).get('k'),
   'cache.invalidate': (shared) => shared.cache('c', String, { freshMs: 1000 }).invalidate('k'),
-  'outbox.send': (shared) => shared.transaction((tx) => shared.outbox().send(tx, { key: 'k', body: 1 })),
+  'outbox.send': (shared) => shared.outbox().send(undefined, { key: 'k', body: 1 }),
   once: (shared) => shared.once('k', () => 1),
 };
 

@@ -39,6 +39,7 @@ import { Admission } from './admission.ts';
 import { Batch, type ConsumerConfig, rangeOf } from './batch.ts';
 import { CatchUp } from './catch-up.ts';
 import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isLone } from './claims.ts';
+import { JoinRefusal } from './join-refusal.ts';
 import { KnownCursors } from './known-cursors.ts';
 import { LatestSnapshot, type View } from './latest-snapshot.ts';
 import { mustShare, requestWrites } from './sharing.ts';
@@ -70,8 +71,7 @@ interface Change {
 export class Consumer<Tx> implements StreamConsumer {
   /** Resolves when the first attempt to join the group has ended, or the consumer has stopped. */
   readonly started: Promise<void>;
-  /** Why its group cannot be created, while that lasts. */
-  refusal: string | undefined;
+  readonly refusal: JoinRefusal = new JoinRefusal();
   #onStarted!: () => void;
   readonly #config: ConsumerConfig<Tx>;
   readonly #id: string;
@@ -240,7 +240,7 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#admission.beforeRound();
     try {
       this.#group ??= await join(log, group, settings.from).finally(this.#onStarted);
-      this.refusal = undefined;
+      this.refusal.set(log.context, undefined);
       if (this.#catchUp !== undefined) await this.#catchUp.prepare();
       await this.#round(isRetry);
       return true;
@@ -251,7 +251,7 @@ export class Consumer<Tx> implements StreamConsumer {
         this.#catchUp.result ??= { error };
         this.drain();
       }
-      if (this.#group === undefined && !isTransient(error)) this.refusal = reasonOf(error);
+      if (this.#group === undefined && !isTransient(error)) this.refusal.set(log.context, reasonOf(error));
       // The health monitor reports outages.
       if (!isOutage(error)) this.#warn(`keeps retrying: ${reasonOf(error)}`);
       return false;
