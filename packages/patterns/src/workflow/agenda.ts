@@ -2,7 +2,7 @@
  * Puts what has happened to a run in order: messages, deadlines and the ends of attempts. On a tie they come in that
  * order. An event is released only when no earlier one can still turn up in the inbox.
  */
-import { type Call, isAwaited, isChild, isWait, takesSignal } from './call.ts';
+import { type Call, isChild, isWait, takesSignal } from './call.ts';
 import { compareLetters, type Letter, WorkflowInbox } from './inbox.ts';
 import type { WorkflowCallEntry, WorkflowCallId } from './journal.ts';
 import { SortedList } from './sorted-list.ts';
@@ -67,8 +67,7 @@ export class Agenda<E> {
   /** Starts or stops the timer of a call, and its wait for a message, after its state has changed. */
   update(call: Call<E>): void {
     const { id, phase } = call;
-    if (takesSignal(id))
-      this.inbox.listen(call, call.cancellation === undefined && isAwaited(call) && phase !== 'over');
+    if (takesSignal(id)) this.inbox.listen(call, call.cancellation === undefined && !call.hasLost && phase !== 'over');
     // A child may have ended before its call was recorded, if the worker that started it has crashed.
     else if (isChild(id)) this.inbox.listen(call, phase !== 'over');
     if (phase !== 'over' && (isWait(id) || call.untilMs !== undefined)) this.#waits.add(call);
@@ -118,7 +117,7 @@ export class Agenda<E> {
   #firstTimer(): Timer<E> | undefined {
     for (;;) {
       const timer = this.#timers.first;
-      if (timer === undefined || isAwaited(timer.call) || !takesSignal(timer.call.id)) return timer;
+      if (timer === undefined || !timer.call.hasLost || !takesSignal(timer.call.id)) return timer;
       const { name } = timer.call.id;
       if ((this.inbox.firstSignalOf(name)?.message.atMs ?? Infinity) > timer.atMs) return timer;
       this.#stopTimer(timer.call);

@@ -2,6 +2,12 @@
 import { workflowTraitsOf } from './call-types.ts';
 import type { WorkflowCall, WorkflowCallEntry, WorkflowCallId } from './journal.ts';
 
+/** A moment of a run: its place among those that matter for races, and its turn. */
+export interface Mark {
+  readonly at: number;
+  readonly turn: number;
+}
+
 export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compensates' | 'isCleanup'> {
   readonly id: WorkflowCallId;
   /** Its place among the calls of the run. */
@@ -20,10 +26,15 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compen
   usedInTurn: number | undefined;
   /** True while the function is known to have no use for the outcome, as after a lost race. */
   hasLost: boolean;
-  /** True while it may belong to an async function that has lost a race. */
-  isPaused: boolean;
-  /** Whether it is a sleep that limits the time of async functions. */
-  isDeadline: boolean;
+  /** Whether its promise was last used by passing a callback to `then()`. */
+  hasCallback: boolean;
+  /** True while it may belong to the loser of a race whose members are not all calls. */
+  mayHaveLost: boolean;
+  /** When it was made or adopted, and when the possible loser was from which it follows. */
+  mark: Mark;
+  root: Mark | undefined;
+  /** True while it must not begin, because such a loser may have made it. */
+  isHeld: boolean;
   isAnnounced?: boolean;
   /** When a limit first refused the coming attempt. */
   blockedAtMs?: number | undefined;
@@ -40,8 +51,6 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compen
 export const isWait = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work === 'wait';
 export const isChild = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work === 'child';
 export const takesSignal = (id: WorkflowCallId): boolean => workflowTraitsOf(id).takesSignal;
-
-export const isAwaited = <E>({ hasLost, isPaused }: Call<E>): boolean => !hasLost && !isPaused;
 
 export const newCall = <E>(
   id: WorkflowCallId,
@@ -64,8 +73,11 @@ export const newCall = <E>(
   deferredMs: 0,
   usedInTurn: undefined,
   hasLost: false,
-  isPaused: false,
-  isDeadline: false,
+  hasCallback: false,
+  mayHaveLost: false,
+  mark: { at: 0, turn },
+  root: undefined,
+  isHeld: false,
 });
 
 /** Whether an aborted run must undo the call. */

@@ -1,6 +1,6 @@
 /** The calls of a run: their phases, what each needs from the driver, and the order of their compensations. */
 import type { Agenda, AgendaEvent } from './agenda.ts';
-import { type Call, isAwaited, isChild, isWait, needsUndo, newCall } from './call.ts';
+import { type Call, isChild, isWait, needsUndo, newCall } from './call.ts';
 import { workflowTraitsOf } from './call-types.ts';
 import type { WorkflowEffect } from './effects.ts';
 import {
@@ -44,7 +44,7 @@ export class Calls<E> {
 
   /** Whether no open call can make the function continue: at most, there are waits that nothing awaits. */
   get areIdle(): boolean {
-    for (const call of this.open.values()) if (isAwaited(call) || !isWait(call.id)) return false;
+    for (const call of this.open.values()) if (!call.hasLost || !isWait(call.id)) return false;
     return true;
   }
 
@@ -106,7 +106,7 @@ export class Calls<E> {
   /** Call this after any change of a call. */
   review(call: Call<E>): void {
     this.#agenda.update(call);
-    if (call.phase === 'new' && call.cancellation === undefined) this.#toStart.add(call);
+    if (call.phase === 'new' && call.cancellation === undefined && !call.isHeld) this.#toStart.add(call);
     else this.#toStart.delete(call);
     if (call.phase !== 'over' && call.cancellation !== undefined) this.#toStop.add(call);
     else this.#toStop.delete(call);

@@ -26,11 +26,12 @@ const topicOf = (id: WorkflowCallId): string => (takesSignal(id) ? `signal ${id.
 const addressOf = <E>({ message }: Letter<E>): string =>
   topicOf(message.kind === 'result' ? message.call : { type: 'receive', name: message.name });
 
-/** The latest turn's receive gets a signal, because earlier ones may have lost a race. */
+/** The latest turn's receive gets a signal, because earlier ones may have lost a race, unless only it may have. */
 function receiverAmong<E>(receivers: Iterable<Call<E>>): Call<E> {
-  return Iterator.from(receivers).reduce((earlier, later) =>
-    later.turn > earlier.turn && !areUsedTogether(earlier, later) ? later : earlier,
-  );
+  return Iterator.from(receivers).reduce((earlier, later) => {
+    const isLoser = later.mayHaveLost && !earlier.mayHaveLost;
+    return later.turn > earlier.turn && !isLoser && !areUsedTogether(earlier, later) ? later : earlier;
+  });
 }
 
 /** Such receives are a batch of one part of the function, so they keep their order. */
@@ -45,6 +46,7 @@ export class WorkflowInbox<E> {
   /** The number of calls that are listening. */
   listeners = 0;
   #length = 0;
+  #lastConsumed: Letter<E> | undefined;
   #latestMs: number = Number.NEGATIVE_INFINITY;
   readonly #ids = new Set<string>();
   /** By position. */
@@ -87,12 +89,15 @@ export class WorkflowInbox<E> {
     if (isConsumed) return;
     if (message.kind === 'cancel') this.cancellation ??= { message, position, orderMs };
     else if (message.kind === 'defect') this.#defects.set(position, { message, position, orderMs });
-    else {
-      const letter = { message, position, orderMs };
-      this.#unread.set(position, letter);
-      if (message.kind === 'signal') this.#signals.add(letter);
-      this.#change(addressOf(letter), ({ letters }) => letters.add(letter));
-    }
+    else this.restore({ message, position, orderMs });
+  }
+
+  /** Makes a message unread. A replay without the inbox has none. */
+  restore(letter: Letter<E> | undefined): void {
+    if (letter === undefined) return;
+    this.#unread.set(letter.position, letter);
+    if (letter.message.kind === 'signal') this.#signals.add(letter);
+    this.#change(addressOf(letter), ({ letters }) => letters.add(letter));
   }
 
   #orderOf(message: WorkflowMessage<E>): number {
@@ -102,14 +107,17 @@ export class WorkflowInbox<E> {
     return this.#latestMs;
   }
 
-  consume(position: number): void {
+  /** Returns the message, also if {@link take} has just consumed it. */
+  consume(position: number): Letter<E> | undefined {
     if (position >= this.#length) this.#consumed.add(position);
     this.#defects.delete(position);
     const letter = this.#unread.get(position);
-    if (letter === undefined) return;
+    if (letter === undefined) return this.#lastConsumed?.position === position ? this.#lastConsumed : undefined;
+    this.#lastConsumed = letter;
     this.#unread.delete(position);
     this.#signals.delete(letter);
     this.#change(addressOf(letter), ({ letters }) => letters.delete(letter));
+    return letter;
   }
 
   /** Returns the call that gets the {@link next} message. */
@@ -134,12 +142,6 @@ export class WorkflowInbox<E> {
   /** Returns the earliest signal with this name that has not been received. */
   firstSignalOf(name: string): Letter<E> | undefined {
     return this.#topics.get(topicOf({ type: 'receive', name }))?.letters.first;
-  }
-
-  /** Whether a signal with this name has arrived, and no receive is listening for it. */
-  hasUnwanted(name: string): boolean {
-    const topic = this.#topics.get(topicOf({ type: 'receive', name }));
-    return topic !== undefined && topic.receivers.first === undefined;
   }
 
   #change(name: string, change: (topic: Topic<E>) => void): void {

@@ -119,6 +119,8 @@ export type WorkflowEntry<E = unknown> =
   | { readonly kind: 'cancelled'; readonly error: E; readonly atMs: number }
   /** The function has returned, and a cancellation comes too late. A run that can finish at once may omit this. */
   | { readonly kind: 'returned'; readonly atMs: number }
+  /** The receive that has taken the signal at this position of the inbox has lost a race, or may have. */
+  | { readonly kind: 'unread'; readonly signal: number; readonly atMs: number }
   /** The `defect` message at this position of the inbox has stopped the run. */
   | { readonly kind: 'stuck'; readonly message: number; readonly atMs: number };
 

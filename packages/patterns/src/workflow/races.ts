@@ -1,88 +1,275 @@
 /**
- * The rules for races that the driver cannot see. It knows which calls have lost against other calls, but nothing about
- * an async function that has lost. A receive in such a function still seems to be awaited.
+ * The rules for races whose members are not all calls. The driver can see that an async function has lost, or that a
+ * callback has resumed the function, but not which calls belong to the losers. A listener looks just like them.
  *
- * 1. Of the receives with one name, the inbox gives the signal to that of the latest turn.
- * 2. A sleep that is the only call in a combinator is a deadline for async functions. If the function goes on when it
- *    ends, the calls that have begun since its turn may have lost, and so may those that follow from them. Such a
- *    receive takes no signal while the function waits for other, later calls. If the run would then rest with that
- *    signal, it is stuck instead.
+ * 1. The calls that are open at such a moment may have lost, and so may those that follow from them. Such a receive
+ *    still takes a signal, unless another is waiting for it. The function's reaction shows what the signal was for.
+ * 2. If only the promise of a loser settles, the signal goes back to the inbox when another receive needs it.
+ * 3. If that is not certain, the run is stuck when another receive needs it.
+ * 4. If the reaction makes calls, they are held until the loser is awaited again. The run is stuck if it would rest.
  */
-import { type Call, isAwaited, takesSignal } from './call.ts';
+import { type Call, isWait, type Mark, takesSignal } from './call.ts';
+import { workflowTraitsOf } from './call-types.ts';
 import type { Calls } from './calls.ts';
-import { describeWorkflowCall } from './journal.ts';
+import type { Letter, WorkflowInbox } from './inbox.ts';
+import { describeWorkflowCall, type WorkflowCallEntry } from './journal.ts';
 
-export const describeLoser = <E>({ id }: Call<E>): string =>
-  `${describeWorkflowCall(id)} would take a signal, but may belong to an async function that has lost a race against a sleep: use wf.race(), which cancels its losers, and redrive the run. If the loser has made calls since it lost, pass the first call of the race as fromStep`;
+/** The moment at which a race was decided. `turn` is the one in which it began. */
+interface Loss extends Mark {
+  /** Whether the promise of the loser is known. Otherwise only a callback has shown the race. */
+  readonly hasPromise: boolean;
+  hasGivenBack?: true;
+}
+
+/** A signal that a receive has taken, although it may have lost. */
+interface Doubt<E> {
+  readonly call: Call<E>;
+  readonly letter: Letter<E> | undefined;
+  /** The number of calls that had been made by then. */
+  readonly count: number;
+  /** The calls that the reaction has made. */
+  readonly made: Call<E>[];
+  /** The loser that has returned because of it. */
+  loser?: Loss | undefined;
+  isRecorded?: true;
+}
+
+/** What the driver reports about a member of a race that is not a call. */
+export interface WorkflowRacer {
+  setAwaited(isAwaited: boolean): void;
+  used(): void;
+  settled(): void;
+}
+
+const describeDoubt = <E>({ call }: Doubt<E>): string =>
+  `${describeWorkflowCall(call.id)} has got a signal, but may have lost a race that is built by hand or has an async function as a member: use wf.race(), which cancels its losers, and redrive the run. If the loser has made calls since it lost, pass the first call of the race as fromStep`;
+
+const strandOf = <E>({ root, mark }: Call<E>): Mark => root ?? mark;
+const isHeld = <E>(call: Call<E>): boolean => call.isHeld;
+const isRepeat = <E>({ id }: Call<E>, of: Call<E>): boolean => takesSignal(id) && id.name === of.id.name;
+const isWorking = <E>({ id, phase, isHeld }: Call<E>): boolean =>
+  workflowTraitsOf(id).work === 'attempts' && phase !== 'waiting' && !isHeld;
+
+/** @param isStrict Whether the call must have begun or been used with the race, or later. */
+const covers = <E>(loss: Loss, { mark, root = mark }: Call<E>, isStrict = !loss.hasPromise): boolean =>
+  [mark, root].some(({ at, turn }) => at < loss.at && (!isStrict || turn >= loss.turn));
+
+/** Whether another part of the function has asked for a signal with that name since. */
+const needs = <E>(call: Call<E>, { call: taker, count, made }: Doubt<E>): boolean =>
+  isRepeat(call, taker) && call.sequence >= count && (made.length === 0 || strandOf(call) !== strandOf(taker));
 
 export class UnseenRaces<E> {
+  /** Set if the function has returned in order to begin again. */
+  restarts = false;
   readonly #calls: Calls<E>;
-  /** The calls that may have lost, each with the number of calls that had been made by then. */
-  readonly #lostAt = new WeakMap<Call<E>, number>();
-  /** The receives among them. */
-  readonly #losers = new Set<Call<E>>();
-  /** The call whose outcome the function is reacting to, and the number of calls before that. */
-  #cause: { readonly call: Call<E>; readonly count: number } | undefined;
+  readonly #inbox: WorkflowInbox<E>;
+  #clock = 0;
+  /** Those whose losers are pending, and have not been awaited again. */
+  #losses: Loss[] = [];
+  /** By position in the inbox. */
+  readonly #doubts = new Map<number, Doubt<E>>();
+  /** The signals that the journal gives to receives which, with the present code, have visibly lost. */
+  readonly #refused = new Map<number, Letter<E> | undefined>();
+  /** The call whose outcome the function is reacting to, until that decides a race. */
+  #cause: Call<E> | undefined;
+  /** The signal that it is reacting to, and whether that has resumed a part that is known to be awaited. */
+  #reaction: { readonly position: number; readonly doubt: Doubt<E>; isAwaited?: true } | undefined;
+  /** A race that the next call of this turn would confirm. */
+  #byCallback: Loss | undefined;
+  #defect: string | undefined;
 
-  constructor(calls: Calls<E>) {
+  constructor(calls: Calls<E>, inbox: WorkflowInbox<E>) {
     this.#calls = calls;
+    this.#inbox = inbox;
   }
 
-  /** The receives that are paused, because they may have lost. */
-  get paused(): Call<E>[] {
-    return [...this.#losers].filter(({ isPaused, cancellation }) => isPaused && cancellation === undefined);
+  /** Call this for a promise that is passed to a race, and is not that of a call. */
+  addRacer(): WorkflowRacer {
+    let { turn } = this.#calls;
+    let loss: Loss | undefined;
+    const used = (): void => {
+      turn = this.#calls.turn;
+      if (loss !== undefined) this.#retract(loss);
+      loss = undefined;
+    };
+    const setAwaited = (isAwaited: boolean): void => {
+      if (isAwaited) used();
+      else loss = this.#add({ at: this.#clock++, turn, hasPromise: true });
+    };
+    const settled = (): void => {
+      if (loss === undefined) this.#resumed();
+      else if (this.#reaction !== undefined && covers(loss, this.#reaction.doubt.call))
+        this.#reaction.doubt.loser ??= loss;
+      if (loss !== undefined) this.#remove(loss);
+    };
+    return { used, setAwaited, settled };
   }
 
-  /** Call this when the function gets the outcome of a call. */
-  delivered(call: Call<E>): void {
-    this.#cause = { call, count: this.#calls.count };
+  /**
+   * Call this when an outcome has gone only to a callback whose result nothing uses. If the function then goes on, the
+   * callback has resolved a promise, as in a race that is built by hand.
+   *
+   * @param isCombined Whether the callback is that of a combinator, in which only a sleep suggests a race.
+   */
+  calledBack(isCombined: boolean): void {
+    const cause = this.#cause;
+    if (cause === undefined || (isCombined && (!isWait(cause.id) || takesSignal(cause.id)))) return;
+    this.#byCallback = { at: this.#clock++, turn: cause.usedInTurn ?? cause.turn, hasPromise: false };
   }
 
   /** Call this for each new call. */
   made(call: Call<E>): void {
-    if (this.#cause === undefined) return;
-    const { call: cause, count } = this.#cause;
-    if (!cause.isDeadline) this.#mark(call, this.#lostAt.get(cause));
-    else if (call.sequence === count)
-      for (const other of this.#calls.open.values())
-        if (other !== call && !other.hasLost && other.turn >= cause.turn) this.#mark(other, count);
+    if (this.#byCallback !== undefined) {
+      this.#resumed();
+      this.#add(this.#byCallback, call);
+      this.#byCallback = undefined;
+    }
+    call.mark = { at: this.#clock++, turn: call.turn };
+    const cause = this.#cause;
+    if (cause === undefined || (cause.root === undefined && !cause.mayHaveLost)) return;
+    call.root = strandOf(cause);
+    call.mayHaveLost = this.#isCovered(call);
+    this.#reaction?.doubt.made.push(call);
   }
 
-  /** The function has returned without these calls although it had used them, so they have lost some race. */
-  returned(): void {
-    for (const call of this.#calls.open.values())
-      call.hasLost ||= call.usedInTurn !== undefined && call.cancellation === undefined && call.isCleanup !== true;
+  /** Call this when the function awaits a call, or passes it on. A part that has not lost thereby adopts it. */
+  used(call: Call<E>, hasCallback: boolean): void {
+    call.hasCallback = hasCallback;
+    call.usedInTurn = this.#calls.turn;
+    if (call.turn === this.#calls.turn || this.#cause?.mayHaveLost === true || this.#cause?.root !== undefined) return;
+    Object.assign(call, { mark: { at: this.#clock++, turn: call.usedInTurn }, root: undefined, mayHaveLost: false });
+  }
+
+  /** Call this for each entry of a call. If it contradicts a doubt, an earlier release has gone on from there. */
+  recorded(call: Call<E>, { kind }: WorkflowCallEntry<E>): void {
+    if (kind === 'abandoned') return;
+    this.#forget((doubt) => (call.isHeld && doubt.made.includes(call)) || (kind === 'done' && needs(call, doubt)));
+  }
+
+  /** Call this for each outcome. It consumes the message at `position`, if the outcome has one. */
+  delivered(call: Call<E>, position: number | undefined): void {
+    if (call.cancellation === undefined) this.#cause = call;
+    if (position === undefined) return;
+    const letter = this.#inbox.consume(position);
+    if (!takesSignal(call.id)) return;
+    if (call.hasLost || call.cancellation !== undefined) this.#refused.set(position, letter);
+    else if (call.mayHaveLost)
+      this.#reaction = { position, doubt: { call, letter, count: this.#calls.count, made: [] } };
+  }
+
+  /** Applies an `unread` entry. */
+  unread(position: number): void {
+    const doubt = this.#doubts.get(position);
+    if (doubt !== undefined && doubt.loser === undefined) doubt.isRecorded = true;
+    else {
+      this.#inbox.restore(doubt?.letter ?? this.#refused.get(position));
+      if (doubt !== undefined) doubt.loser!.hasGivenBack = true;
+      this.#doubts.delete(position);
+    }
+    this.#refused.delete(position);
+  }
+
+  /** If the function has returned without calls that it had used, they have lost some race. */
+  ended(hasReturned: boolean): void {
+    this.#reaction = undefined;
+    if (!hasReturned) this.#forget(({ loser }) => loser === undefined);
+    else
+      for (const call of this.#calls.open.values())
+        call.hasLost ||= call.usedInTurn !== undefined && call.cancellation === undefined && call.isCleanup !== true;
   }
 
   /** Call this after each turn. */
   review(): void {
+    const reaction = this.#reaction;
+    this.#cause = this.#reaction = this.#byCallback = undefined;
+    if (reaction === undefined) return;
+    const { position, doubt, isAwaited } = reaction;
+    const { call, made } = doubt;
+    if (made.length > 0) doubt.loser = undefined;
+    if (isAwaited && doubt.loser === undefined) return;
+    this.#doubts.set(position, doubt);
+    if (made.every((each) => isRepeat(each, call))) return;
+    const loss = this.#losses.findLast((each) => covers(each, call, true));
+    const others = this.#calls.open.values().filter((each) => !each.hasLost && !each.mayHaveLost);
+    // Behind a callback, the function may be in a race again, which the signal has decided.
+    if (loss !== undefined && others.some((each) => loss.hasPromise || !each.hasCallback))
+      for (const each of made) this.#hold(each, true);
+  }
+
+  /**
+   * Returns the position of a signal that needs an `unread` entry now, or why the run is stuck.
+   *
+   * @param isCancelled Whether the run is being cancelled, so that it must not become stuck.
+   */
+  check(hasEnded: boolean, isCancelled: boolean): number | string | undefined {
+    if (isCancelled) this.#forget(({ loser }) => loser === undefined);
+    else if (this.#defect !== undefined) return this.#defect;
+    if (this.#doubts.size === 0) return undefined;
+    const open = [...this.#calls.open.values()].filter(({ cancellation }) => cancellation === undefined);
+    const receives = open.filter(({ id }) => takesSignal(id));
+    for (const [position, doubt] of this.#doubts) {
+      const { call, made, loser, isRecorded } = doubt;
+      const isLeft = hasEnded && (loser !== undefined || (this.restarts && !made.some((each) => isRepeat(each, call))));
+      const isBlocked = made.some(isHeld) && (hasEnded || !open.some(isWorking));
+      if (isLeft || isBlocked || receives.some((each) => needs(each, doubt)))
+        return isRecorded ? describeDoubt(doubt) : position;
+    }
+    return undefined;
+  }
+
+  /** Describes an earlier receive that `call` takes a signal from, although nothing shows that it has lost. */
+  overtakenBy(call: Call<E>): string | undefined {
+    const earlier = this.#calls.open
+      .values()
+      .filter((other) => takesSignal(call.id) && isRepeat(other, call) && other.sequence < call.sequence)
+      .filter(({ hasLost, cancellation }) => !hasLost && cancellation === undefined)
+      .find((other) => !this.#losses.some((loss) => covers(loss, other, true)));
+    return earlier && describeWorkflowCall(earlier.id);
+  }
+
+  /** What the function does from here on is not the work of a loser. */
+  #resumed(): void {
     this.#cause = undefined;
-    if (this.#losers.size === 0) return;
-    const awaited = [...this.#calls.open.values()].filter((call) => !call.hasLost && call.cancellation === undefined);
-    const latest = awaited.findLast((call) => !this.#lostAt.has(call))?.sequence ?? -1;
-    const latestDeadline = awaited.findLast(({ isDeadline }) => isDeadline)?.sequence ?? -1;
-    for (const call of this.#losers) {
-      const since = this.#lostAt.get(call)!;
-      if (call.phase === 'over') this.#losers.delete(call);
-      // A new deadline means that its function may be in a race again.
-      else if (call.isPaused !== (latest >= since && latestDeadline < since)) {
-        call.isPaused = !call.isPaused;
-        this.#calls.review(call);
-      }
+    if (this.#reaction !== undefined) this.#reaction.isAwaited = true;
+  }
+
+  #isCovered(call: Call<E>): boolean {
+    return this.#losses.findLast((loss) => covers(loss, call)) !== undefined;
+  }
+
+  #add(loss: Loss, except?: Call<E>): Loss {
+    this.#losses.push(loss);
+    this.#cause = undefined;
+    for (const call of this.#calls.open.values()) call.mayHaveLost ||= call !== except && covers(loss, call);
+    return loss;
+  }
+
+  #remove(loss: Loss): void {
+    this.#losses = this.#losses.filter((other) => other !== loss);
+    for (const call of this.#calls.open.values()) call.mayHaveLost &&= this.#isCovered(call);
+  }
+
+  /** The loser is awaited again, so the signals that it has taken were meant for it. */
+  #retract(loss: Loss): void {
+    if (loss.hasGivenBack)
+      this.#defect =
+        'the function awaits the loser of a race again, whose signal has gone to a later receive: use wf.race(), or race the promise of the receive itself';
+    this.#remove(loss);
+    const isExplained = (call: Call<E>): boolean =>
+      covers(loss, call) && !this.#losses.some((other) => covers(other, call, true));
+    this.#forget(({ call, loser }) => (loser === undefined ? isExplained(call) : loser === loss));
+  }
+
+  #forget(isResolved: (doubt: Doubt<E>) => boolean): void {
+    for (const [position, doubt] of this.#doubts) {
+      if (!isResolved(doubt)) continue;
+      this.#doubts.delete(position);
+      for (const call of doubt.made.filter(isHeld)) this.#hold(call, false);
     }
   }
 
-  /** Returns an earlier receive that `call` takes a signal from, although nothing shows that it has lost. */
-  overtakenBy({ id, sequence }: Call<E>): Call<E> | undefined {
-    return this.#calls.open
-      .values()
-      .filter((call) => takesSignal(id) && takesSignal(call.id) && call.id.name === id.name && call.sequence < sequence)
-      .find((call) => isAwaited(call) && call.cancellation === undefined && !this.#losers.has(call));
-  }
-
-  #mark(call: Call<E>, lostAt: number | undefined): void {
-    if (lostAt === undefined) return;
-    this.#lostAt.set(call, lostAt);
-    if (takesSignal(call.id)) this.#losers.add(call);
+  #hold(call: Call<E>, holds: boolean): void {
+    call.isHeld = holds;
+    this.#calls.review(call);
   }
 }

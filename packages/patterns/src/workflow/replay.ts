@@ -17,7 +17,7 @@
  */
 import { assert } from '../base/index.ts';
 import { Agenda } from './agenda.ts';
-import { type Call, isChild, isWait, takesSignal } from './call.ts';
+import { type Call, isChild, isWait } from './call.ts';
 import { workflowTraitsOf } from './call-types.ts';
 import { Calls } from './calls.ts';
 import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
@@ -34,7 +34,7 @@ import {
   workflowCallKey,
 } from './journal.ts';
 import { Patches } from './patches.ts';
-import { describeLoser, UnseenRaces } from './races.ts';
+import { UnseenRaces } from './races.ts';
 import { Rejections } from './rejections.ts';
 
 /** The entries at which the function can continue. */
@@ -62,7 +62,9 @@ export class WorkflowReplay<E = unknown> {
   /** Numbers the outcomes, and relates each call to them. */
   readonly order: Readonly<Pick<Calls<E>, 'ended' | 'stamp'>> = this.#calls;
   readonly #rejections = new Rejections<E>();
-  readonly #races = new UnseenRaces<E>(this.#calls);
+  readonly #races = new UnseenRaces<E>(this.#calls, this.#agenda.inbox);
+  /** Takes the driver's reports on races whose members are not all calls. */
+  readonly races: Pick<UnseenRaces<E>, 'addRacer' | 'calledBack' | 'restarts'> = this.#races;
   readonly #patches = new Patches();
   /** When the last step ended. The function cannot have got past that step before a cancellation that is older. */
   #steppedAtMs: number = Number.NEGATIVE_INFINITY;
@@ -221,16 +223,10 @@ export class WorkflowReplay<E = unknown> {
     this.#calls.review(call);
   }
 
-  /**
-   * Reports that the function awaits the promise of a call, or passes it on.
-   *
-   * @param isAlone Whether it has passed it to a combinator in which there is no other call.
-   */
-  used(id: WorkflowCallId, isAlone: boolean): void {
+  /** Reports that the function awaits the promise of a call, or passes it on, perhaps with a callback of its own. */
+  used(id: WorkflowCallId, hasCallback: boolean): void {
     const call = this.#calls.get(id);
-    if (call === undefined) return;
-    call.usedInTurn = this.#calls.turn;
-    call.isDeadline = isAlone && isWait(id) && !takesSignal(id);
+    if (call !== undefined) this.#races.used(call, hasCallback);
   }
 
   /**
@@ -242,7 +238,7 @@ export class WorkflowReplay<E = unknown> {
     if (this.#end !== undefined) return;
     this.#end = outcome;
     this.#endDefect = defect;
-    if (outcome.kind === 'done') this.#races.returned();
+    this.#races.ended(outcome.kind === 'done');
     this.#cancelAll();
   }
 
@@ -264,7 +260,7 @@ export class WorkflowReplay<E = unknown> {
     let effects = this.#isFrozen ? [] : this.#rejections.take();
     while (effects.length === 0 && this.isReplaying && this.#stuck === undefined) effects = this.#apply(this.#shift());
     if (effects.length === 0 && this.#stuck === undefined) effects = this.#decide(nowMs);
-    return effects.length > 0 ? { kind: 'effects', effects } : this.#rest(nowMs);
+    return effects.length > 0 ? { kind: 'effects', effects } : this.#rest();
   }
 
   #shift(): WorkflowEntry<E> {
@@ -303,6 +299,9 @@ export class WorkflowReplay<E = unknown> {
       case 'cancelling':
       case 'cancelled':
         return this.#applyCancellation(entry);
+      case 'unread':
+        this.#races.unread(entry.signal);
+        return [];
       case 'stuck':
         this.#agenda.inbox.consume(entry.message);
         return [];
@@ -342,6 +341,7 @@ export class WorkflowReplay<E = unknown> {
       return [];
     }
     if (call === undefined) return this.#mismatch(describeWorkflowCall(entry.call));
+    this.#races.recorded(call, entry);
     switch (entry.kind) {
       case 'waiting':
         call.workflow = entry.workflow;
@@ -377,7 +377,7 @@ export class WorkflowReplay<E = unknown> {
     entry: WorkflowCallEntry<E> & { kind: 'done' | 'failed' | 'abandoned' },
   ): WorkflowEffect<E>[] {
     const { id, cancellation } = call;
-    if (entry.message !== undefined) this.#agenda.inbox.consume(entry.message);
+    this.#races.delivered(call, entry.message);
     const { work, isCalled } = workflowTraitsOf(id);
     if (isCalled && work === 'attempts' && entry.kind !== 'abandoned') this.#steppedAtMs = entry.atMs;
     if (call.compensates === true) call.outcome = entry;
@@ -386,7 +386,6 @@ export class WorkflowReplay<E = unknown> {
     // Work that has succeeded in spite of its cancellation returns its result, which the function may need to undo it.
     const isRejected = cancellation !== undefined && (entry.kind === 'failed' || isWait(id));
     if (entry.kind === 'abandoned' || isRejected) return [{ kind: 'reject', call: id, error: cancellation?.error }];
-    this.#races.delivered(call);
     return [{ kind: 'deliver', call: id, outcome: entry }];
   }
 
@@ -435,6 +434,9 @@ export class WorkflowReplay<E = unknown> {
     this.#stuck = defect;
     if (defect !== undefined) return [];
     if (this.#cancelled !== undefined && this.#rejections.areExhausted && calls.areIdle) this.#drop();
+    const doubt = this.#races.check(this.#end !== undefined, (cancel ?? this.#cancelled) !== undefined);
+    if (typeof doubt === 'number') return [{ kind: 'record', entry: { kind: 'unread', signal: doubt, atMs: nowMs } }];
+    if (doubt !== undefined) return this.#stop(doubt);
     const turn = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
     if (turn !== undefined) return [{ kind: 'record', entry: turn }];
     // A wait that was meant to clean up, but has lost a race, must not keep the run open.
@@ -444,17 +446,17 @@ export class WorkflowReplay<E = unknown> {
     if (stops.length > 0) return stops;
     if (this.#closed?.kind === 'aborted' && calls.open.size === 0) calls.nextCompensation();
     const events = this.#agenda.take(nowMs, cancel);
-    if (this.orderAdvice !== undefined && events?.[0]?.kind === 'message') {
-      const earlier = this.#races.overtakenBy(events[0].call);
-      this.#stuck = earlier && {
-        why: `${describeWorkflowCall(earlier.id)} and a later receive wait for one signal: ${this.orderAdvice}`,
-      };
-      if (earlier !== undefined) return [];
-    }
+    const earlier = this.orderAdvice && events?.[0]?.kind === 'message' && this.#races.overtakenBy(events[0].call);
+    if (earlier) return this.#stop(`${earlier} and a later receive wait for one signal: ${this.orderAdvice}`);
     const effects = (events ?? []).flatMap((event) => calls.effectOf(event, nowMs) ?? []);
     if (cancel === undefined) return [...calls.start(nowMs), ...effects];
     if (events === undefined || effects.length > 0 || this.#end !== undefined) return effects;
     return events.length > 0 ? this.#decide(nowMs) : cancelling();
+  }
+
+  #stop(why: string): [] {
+    this.#stuck = { why };
+    return [];
   }
 
   /** The deadline takes effect only when all earlier messages are known. */
@@ -483,13 +485,10 @@ export class WorkflowReplay<E = unknown> {
     return this.recordsReturn || this.#calls.open.size > 0 ? { kind: 'returned', atMs: nowMs } : undefined;
   }
 
-  #rest(nowMs: number): WorkflowProgress<E> {
+  #rest(): WorkflowProgress<E> {
     if (this.#stuck !== undefined) return { kind: 'stuck', ...this.#stuck };
     const dueMs = Math.min(this.#agenda.untilMs ?? Infinity, this.#deadline?.atMs ?? Infinity);
     const untilMs = dueMs === Infinity ? undefined : dueMs;
-    const isResting = this.#calls.busy === 0 && dueMs > nowMs && this.#end === undefined;
-    const paused = isResting ? this.#races.paused.find(({ id }) => this.#agenda.inbox.hasUnwanted(id.name)) : undefined;
-    if (paused !== undefined) return { kind: 'stuck', why: describeLoser(paused) };
     if (this.#calls.open.size > 0) return { kind: this.#calls.busy > 0 ? 'busy' : 'waiting', untilMs };
     if (this.#end === undefined) return { kind: 'stuck', why: `the function ${FOREIGN_AWAIT}` };
     if (this.#closed?.kind !== 'aborted') return { kind: 'finished', outcome: this.#end, isCancelled: false };

@@ -5,6 +5,7 @@ import { DAY, permanent, type Setting, simulated, untilAborted } from './workflo
 
 type Lose = (wf: WorkflowScope) => Promise<unknown>;
 
+const builtInRace = Promise.race;
 const savedRace = Promise.race.bind(Promise);
 const payment: Lose = (wf) => wf.receive('payment');
 const wait: Lose = (wf) => wf.sleep('wait', 1000);
@@ -20,6 +21,15 @@ async function asking(wf: WorkflowScope): Promise<unknown> {
   await wf.sleep('ask', 60_000);
   return await answer;
 }
+async function raceLater(wf: WorkflowScope, member: Promise<unknown>): Promise<unknown> {
+  await wf.step('ask', () => {});
+  return Promise.race([member, slowly(wf)]);
+}
+const withTimeout = (wf: WorkflowScope, member: Promise<unknown>): Promise<unknown> =>
+  new Promise((resolve, reject) => {
+    member.then(resolve, reject);
+    void wait(wf).then(() => resolve('late'));
+  });
 const firstOf = (...members: Promise<unknown>[]): Promise<unknown> =>
   new Promise((resolve, reject) => {
     for (const member of members) member.then(resolve, reject);
@@ -64,6 +74,14 @@ test.each<[string, Lose]>([
   ['wf.race()', (wf) => wf.race([payment(wf).then(String), wait(wf)])],
   ['wf.race() in then()', (wf) => wf.race([wf.sleep('ask', 1).then(() => payment(wf)), slowly])],
   ['wf.race() in a function', (wf) => wf.race([paid, slowly])],
+  ['in an async function', (wf) => Promise.race([paid(wf), wait(wf)])],
+  ['against an async function', (wf) => Promise.race([payment(wf), slowly(wf)])],
+  ['between async functions', (wf) => Promise.race([paid(wf), slowly(wf)])],
+  ['Promise.any of async functions', (wf) => Promise.any([paid(wf), slowly(wf)])],
+  ['before it was called', (wf) => Promise.race([paidLater(wf), slowly(wf)])],
+  ['behind an async callback', (wf) => Promise.race([wf.sleep('ask', 1).then(() => paid(wf)), wait(wf)])],
+  ['within Promise.allSettled', (wf) => Promise.race([Promise.allSettled([payment(wf)]), wait(wf)])],
+  ['that began later', (wf) => raceLater(wf, paid(wf))],
 ])('a receive that has lost %s leaves its signal to a later one, also in a replay', (_, lose) =>
   simulated(async (setting) => {
     expect([(await afterLosing(setting, lose, 5000)).result, setting.warnings]).toEqual(['paid', []]);
@@ -72,11 +90,8 @@ test.each<[string, Lose]>([
 
 test.each<[string, Lose]>([
   ['in an async function', (wf) => Promise.race([paid(wf), wait(wf)])],
-  ['against an async function', (wf) => Promise.race([payment(wf), slowly(wf)])],
-  ['between async functions', (wf) => Promise.race([paid(wf), slowly(wf)])],
-  ['before it was called', (wf) => Promise.race([paidLater(wf), slowly(wf)])],
+  ['that is built by hand', (wf) => firstOf(paidLater(wf), slowly(wf))],
   ['before it was awaited', (wf) => Promise.race([asking(wf), slowly(wf)])],
-  ['within Promise.allSettled', (wf) => Promise.race([Promise.allSettled([payment(wf)]), wait(wf)])],
   ['with callbacks of its own', (wf) => firstOfWrapped(payment(wf), wait(wf))],
 ])('the latest receive gets the signal if another has lost a race %s', (_, lose) =>
   simulated(async (setting) => {
@@ -84,10 +99,18 @@ test.each<[string, Lose]>([
   }),
 );
 
-test.each([
-  ['already waits', paid, {}],
-  ['waits later', paidLater, { fromStep: 'ask' }],
-])('a run is stuck before the loser against a sleep takes a signal, if it %s', (_, member, options) =>
+const shipping: Lose = async (wf) => wf.step(String(await payment(wf)), () => expect.unreachable());
+
+test.each<[string, Lose, (wf: WorkflowScope, member: Promise<unknown>) => Promise<unknown>, object?]>([
+  ['a timeout that is built by hand', payment, withTimeout],
+  ['such a timeout in an async function', paid, withTimeout],
+  ['such a timeout before it waits', paidLater, withTimeout, { fromStep: 'ask' }],
+  ['a race that is built by hand', paid, (wf, member) => firstOf(member, wait(wf))],
+  ['a race with callbacks of its own', payment, (wf, member) => firstOfWrapped(member, wait(wf))],
+  ['a saved Promise.race', paid, (wf, member) => savedRace([member, wait(wf)])],
+  ['a race, and would run a step', shipping, (wf, member) => Promise.race([member, slowly(wf)])],
+  ['a timeout, and would run a step', shipping, withTimeout],
+])('a run is stuck, and keeps the signal, if a receive may have lost %s', (_, member, race, options = {}) =>
   simulated(async ({ shared, pass }) => {
     const define = (lose: Lose) =>
       shared.workflow('orders', async (wf) => {
@@ -95,7 +118,7 @@ test.each([
         await wf.sleep('between', 10_000);
         return payment(wf);
       });
-    const orders = define((wf) => Promise.race([member(wf), wait(wf).then(() => 'late')]));
+    const orders = define((wf) => race(wf, member(wf)));
     const worker = orders.work();
     await orders.start('1');
     await pass(5000);
@@ -108,6 +131,90 @@ test.each([
     expect(await orders.result('1')).toBe('paid');
   }),
 );
+
+test.each<[string, Lose, unknown]>([
+  ['Promise.race', (wf) => Promise.race([paid(wf), slowly(wf)]), { state: 'completed', result: 'paid' }],
+  ['a timeout that is built by hand', (wf) => withTimeout(wf, paid(wf)), { state: 'stuck', restarts: 0 }],
+])('a restart does not drop a signal that has gone to the loser of %s', (_, lose, expected) =>
+  simulated(async ({ shared, pass }) => {
+    const orders = shared.workflow('orders', async (wf, isFirst: boolean) => {
+      if (!isFirst) return payment(wf);
+      await lose(wf);
+      await wf.sleep('between', 10_000);
+      return wf.restart(false);
+    });
+    orders.work();
+    await orders.start('1', true);
+    await pass(5000);
+    await orders.signal('1', 'payment', 'paid');
+    await pass(10_000);
+    expect(await orders.get('1')).toMatchObject(expected as object);
+  }),
+);
+
+test('a run that ends lists the signal that has gone to a loser', () =>
+  simulated(async ({ shared, pass, warnings }) => {
+    const orders = shared.workflow('orders', async (wf) => {
+      await Promise.race([paid(wf), slowly(wf)]);
+      await wf.sleep('between', 10_000);
+    });
+    orders.work();
+    await orders.start('1');
+    await pass(5000);
+    await orders.signal('1', 'payment', 'paid');
+    await orders.result('1');
+    expect((await orders.get('1'))?.signals).toMatchObject([{ value: 'paid' }]);
+    expect(warnings).toEqual([expect.stringContaining('without receiving 1 signal')]);
+  }));
+
+test.each<[string, (wf: WorkflowScope, member: Promise<unknown>) => Promise<unknown>]>([
+  ['Promise.race', (wf, member) => Promise.race([member, wait(wf)])],
+  ['a timeout that is built by hand', withTimeout],
+])('listeners get their signals in time beside a wait in %s', (_, race) =>
+  simulated(async ({ shared, pass, warnings }) => {
+    const carts = shared.workflow('carts', async (wf) => {
+      const seen: unknown[] = [];
+      let wake = (): void => {};
+      void wf.receive('note').then((note) => seen.push(note));
+      void (async () => {
+        for (;;) {
+          seen.push(await wf.receive('item'));
+          wake();
+        }
+      })();
+      for (let round = 0; round < 2; round++) {
+        await race(wf, new Promise<void>((resolve) => (wake = resolve)));
+        await (round === 0 ? wf.step('work', () => pass(10_000)) : wf.sleep('rest', 10_000));
+        seen.push(round);
+      }
+      return seen;
+    });
+    carts.work();
+    await carts.start('1');
+    for (const [index, name] of ['item', 'note', 'item', 'item', 'item'].entries()) {
+      await pass(index === 3 ? 2500 : 3000);
+      await carts.signal('1', name, name);
+    }
+    expect([await carts.result('1'), warnings]).toEqual([['item', 'note', 'item', 0, 'item', 'item', 1], []]);
+  }),
+);
+
+test('async functions that are awaited together share the signals of one name', () =>
+  simulated(async ({ shared, pass }) => {
+    const votes = shared.workflow('votes', (wf) => {
+      const pause = async (ms: number): Promise<unknown> => wf.sleep('ask', ms);
+      const vote = async (ms: number): Promise<unknown> => {
+        await pause(ms);
+        await pause(ms);
+        return wf.receive('vote');
+      };
+      return Promise.all([1000, 3000, 5000].map(vote));
+    });
+    votes.work();
+    await votes.start('1');
+    for (const index of [0, 1, 2]) await pass(4000).then(() => votes.signal('1', 'vote', index));
+    expect(await votes.result('1')).toEqual([0, 1, 2]);
+  }));
 
 test('a receive that an async function makes after it has lost against a sleep does not count as the latest', () =>
   simulated(async ({ shared, pass }) => {
@@ -207,19 +314,23 @@ test('a reused promise, a timeout and receives that overlap get their signals in
     expect([await reminders.result('1'), warnings]).toEqual([[4, 3, 4], []]);
   }));
 
-test('an async function that has lost a race gets its signal when it is awaited again', () =>
+test.each<[string, Lose]>([
+  ['returns', paid],
+  ['runs a step', (wf) => paid(wf).then(() => wf.step('ship', () => true))],
+])('an async function that has lost a race keeps its signal if it is awaited again, and %s', (_, member) =>
   simulated(async ({ shared, pass }) => {
     const orders = shared.workflow('orders', async (wf) => {
-      const payment = paid(wf);
-      while (!(await Promise.race([payment, wait(wf)]))) await wf.step('remind', () => pass(5000));
-      return 'done';
+      const first = member(wf);
+      while (!(await Promise.race([first, wait(wf)]))) await wf.step('remind', () => pass(5000));
+      return (await wf.receive('payment', { timeoutMs: 1000 })) ?? 'done';
     });
     orders.work();
     await orders.start('1');
     await pass(3000);
     await orders.signal('1', 'payment', 'paid');
     expect(await orders.result('1')).toBe('done');
-  }));
+  }),
+);
 
 test('an async function beside a race, and a loser of wf.race() that cleans up, still take their signals', () =>
   simulated(async ({ shared, pass }) => {
@@ -290,6 +401,7 @@ test('wf.race() settles before its losers have ended, and lets them clean up', (
 test.each<[string, (wf: WorkflowScope) => Promise<unknown>]>([
   ['the promise of an async function', (wf) => wf.race([slowly(wf)])],
   ['a function without a parameter', (wf) => wf.race([() => slowly(wf)])],
+  ['such a promise that has been in a race', (wf) => wf.race([slowly(wf)].filter((each) => Promise.race([each])))],
   ['no members', (wf) => wf.race([])],
 ])('wf.race() refuses %s', (_, run) =>
   simulated(async ({ shared }) => {
@@ -325,7 +437,7 @@ test('a step that is not awaited is cancelled, and reported', () =>
     expect(warnings).toEqual([expect.stringContaining('without awaiting step "send receipt"')]);
   }));
 
-test('a function resumes in the same order as with plain promises, and sees the built-in Promise', () =>
+test('a function resumes in the same order as with plain promises, and leaves the built-in Promise in place', () =>
   simulated(async ({ shared }) => {
     const run = async (call: Promise<unknown>): Promise<unknown[]> => {
       const seen: unknown[] = [];
@@ -338,6 +450,7 @@ test('a function resumes in the same order as with plain promises, and sees the 
         call.finally(String),
         call.catch(String),
       ];
+      uses.push(Promise.race([inner(), inner()]), Promise.any([call.then(inner)]));
       uses.push(Promise.race([call]), Promise.all([call]), Promise.any([call]), Promise.allSettled([call]));
       const count = async (): Promise<void> => {
         await call;
@@ -345,7 +458,7 @@ test('a function resumes in the same order as with plain promises, and sees the 
       };
       await Promise.all([count(), ...uses.map(async (use, index) => [await use, seen.push(index)])]);
       const isPlain = Object.getPrototypeOf(inner()) === Promise.prototype;
-      return [...seen, isPlain, `${Promise.race}${Promise.all}`];
+      return [...seen, isPlain, Promise.race.name];
     };
     const orders = shared.workflow('orders', (wf) => run(wf.step('a', () => {})));
     orders.work();
@@ -354,7 +467,7 @@ test('a function resumes in the same order as with plain promises, and sees the 
     const plain = run(promise);
     const result = await orders.result('1');
     resolve();
-    expect(result).toEqual(await plain);
+    expect([result, Promise.race]).toEqual([await plain, builtInRace]);
   }));
 
 test('a worker refuses to start if the global Promise has been replaced', () =>
@@ -365,5 +478,16 @@ test('a worker refuses to start if the global Promise has been replaced', () =>
       expect(() => orders.work()).toThrow('the global Promise has been replaced');
     } finally {
       vi.unstubAllGlobals();
+    }
+  }));
+
+test('a worker refuses to start if it cannot see the members of Promise.race', () =>
+  simulated(async ({ shared }) => {
+    const orders = shared.workflow('orders', async () => {});
+    Object.defineProperty(Promise, 'race', { writable: false });
+    try {
+      expect(() => orders.work()).toThrow('the global Promise is frozen');
+    } finally {
+      Object.defineProperty(Promise, 'race', { writable: true });
     }
   }));

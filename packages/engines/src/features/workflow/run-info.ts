@@ -13,15 +13,16 @@ import type { Values } from '../../runtime/values/values.ts';
 import {
   type Entry,
   keyOf,
-  messageKey,
   outcomeOf,
   type RunData,
   type RunFailure,
   runDataOf,
+  type Signal,
   stuckOf,
 } from './storage/format.ts';
 import { isObsolete } from './storage/generations.ts';
 import type { Snapshot } from './storage/snapshot.ts';
+import { UnreadSignals } from './storage/unread-signals.ts';
 
 /**
  * The state of a run.
@@ -224,15 +225,11 @@ export function timelineOf(
   }
   if (JOB_STATES[state] === 'completed' || JOB_STATES[state] === 'cancelled') abandonOpen();
   const data: Partial<RunData> = JSON.parse(job.data) ?? {};
-  const received = new Set(
-    continuedJournal(journal).entries.map((entry) => ('call' in entry ? entry.message : undefined)),
-  );
-  const ids = new Set<string>();
-  const signals = inbox.flatMap((message, position) => {
-    if (isObsolete(data, message, position)) return [];
-    if (ids.size === ids.add(messageKey(message)).size || message.kind !== 'signal' || received.has(position))
-      return [];
-    const { name, value, atMs, replyTo } = message;
+  const unread = new UnreadSignals();
+  for (const entry of continuedJournal(journal).entries) unread.addEntry(entry);
+  for (const [position, message] of inbox.entries()) unread.addMessage(message, isObsolete(data, message, position));
+  const signals = Array.from(unread.positions, (position) => {
+    const { name, value, atMs, replyTo } = inbox[position] as Signal;
     return { name, value, sentAt: new Date(atMs), ...(replyTo !== undefined && { isRequest: true as const }) };
   });
   // A restart may have copied older signals behind a new one.

@@ -4,18 +4,21 @@
  *
  * They are native promises with a prototype of their own, and settle exactly when a plain promise would. An `await`
  * reads their `constructor`. A combinator reads it too, and then passes the same resolving function to the `then()` of
- * each member. Once a member has called that function, the others have lost. No other promise and no global is changed.
+ * each member. Once a member has called that function, the others have lost. The other members of a race are followed
+ * in the same way, from the moment at which race-watch.ts sees them.
  * See docs/decisions/0049-workflow-semantics.md.
  */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { promiseField } from './promise-field.ts';
 import { Link, type Origin } from './promise-link.ts';
-import { observe } from './rejections.ts';
+import { canWrapRaces, currentRaces } from './race-watch.ts';
+import { isPlainPromise, observe } from './rejections.ts';
 
 type Callback = (outcome: unknown) => unknown;
 
 /** Async functions return the runtime's own promises, whatever the global is. */
 const NativePromise = /* @__PURE__ */ (() => (async () => {})().constructor as PromiseConstructor)();
+const RESOLVED = /* @__PURE__ */ NativePromise.resolve();
 const links = /* @__PURE__ */ promiseField<Link>();
 /** By resolving function, the promises whose `then()` has returned for it. */
 const rivals = new WeakMap<object, Link[]>();
@@ -24,8 +27,13 @@ let lastRead: Link | undefined;
 /** Set while this file calls a native method, which also reads `constructor`. */
 let isNative = false;
 
-/** Throws if the global `Promise` is another implementation, whose callbacks could run after the end of a turn. */
+/** Throws if the global `Promise` is frozen, or is an implementation whose callbacks could run after a turn has ended. */
 export function checkPromise(): void {
+  if (Promise === NativePromise && !canWrapRaces())
+    throw new EngineError(
+      'unsupported',
+      'the global Promise is frozen, so the losers of a Promise.race could take the signals of a workflow: run its workers in a process that does not freeze it',
+    );
   if (Promise !== NativePromise)
     throw new EngineError(
       'unsupported',
@@ -70,23 +78,20 @@ function then(this: Promise<unknown>, ...callbacks: [unknown, unknown]): Promise
   }
   const link = new Link([source]);
   const groups = resolvers.map((resolver) => rivals.getOrInsertComputed(resolver, () => []));
-  source.use(isCombined && groups.every(({ length }) => length === 0));
-  for (const group of groups) if (group.push(link) === 2) group[0]!.use(false);
-  return attach(
-    derive(callbacks.map((each) => (typeof each === 'function' ? watch(each as Callback, link) : each))),
-    link,
-  );
-}
-
-const watch =
-  (callback: Callback, link: Link): Callback =>
-  (outcome) => {
-    for (const rival of rivals.get(callback)?.splice(0) ?? []) rival.lose();
+  const isByHand = !isCombined && source.isThenRead;
+  source.use(isByHand);
+  for (const group of groups) group.push(link);
+  const watch = (callback: Callback) => (outcome: unknown) => {
+    const isAlone = isCombined && groups.every(({ length }) => length === 1);
+    for (const rival of rivals.get(callback)?.splice(0) ?? []) if (rival !== link) rival.lose();
     const result = callback(outcome);
-    const next = links.get(result);
+    const next = links.get(followMember(result));
     if (next !== undefined) link.waitFor(next);
+    else if ((isByHand || isAlone) && link.isDeadEnd) currentRaces()?.calledBack(isCombined);
     return result;
   };
+  return attach(derive(callbacks.map((each) => (typeof each === 'function' ? watch(each as Callback) : each))), link);
+}
 
 const PROTOTYPE: object = /* @__PURE__ */ Object.create(NativePromise.prototype, {
   constructor: {
@@ -97,7 +102,17 @@ const PROTOTYPE: object = /* @__PURE__ */ Object.create(NativePromise.prototype,
       return NativePromise;
     },
   },
-  then: { value: then, writable: true },
+  then: {
+    get(this: Promise<unknown>) {
+      const link = links.get(this)!;
+      const reset = (): void => {
+        link.isThenRead = false;
+      };
+      if (!link.isThenRead) observe(RESOLVED, reset, reset);
+      link.isThenRead = true;
+      return then;
+    },
+  },
   finally: {
     value(this: Promise<unknown>, callback: () => void) {
       return natively(() => NativePromise.prototype.finally.call(this, callback));
@@ -115,8 +130,14 @@ function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
 /** Follows the promise of a call. Its rejection never counts as unhandled for the process. */
 export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> => attach(promise, new Link([], origin));
 
+/** Follows a value that workflow code has put into a race, if it is a promise of the runtime's own. */
+export function followMember(value: unknown): unknown {
+  const races = isPlainPromise(value) && Object.isExtensible(value) ? currentRaces() : undefined;
+  return races === undefined ? value : follow(value as Promise<unknown>, races.addRacer());
+}
+
 /** Whether `value` is the promise of a call, or derives from one. */
-export const isFollowed = (value: unknown): boolean => links.get(value) !== undefined;
+export const isCancellable = (value: unknown): boolean => links.get(value)?.isCancellable === true;
 
 /** `Promise.race()` for promises that are followed. It cancels them when it is decided. */
 export function raceOf(members: readonly Promise<unknown>[]): Promise<unknown> {

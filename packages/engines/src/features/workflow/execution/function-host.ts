@@ -24,11 +24,12 @@ import { randomId } from '../../../runtime/random-id.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, storable } from '../storage/format.ts';
-import { checkPromise, countAwait, follow } from './call-promises.ts';
+import { checkPromise, countAwait, follow, followMember } from './call-promises.ts';
 import { CallErrors } from './causes.ts';
 import type { EarlierCalls } from './earlier-calls.ts';
 import { copyToThrow, detailsOfThrown } from './original-errors.ts';
 import { RunProgress } from './progress.ts';
+import { withRaces, wrapRaces } from './race-watch.ts';
 import { randomOf } from './random.ts';
 import { markThrown, PromiseOwner, watchPromises } from './rejections.ts';
 import { CallOrder, RECEIVE_ADVICE } from './traced-runs.ts';
@@ -104,11 +105,12 @@ const FOREIGN_AWAIT = 'the function awaits something that is not a workflow call
 const taskKey = ({ name, occurrence = 0 }: WorkflowCallId): string => `${occurrence} ${name}`;
 const ignore = (): void => {};
 const never = (): Promise<never> => new Promise(ignore);
-const invoke = (run: () => Promise<void>): Promise<void> => run();
+const captureContext = (): Task['inContext'] => inThisAsyncContext((run) => run());
 
 /** The turns of different runs overlap, and share the hooks. */
 let turns = 0;
 let unwatch = ignore;
+let unwrap = ignore;
 
 export class FunctionHost implements ScopeTarget {
   readonly kernel: WorkflowReplay<ErrorDetails> = new WorkflowReplay();
@@ -142,6 +144,7 @@ export class FunctionHost implements ScopeTarget {
   readonly #owner = new PromiseOwner((error) => this.#thrown.get(error as object) === true);
   /** It takes effect after the turn, so that it does not depend on the number of promise callbacks before it. */
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
+  readonly #races = (): WorkflowReplay['races'] | undefined => (this.#isInTurn ? this.kernel.races : undefined);
   #isInTurn = false;
   #isTurnRepeated = false;
   #earlier: EarlierCalls | undefined;
@@ -171,7 +174,7 @@ export class FunctionHost implements ScopeTarget {
     if (format === 2 && !acceptsNewOrder)
       this.#order = new CallOrder(this.kernel, !this.kernel.isReplaying && !hasCrashed);
     return this.#turn(() => {
-      new Promise((resolve) => resolve(run(scopeOf(id, this), input as never)))
+      new Promise((resolve) => resolve(withRaces(this.#races, () => run(scopeOf(id, this), input as never))))
         .then((value) => this.#checked(() => awaitOutcome(this.#env, 'the workflow', value)))
         .then(
           (value) => this.#checked(() => this.#returned(value)),
@@ -202,7 +205,7 @@ export class FunctionHost implements ScopeTarget {
           `${describeWorkflowCall({ type, name })} was called inside a step, or after awaiting something that is not a workflow call: call it from the workflow function`,
         );
       const parsed = validate();
-      task = { type, ...parsed, inContext: (parsed.work ?? parsed.compensate) && inThisAsyncContext(invoke) };
+      task = { type, ...parsed, inContext: (parsed.work ?? parsed.compensate) && withRaces(undefined, captureContext) };
       this.#order?.check(`call ${name}`);
       this.#check(task);
     } catch (error) {
@@ -298,7 +301,7 @@ export class FunctionHost implements ScopeTarget {
       isAwaited = value;
       review();
     };
-    return follow(promise, { setAwaited, used: (isAlone) => this.kernel.used(id, isAlone), cancel });
+    return follow(promise, { setAwaited, used: (hasCallback) => this.kernel.used(id, hasCallback), cancel });
   }
 
   #settle(delivery: Delivery): void {
@@ -332,7 +335,7 @@ export class FunctionHost implements ScopeTarget {
   }
 
   async #turn(begin: () => void): Promise<void> {
-    if (turns++ === 0) unwatch = watchPromises();
+    if (turns++ === 0) [unwatch, unwrap] = [watchPromises(), wrapRaces(followMember)];
     this.#order?.beginTurn();
     this.#isInTurn = true;
     this.#isTurnRepeated = this.#earlier?.beginTurn() ?? true;
@@ -343,7 +346,7 @@ export class FunctionHost implements ScopeTarget {
     } finally {
       this.#isInTurn = false;
       countAwait();
-      if (--turns === 0) unwatch();
+      if (--turns === 0) for (const stop of [unwatch, unwrap]) stop();
     }
     if (this.#end === undefined || this.kernel.end !== undefined) return;
     if (this.#end.outcome.kind === 'done') this.leftBehind = this.#findUnawaited();
@@ -370,6 +373,7 @@ export class FunctionHost implements ScopeTarget {
     if (!this.#isInTurn) this.#break(FOREIGN_AWAIT);
     else if (value instanceof RestartRequest) {
       this.restart = value;
+      this.kernel.races.restarts = true;
       this.#end = { outcome: { kind: 'done' } };
     } else if (this.#hasAskedToRestart) this.#break('the function has called wf.restart(), and must return its result');
     else this.#end = { outcome: { kind: 'done', value: storable('the result of the workflow', value) } };

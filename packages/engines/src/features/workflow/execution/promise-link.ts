@@ -3,15 +3,20 @@
 /** What is behind a promise that does not derive from another. */
 export interface Origin {
   setAwaited?(isAwaited: boolean): void;
-  /** @param isAlone Whether the promise has been passed to a combinator in which there is no other call. */
-  used?(isAlone: boolean): void;
-  cancel(): void;
+  /** @param hasCallback Whether the function has passed a callback of its own to `then()`. */
+  used?(hasCallback: boolean): void;
+  settled?(): void;
+  /** The promise of an async function has none. */
+  cancel?(): void;
 }
 
 /** The place of one promise among the others. */
 export class Link {
   /** The number of promises that a `then()` callback has resolved with this one, and that have not subscribed yet. */
   adopters = 0;
+  /** True from a read of its `then` until the next microtask. The runtime calls that later, if it adopts the promise. */
+  isThenRead = false;
+  readonly isCancellable: boolean;
   readonly #origin: Origin | undefined;
   #sources: readonly Link[];
   /** The promise that its `then()` callback has returned. */
@@ -25,6 +30,7 @@ export class Link {
   constructor(sources: readonly Link[], origin?: Origin) {
     this.#sources = sources;
     this.#origin = origin;
+    this.isCancellable = origin === undefined ? sources.every((each) => each.isCancellable) : 'cancel' in origin;
     for (const source of sources) source.addUser();
   }
 
@@ -33,14 +39,19 @@ export class Link {
     return !this.#isSettled && (this.#users === undefined ? !this.#hasLost : this.#users > 0);
   }
 
+  /** Whether nothing uses it, and nothing else uses its source. */
+  get isDeadEnd(): boolean {
+    return this.#users === undefined && this.#sources.every((source) => source.#users! <= 1);
+  }
+
   addUser(): void {
     Link.#apply(this, () => this.#count(1));
   }
 
   /** Tells the calls behind it that the function has used it. */
-  use(isAlone: boolean): void {
+  use(hasCallback: boolean): void {
     for (let link: Link | undefined = this; link !== undefined; link = link.#sources[0]) {
-      link.#origin?.used?.(isAlone);
+      link.#origin?.used?.(hasCallback);
       // The members of `wf.race()` were used when it was called.
       if (link.#sources.length > 1) return;
     }
@@ -64,10 +75,11 @@ export class Link {
     });
     this.#sources = [];
     this.#next = undefined;
+    this.#origin?.settled?.();
   };
 
   cancel(): void {
-    this.#origin?.cancel();
+    this.#origin?.cancel?.();
     for (const source of this.#sources) source.cancel();
   }
 

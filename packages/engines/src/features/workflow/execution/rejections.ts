@@ -65,7 +65,7 @@ function excuseThrown(event: { readonly reason: unknown; preventDefault(): void 
 }
 
 /** False for a subclass, such as the promises of some SDKs. The native `then` calls its constructor, and may throw. */
-const isPlainPromise = (value: unknown): value is Promise<unknown> =>
+export const isPlainPromise = (value: unknown): value is Promise<unknown> =>
   value instanceof Promise && Object.getPrototypeOf(value) === Promise.prototype;
 
 /** Like `then`, but it does not count as a handler of the workflow's own. */

@@ -18,7 +18,7 @@ import type {
   WorkflowScope,
 } from '../scope.ts';
 import { type Outcome, type RunLimits, storable, storableInput } from '../storage/format.ts';
-import { follow, isFollowed, raceOf } from './call-promises.ts';
+import { follow, isCancellable, raceOf } from './call-promises.ts';
 import { checkLimits, LIMIT_OPTIONS } from './step-gate.ts';
 
 const CALL_OPTIONS = { cleanup: true } as const;
@@ -255,7 +255,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
 function checkMembers(members: unknown): void {
   if (!Array.isArray(members) || members.length === 0)
     throw invalid(`it takes an array that is not empty, not ${shown(members)}`);
-  const index = members.findIndex((each) => (typeof each === 'function' ? each.length === 0 : !isFollowed(each)));
+  const index = members.findIndex((each) => (typeof each === 'function' ? each.length === 0 : !isCancellable(each)));
   if (index >= 0)
     throw invalid(
       `member ${index} could not be cancelled: pass the promise of a wf call, or a function that makes its calls through its parameter, such as (wf) => approve(wf)`,

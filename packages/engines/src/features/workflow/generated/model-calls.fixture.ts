@@ -28,7 +28,7 @@ export interface ModelCall {
   readonly calledAt: Span;
   /** The number of events that the function had seen by then. */
   readonly turn: number;
-  /** It, or a call that led to it, was open when async functions lost against a sleep. So a signal may be kept from it. */
+  /** It, or a call that led to it, was open when a doubtful race was decided. So another receive may come first. */
   mayHaveLost?: boolean;
   /** It was made by a part of the function that had been cancelled, so it must do nothing. */
   readonly isRejected: boolean;
@@ -39,6 +39,8 @@ export interface ModelCall {
   /** The turn that its outcome has begun. */
   endTurn?: number;
   isKept?: boolean | undefined;
+  /** The signal that it has taken after it had lost a race, and whether that goes back to the inbox. */
+  taken?: { readonly signal: Signal; readonly goesBack: boolean } | undefined;
 }
 
 /** One way in which a call can end. */
@@ -73,8 +75,8 @@ export interface Situation {
 
 const REJECTION: Outcome = { error: CANCELLED };
 
-export const isLostWait = ({ node, part, mayHaveLost }: ModelCall): boolean =>
-  (node.kind === 'sleep' || node.kind === 'receive') && (!part.isAwaited || mayHaveLost === true);
+export const isLostWait = ({ node, part }: ModelCall): boolean =>
+  (node.kind === 'sleep' || node.kind === 'receive') && !part.isAwaited;
 
 export function endingsOf(call: ModelCall, situation: Situation): Ending[] {
   const { node, cancelledAt } = call;
@@ -140,7 +142,7 @@ function receiveEndings(call: ModelCall, { name, timeoutMs }: Receive, situation
   // "If receives of one name from different turns are open, the latest gets the signal."
   const line = situation.pending.filter((other) => isListening(other, name)).sort((a, b) => b.turn - a.turn);
   const isNext = line.slice(0, line.indexOf(call)).every(({ mayHaveLost }) => mayHaveLost);
-  const isOptional = call.mayHaveLost === true;
+  const isOptional = call.mayHaveLost === true && line.at(-1) !== call;
   const taking = isNext ? [{ ...instant(signal.atMs), outcome: { value: signal.value }, signal, isOptional }] : [];
   return [...taking, ...(isOptional ? ofLoser : timeout)];
 }

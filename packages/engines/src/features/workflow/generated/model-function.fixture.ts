@@ -18,6 +18,8 @@ export type Continuation = (outcome: Outcome) => void;
 export class Part {
   /** Its race has been decided without it. */
   isBehind = false;
+  /** That race is one which Quorate must notice. */
+  isNoticed = false;
   /** It has lost `wf.race()` or a race of calls, and has not been awaited again. */
   hasLost = false;
   isCancelled = false;
@@ -42,6 +44,10 @@ export class Part {
     return this.isBehind || this.hasLost || this.#parent?.isWithinLoser === true;
   }
 
+  get isWithinNoticed(): boolean {
+    return this.isNoticed || this.#parent?.isWithinNoticed === true;
+  }
+
   /** A function that has been cancelled still awaits the calls with which it cleans up. */
   get isAwaited(): boolean {
     if (this.#parent === undefined || (this.#isFunction && this.isCancelled)) return true;
@@ -57,19 +63,20 @@ export class Part {
 /** Whether a member of a combinator is the promise of a call, and not one that the runtime has made. */
 const isCall = (member: Combinator['members'][number]): boolean => 'name' in member || member.kind === 'wf.race';
 
-/** Returns the index of a sleep that is the only call in a built-in combinator, or -1. */
-export const deadlineOf = ({ kind, members }: Combinator): number =>
-  kind.startsWith('Promise.') && members.filter(isCall).length === 1
-    ? members.findIndex((each) => each.kind === 'sleep')
-    : -1;
+/** Whether the manual lets a combinator make the run stuck, depending on who wins it. */
+export function isDoubtful({ kind, members }: Combinator): boolean {
+  const calls = members.filter(isCall);
+  if (kind === 'Promise.all') return calls.length === 1 && calls[0]!.kind === 'sleep';
+  return kind.startsWith('firstOf') ? calls.length > 0 : kind !== 'wf.race' && calls.length < members.length;
+}
 
 /** What the function needs of its run. */
 export interface Runtime {
   /** `then` is called by a later event, never by this call itself. */
   call(node: Call | Reply, part: Part, then: Continuation): void;
   trace(text: string): void;
-  /** A sleep has decided a combinator whose other members are not calls. */
-  deadlinePassed(sleep: Part): void;
+  /** A race has been decided, and Quorate cannot tell which calls belong to its losers. */
+  doubt(): void;
 }
 
 /** It uses continuations instead of promises, so that it shares no scheduling with the code under test. */
@@ -182,12 +189,13 @@ export class ModelFunction {
     const settle = (outcome: Outcome, winner: number): void => {
       isSettled = true;
       // "A receive that has lost wf.race(), or a Promise.race of calls, takes no signal until it is awaited again."
-      const isAmongCalls = kind !== 'firstOfWrapped' && isCall(members[winner]!);
+      const isBuiltIn = kind === 'Promise.race' || kind === 'Promise.any';
+      const isAmongCalls = isBuiltIn || (kind !== 'firstOfWrapped' && isCall(members[winner]!));
       for (const loser of pending) {
         loser.isBehind = true;
+        loser.isNoticed = isBuiltIn || (kind.startsWith('firstOf') && isCall(members[winner]!));
         loser.hasLost = kind === 'wf.race' || (isAmongCalls && isCall(members[parts.indexOf(loser)]!));
       }
-      if (winner === deadlineOf({ kind, members })) this.#runtime.deadlinePassed(parts[winner]!);
       // Like the function of a run, one that has won leaves no calls behind.
       for (const member of parts) member.isCancelled = kind === 'wf.race';
       then(outcome);
@@ -196,6 +204,7 @@ export class ModelFunction {
       const member = members[index]!;
       const onOutcome: Continuation = (outcome) => {
         pending.delete(parts[index]!);
+        if (isDoubtful({ kind, members })) this.#runtime.doubt();
         // The calls of a race that something else has won still lose against the first of them.
         const decides = kind !== ('value' in outcome ? 'Promise.all' : 'Promise.any');
         if (isSettled && decides && kind !== 'firstOfWrapped' && isCall(member))

@@ -80,6 +80,7 @@ export class ModelRun implements Runtime, Situation {
     }
     new ModelFunction(this).block(body, this.#root, (outcome) => this.#end(outcome));
     while (this.pending.length > 0 && this.#deliverNext());
+    this.#giveBack();
     const waiting = this.pending.find(({ part, node }) => part.isAwaited || node.kind !== 'receive');
     if (waiting !== undefined) throw new Disagreement(`${waiting.id} has never ended`);
     const extra = this.run.trace[this.matched];
@@ -100,9 +101,8 @@ export class ModelRun implements Runtime, Situation {
     this.pending.push(call);
   }
 
-  deadlinePassed(sleep: Part): void {
-    const { turn } = this.calls.find(({ part }) => part === sleep)!;
-    for (const call of this.pending) if (call.turn >= turn) call.mayHaveLost = true;
+  doubt(): void {
+    for (const call of this.pending) call.mayHaveLost = true;
   }
 
   trace(text: string): void {
@@ -137,6 +137,7 @@ export class ModelRun implements Runtime, Situation {
     for (const call of this.pending)
       if (call.part.isCancelledMember || (!call.node.cleanup && call.part.isWithinCancelled))
         call.cancelledAt ??= this.now;
+    this.#giveBack();
     // They are given up together, although the rejection of one may make the function await another again.
     if (this.endedAt !== undefined && this.pending.every(isLostWait))
       for (const call of this.pending) call.isLeftOver = true;
@@ -155,12 +156,36 @@ export class ModelRun implements Runtime, Situation {
     return true;
   }
 
+  /** A signal that a loser has taken must reach a later receive. Otherwise the run would have to be stuck. */
+  #giveBack(): void {
+    for (const call of this.calls) {
+      if (call.taken === undefined) continue;
+      const { signal, goesBack } = call.taken;
+      const later = this.pending.filter(
+        ({ node, turn, cancelledAt }) => node.name === signal.name && turn >= call.endTurn! && !cancelledAt,
+      );
+      if (goesBack && (later.length > 0 || this.endedAt !== undefined)) {
+        const { inputs } = this.run;
+        this.signals = [...this.signals, signal].sort((a, b) => inputs.indexOf(a) - inputs.indexOf(b));
+        call.taken = undefined;
+      } else if (call.part.isWithinNoticed && !this.#isEnding && later.some(({ part }) => !part.isWithinLoser))
+        throw new Disagreement(`${call.id} has lost a race, and has kept a signal from a later receive`);
+    }
+  }
+
+  /** A worker may know of a cancellation before it takes effect. */
+  get #isEnding(): boolean {
+    const cancel = this.run.inputs.find(({ kind }) => kind === 'cancel');
+    return this.#root.isCancelled || (cancel?.atMs ?? Infinity) <= this.now.untilMs + this.allowances.lagMs;
+  }
+
   /** The place of the function follows from the trace, the outcomes of its calls, and which parts have lost. */
   #describeState(): string {
     const calls = this.calls.map(
-      ({ part, calledAt, cancelledAt, isLeftOver, isRejected, outcome, isKept, mayHaveLost }) => [
+      ({ part, calledAt, cancelledAt, isLeftOver, isRejected, outcome, isKept, mayHaveLost, taken }) => [
         part.describe(),
         mayHaveLost,
+        taken,
         calledAt,
         cancelledAt,
         isLeftOver,
@@ -176,6 +201,10 @@ export class ModelRun implements Runtime, Situation {
     const happen = (): void => {
       this.pending = this.pending.filter((other) => other !== call);
       this.signals = this.signals.filter((other) => other !== signal);
+      if (signal !== undefined && call.part.isWithinLoser) {
+        const goesBack = this.#surroundings.choose(2, () => `${call.id} ${this.#describeState()}`) === 1;
+        call.taken = { signal, goesBack };
+      }
       call.outcome = outcome;
       call.endTurn = this.#turn;
       call.isKept = isKept;

@@ -7,7 +7,7 @@
  */
 import type { ChildEnd, ModelCall } from './model-calls.fixture.ts';
 import { checkCall, checkEffects } from './model-effects.fixture.ts';
-import { deadlineOf } from './model-function.fixture.ts';
+import { isDoubtful } from './model-function.fixture.ts';
 import { checkLimitsHold } from './model-limits.fixture.ts';
 import { expectRedrive } from './model-redrive.fixture.ts';
 import { ModelRun } from './model-run.fixture.ts';
@@ -124,12 +124,12 @@ export function judge(program: Program, { runs, replies, redrive }: Life, allowa
 
 /** "Or else the run becomes stuck with the signal still stored, and the error names wf.race()." */
 const isRefusedRace = (program: Program, { outcome, unreceived }: ObservedRun): boolean =>
-  outcome?.includes('wf.race()') === true && unreceived.length > 0 && hasDeadline(program);
+  outcome?.includes('wf.race()') === true && unreceived.length > 0 && hasDoubtfulRace(program);
 
-const hasDeadline = (node: unknown): boolean =>
+const hasDoubtfulRace = (node: unknown): boolean =>
   typeof node === 'object' &&
   node !== null &&
-  (('members' in node && deadlineOf(node as Combinator) >= 0) || Object.values(node).some(hasDeadline));
+  (('members' in node && isDoubtful(node as Combinator)) || Object.values(node).some(hasDoubtfulRace));
 
 function checkReply(models: readonly ModelRun[], request: string, reply: string, { lostHistory }: Allowances): void {
   const isReplied = models.some(({ calls }) => calls.some(({ node }) => node.kind === 'reply' && node.to === request));

@@ -119,8 +119,13 @@ function observeGeneration(deployment: Deployment, generation: number, inputs: r
   const id = generationId(generation);
   const start = deployment.restarts.get(generation);
   const end = deployment.restarts.get(generation + 1)!;
-  const journal = readJournal(deployment, jobIdOf(WORKFLOW, ROOT_ID), start?.journalFrom, end.journalFrom);
-  const taken = [...journal.recorded.values()].map((outcome) => 'value' in outcome && outcome.value);
+  const jobId = jobIdOf(WORKFLOW, ROOT_ID);
+  const journal = readJournal(deployment, jobId, start?.journalFrom, end.journalFrom);
+  const byPosition = new Map<number, unknown>();
+  for (const item of itemsOf<Entry>(deployment, jobId, 'journal', start?.journalFrom, end.journalFrom))
+    if (item.kind === 'unread') byPosition.delete(item.signal);
+    else if (item.kind === 'done' && item.message !== undefined) byPosition.set(item.message, item.value);
+  const taken = [...byPosition.values()];
   return {
     ...journal,
     id,

@@ -9,18 +9,19 @@ const NAMES_SHOWN = 5;
 export class UnreadSignals {
   #position = 0;
   readonly #keys = new Set<string>();
-  /** Their names, by position in the inbox. */
+  /** The names of all signals, by position in the inbox. */
   readonly #names = new Map<number, string>();
-  /** The positions that the journal has mentioned before the inbox has reached them. */
+  /** The positions of those that have been received. The journal may mention them before the inbox has reached them. */
   readonly #received = new Set<number>();
+  readonly #unread = new Set<number>();
 
   get count(): number {
-    return this.#names.size;
+    return this.#unread.size;
   }
 
   /** Their positions in the inbox. */
   get positions(): Iterable<number> {
-    return this.#names.keys();
+    return this.#unread;
   }
 
   /** Whether the inbox has this message, or one that it repeats. */
@@ -31,24 +32,28 @@ export class UnreadSignals {
   /** @param isIgnored Whether it only takes a position, because it does not belong to this generation. */
   addMessage(message: Message, isIgnored: boolean = false): void {
     const position = this.#position++;
-    const isReceived = this.#received.delete(position);
     if (message.kind !== 'signal' || isIgnored || this.has(message)) return;
     this.#keys.add(messageKey(message));
-    if (!isReceived) this.#names.set(position, message.name);
+    this.#names.set(position, message.name);
+    if (!this.#received.has(position)) this.#unread.add(position);
   }
 
   addEntry(entry: Entry): void {
-    if (!('message' in entry) || entry.message === undefined) return;
-    if (entry.message < this.#position) this.#names.delete(entry.message);
-    else this.#received.add(entry.message);
+    if (entry.kind === 'unread') {
+      this.#received.delete(entry.signal);
+      if (this.#names.has(entry.signal)) this.#unread.add(entry.signal);
+    } else if ('message' in entry && entry.message !== undefined) {
+      this.#received.add(entry.message);
+      this.#unread.delete(entry.message);
+    }
   }
 
   /** Warns if there are any. Call it when the run ends. */
   report({ warnings }: Context<unknown>, workflow: string, id: string): void {
     if (this.count === 0) return;
-    const names = [...new Set(this.#names.values())].slice(0, NAMES_SHOWN).map(shown).join(', ');
+    const names = new Set(this.#unread.values().map((position) => shown(this.#names.get(position))));
     const signals = this.count === 1 ? '1 signal' : `${this.count} signals`;
-    const message = `run ${id} of workflow ${workflow} has ended without receiving ${signals} (${names}): get() lists them`;
+    const message = `run ${id} of workflow ${workflow} has ended without receiving ${signals} (${[...names].slice(0, NAMES_SHOWN).join(', ')}): get() lists them`;
     warnings.emit('QUORATE_WORKFLOW', message);
   }
 }
