@@ -1,6 +1,6 @@
 import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
 const programs = postgresPrograms();
@@ -216,6 +216,52 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     await orders.work(QUICK).stopWhenEmpty();
     expect(await orders.result('a')).toEqual([7, 1, 2]);
     expect([(await orders.get('b'))?.state, await orders.get('c')]).toEqual(['cancelled', undefined]);
+  });
+
+  test('add() does not overtake a committed job with its id or key, and otherwise takes one statement', async () => {
+    const { shared, pool } = await open('behind');
+    const queue = shared.queue<number>('q');
+    await pool.query(`select quorate_add_job('q', '0', 'used'), quorate_add_job('q', '0', 'same');
+      select quorate_add_job('q', to_jsonb(n), key => key) from unnest(array['a', 'b', 'c']) key, generate_series(1, 2) n`);
+    await expect(queue.add(1, { id: 'used' })).rejects.toMatchObject({ code: 'mismatch' });
+    await Promise.all([queue.add(0, { id: 'same' }), queue.add(3, { key: 'a' }), queue.add(4, { key: 'a' })]);
+    await queue.addMany([3, 4].map((data) => ({ data, key: 'b' })));
+    await shared.transaction((tx) =>
+      queue.addMany(
+        [3, 4].map((data) => ({ data, key: 'c' })),
+        { tx },
+      ),
+    );
+    await pool.query(`select quorate_add_job('q', '0', 'unrelated', 'unrelated')`);
+    const statements = await shared.transaction(async (tx) => {
+      const query = vi.spyOn(tx as pg.PoolClient, 'query');
+      await queue.add(0, { id: 'other', key: 'other', tx });
+      return query.mock.calls.length;
+    });
+    expect([statements, (await shared.queue('quorate/intake/q').counts()).waiting]).toEqual([1, 1]);
+    const seen: Record<string, number[]> = { '': [], a: [], b: [], c: [], other: [], unrelated: [] };
+    await queue.work(({ data, key = '' }) => void seen[key]!.push(data)).stopWhenEmpty();
+    const inOrder = [1, 2, 3, 4];
+    expect(seen).toEqual({ '': [0, 0], a: inOrder, b: inOrder, c: inOrder, other: [0], unrelated: [0] });
+  });
+
+  test('start() and signal() do not overtake a committed call with their id or dedupe key', async () => {
+    const { shared, pool } = await open('first');
+    const orders = shared.workflow('orders', async (wf, input) => [
+      input,
+      await wf.receive('s'),
+      await wf.receive('s'),
+    ]);
+    await pool.query(`select quorate_start_run('orders', id, '7') from unnest(array['a', 'b', 'c']) id;
+      select quorate_signal('orders', 'a', 's', '1', 'first')`);
+    await expect(orders.start('a', 8)).rejects.toMatchObject({ code: 'mismatch' });
+    expect(await shared.admin.workflow('orders').start('b', 7)).toBe(false);
+    expect(await shared.transaction((tx) => orders.start('c', 7, { tx }))).toBe(false);
+    await expect(orders.signal('a', 's', 9, { dedupeKey: 'first' })).rejects.toMatchObject({ code: 'mismatch' });
+    await orders.signal('a', 's', 2, { dedupeKey: 'second' });
+    await orders.work(QUICK).stopWhenEmpty();
+    expect(await orders.result('a')).toEqual([7, 1, 2]);
+    expect((await shared.queue('workflow-signals/orders').counts()).dead).toBe(0);
   });
 
   test('a process without the codec does not move a payload into its queue', async () => {

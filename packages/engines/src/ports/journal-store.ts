@@ -44,8 +44,9 @@ export interface InboxSignals {
  * - `ended`: the job does not exist, is completed or cancelled, or has closed its inbox to signals.
  * - `full`: the signals would exceed a limit.
  * - `locked`: another transaction has locked the job. Repeat the write, although it may have been stored.
+ * - `behind`: the write's `behind` has refused it.
  */
-export type InboxResult = 'stored' | 'stuck' | 'ended' | 'full' | 'locked';
+export type InboxResult = 'stored' | 'stuck' | 'ended' | 'full' | 'locked' | 'behind';
 
 /** One record for the inbox of a job. */
 export interface InboxWrite {
@@ -57,6 +58,8 @@ export interface InboxWrite {
   readonly isUrgent: boolean;
   /** Set if the record consists of signals. */
   readonly signals?: InboxSignals | undefined;
+  /** A store with an intake refuses the write if this queue has an unfinished job whose key is `id`. */
+  readonly behind?: string | undefined;
 }
 
 /** One record for the output of a job. */

@@ -4,7 +4,13 @@
  */
 import { Batcher } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
-import { INTAKE_ID_PREFIX_LENGTH, INTAKE_PREFIX, type IntakeRequest } from '../../ports/queue-intake.ts';
+import {
+  INTAKE_ID_PREFIX_LENGTH,
+  INTAKE_PREFIX,
+  IntakeAheadError,
+  type IntakeRequest,
+  type OrderedQueueJob,
+} from '../../ports/queue-intake.ts';
 import type { AddedIds, ClaimedQueueJob, QueueOutcome, QueueStore } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isCallbackFailure } from '../../runtime/errors/classify.ts';
@@ -38,6 +44,8 @@ interface Move {
   readonly row: Row;
   readonly job: RequestedJob;
 }
+
+const hasOrder = ({ isNamed, key }: RequestedJob): boolean => isNamed === true || key !== undefined;
 
 /** Whether no retry can add the job. */
 const isRejection = (error: unknown): boolean =>
@@ -81,6 +89,22 @@ export class Intake {
   async adopt(id: string): Promise<void> {
     for (const row of await this.#rowsOf(id))
       await (row.key === undefined ? this.#take([row]) : this.#adoptKey(row.key, row.id));
+  }
+
+  /** Calls `add` for jobs that must not overtake those with their id or key. If there are any, it moves them first. */
+  addBehind(jobs: readonly RequestedJob[], add: IntakeTarget['add']): Promise<AddedIds> {
+    if (!jobs.some(hasOrder)) return add(jobs);
+    const ordered = (job: RequestedJob): RequestedJob & OrderedQueueJob => {
+      const idPrefix = job.isNamed ? job.id.slice(0, INTAKE_ID_PREFIX_LENGTH) : undefined;
+      return hasOrder(job) ? { ...job, behind: { queue: this.#name, key: job.key, idPrefix } } : job;
+    };
+    return add(jobs.map(ordered)).catch(async (error: unknown) => {
+      if (!(error instanceof IntakeAheadError)) throw error;
+      const late = jobs.filter(({ id }) => error.ids.has(id));
+      for (const key of new Set(late.flatMap(({ key }) => key ?? []))) await this.#adoptKey(key);
+      for (const { isNamed, options } of late) if (isNamed) await this.adopt(JSON.parse(options!).id);
+      return add(jobs);
+    });
   }
 
   /** Moves all jobs, or those of one key. */

@@ -7,6 +7,7 @@ import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import { PAGE_MAX } from './bulk.ts';
+import type { Intake } from './intake.ts';
 import { withTraceContext } from './new-jobs.ts';
 import { noTransactions } from './store.ts';
 import { type RequestedJob, UsedJobIds } from './used-ids.ts';
@@ -32,10 +33,13 @@ export class Producer<Tx> {
     this.usedIds = new UsedJobIds(options.context.values, options.name);
   }
 
-  add(jobs: readonly RequestedJob[], tx: Tx | undefined): Promise<AddedIds> {
-    if (!ADD.isObserved) return this.#write(jobs, tx);
+  /** @param intake Has jobs that must be added first, if they have the same id or key. */
+  add(jobs: readonly RequestedJob[], tx: Tx | undefined, intake?: Intake): Promise<AddedIds> {
+    const write = (own: readonly RequestedJob[]): Promise<AddedIds> =>
+      intake?.addBehind(own, (each) => this.#write(each, tx)) ?? this.#write(own, tx);
+    if (!ADD.isObserved) return write(jobs);
     const call = this.#callOf(jobs);
-    return ADD.trace(call, () => this.#write(withTraceContext(jobs, call.traceContext), tx));
+    return ADD.trace(call, () => write(withTraceContext(jobs, call.traceContext)));
   }
 
   /** Like `add`, in a synchronous transaction. */

@@ -123,7 +123,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const { tx } = options;
     const [id] = await this.#inTurn([job], tx, async () => {
       if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
-      return this.#producer.add([job], tx);
+      return this.#producer.add([job], tx, this.#intake);
     });
     return addedId(job, id);
   }
@@ -142,7 +142,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       if (this.#schema !== undefined)
         for (const [index, job] of jobs.entries())
           await validated(this.#schema, this.#payloadOf(job), `entries[${index}].data`);
-      return distinct.length === 0 ? [] : this.#producer.add(distinct, tx);
+      return distinct.length === 0 ? [] : this.#producer.add(distinct, tx, this.#intake);
     });
     return positions.map((position) => addedId(distinct[position]!, ids[position]));
   }
@@ -432,7 +432,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   get #intake(): Intake | undefined {
     if (this.#store.hasIntake !== true || this.#isInternal) return undefined;
-    this.#ownIntake ??= new Intake(this.#context, { ...this.#target, add: (jobs) => this.addJobs(jobs) });
+    // It takes no turn, because the call that has the turn of a key may be waiting for it.
+    this.#ownIntake ??= new Intake(this.#context, {
+      ...this.#target,
+      add: (jobs) => this.#producer.add(jobs, undefined),
+    });
     return this.#ownIntake;
   }
 

@@ -1,9 +1,10 @@
 /** Makes a run exist whose `quorate_start_run()` has committed, without waiting for a worker. */
-import type { StoredQueueJob } from '../../ports/queue-store.ts';
+import { IntakeAheadError } from '../../ports/queue-intake.ts';
+import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import { UNFINISHED } from '../queue/keyed-jobs.ts';
 import { type QueueSchema, validated } from '../queue/schema.ts';
 import { startAnyVersion } from './any-version.ts';
-import type { RunStore } from './storage/run-store.ts';
+import type { RunStore, Start } from './storage/run-store.ts';
 import type { RelayedStart } from './storage/signal-relay.ts';
 
 /** Only signals to a run that does not exist can be ahead of its start. */
@@ -23,15 +24,12 @@ export async function committedRun(
     const request: Partial<RelayedStart> | undefined = job && JSON.parse(job.data);
     if (request?.start === undefined || !UNFINISHED.includes(job!.state)) continue;
     const { input } = request.start;
-    // A worker makes a dead letter of a start that the schema rejects.
-    if (
-      schema !== undefined &&
-      !(await validated(schema, input, 'the input').then(
-        () => true,
-        () => false,
-      ))
-    )
+    try {
+      if (schema !== undefined) await validated(schema, input, 'the input');
+    } catch {
+      // A worker makes a dead letter of it.
       continue;
+    }
     await startAnyVersion(store, request.id!, input);
     // Otherwise it would start the run again after that has been deleted.
     await store.call(() => port.cancel(signalQueue.name, [id]));
@@ -39,4 +37,14 @@ export async function committedRun(
   }
   // A worker may also just have started it.
   return store.job(jobId);
+}
+
+/** Starts a run, unless it exists or a start from SQL has committed. */
+export function startBehindSql(store: RunStore, job: NewQueueJob, tx: unknown, schema?: QueueSchema): Promise<Start[]> {
+  const behind = store.port.hasIntake && { behind: { queue: store.signalQueue.name, key: job.id } };
+  return store.start([{ ...job, ...behind }], tx).catch(async (error: unknown) => {
+    if (!(error instanceof IntakeAheadError)) throw error;
+    await committedRun(store, job.id, schema);
+    return store.start([job], tx);
+  });
 }

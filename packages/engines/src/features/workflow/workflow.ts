@@ -10,7 +10,7 @@ import { type StreamReference, startTrigger, type TriggerFunction, type TriggerO
 import type { QueueWorker } from '../queue/worker.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import { ANY_VERSION, newestVersion } from './any-version.ts';
-import { committedRun } from './committed-starts.ts';
+import { committedRun, startBehindSql } from './committed-starts.ts';
 import { deadlineOf } from './deadline.ts';
 import { RunTrigger, type WorkflowTriggerAction } from './events/trigger.ts';
 import { checkPromise } from './execution/call-promises.ts';
@@ -72,7 +72,13 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   }
 
   /** The schema of another version is left to its workers. @internal */
-  async startVersion(version: number, id: string, input: I, options: WorkflowStartOptions<Tx>): Promise<boolean> {
+  async startVersion(
+    version: number,
+    id: string,
+    input: I,
+    options: WorkflowStartOptions<Tx>,
+    isRelayed = false,
+  ): Promise<boolean> {
     const { context, schema } = this.#definition;
     const copy = storableInput('the input', input);
     // The application may change its context during the awaits below.
@@ -82,7 +88,9 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     if (options.deadlineMs !== undefined) await context.serverClock.refresh();
     const job = this.#newRun(id, copy, options, version, undefined, caller);
     // The copy of the input is pending too.
-    const [start] = await context.pendingCalls.run(2 * job.data.length, () => this.store.start([job], options.tx));
+    const [start] = await context.pendingCalls.run(2 * job.data.length, () =>
+      isRelayed ? this.store.start([job]) : startBehindSql(this.store, job, options.tx, schema),
+    );
     if (start!.mismatch !== undefined && comparesContent(options)) throw start!.mismatch;
     return start!.isNew;
   }
@@ -123,7 +131,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
       this.store,
       options,
       async (id, input, own) =>
-        void (await this.startVersion(await newestVersion(this.#definition), id, input as I, own)),
+        void (await this.startVersion(await newestVersion(this.#definition), id, input as I, own, true)),
     );
   }
 

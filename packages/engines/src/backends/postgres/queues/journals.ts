@@ -51,7 +51,7 @@ export class PostgresJournals {
   readonly #tables: Tables;
   readonly #queries: JournalQueries;
   /** The frequent statements. */
-  readonly #sql: Readonly<Record<'append' | 'appendClosing' | 'post' | 'load', string>>;
+  readonly #sql: Readonly<Record<'append' | 'appendClosing' | 'post' | 'postBehind' | 'load', string>>;
 
   constructor(tables: Tables, queries: JournalQueries) {
     this.#tables = tables;
@@ -61,7 +61,8 @@ export class PostgresJournals {
     this.#sql = {
       append: `with ${this.#appending()} ${held}`,
       appendClosing: `with ${this.#appending()}, ${closed} ${held}`,
-      post: this.#posting(),
+      post: this.#posting(false),
+      postBehind: this.#posting(true),
       load: this.#loading(),
     };
   }
@@ -172,29 +173,33 @@ export class PostgresJournals {
   }
 
   async post(queue: string, writes: readonly InboxWrite[], onWake: () => void): Promise<InboxResult[]> {
-    const terms = Object.fromEntries(writes.map(({ id, isUrgent, signals }) => [id, { isUrgent, ...signals }]));
+    const terms = Object.fromEntries(
+      writes.map(({ id, isUrgent, signals, behind }) => [id, { isUrgent, behind, ...signals }]),
+    );
     const records = writes.map(({ id, record }) => ({ id, record: ascii(record) }));
     const query = this.#queries.applicationBatch(writes.length);
-    const rows = await query(this.#sql.post, [queue, JSON.stringify(terms), JSON.stringify(records)]);
+    const statement = writes.some(({ behind }) => behind !== undefined) ? this.#sql.postBehind : this.#sql.post;
+    const rows = await query(statement, [queue, JSON.stringify(terms), JSON.stringify(records)]);
     if (rows.some((row) => row['woken'] === true)) onWake();
     const results = new Map(rows.map((row) => [row['id'], row['result'] as InboxResult]));
     return writes.map(({ id }) => results.get(id) ?? 'ended');
   }
 
-  #posting(): string {
+  #posting(checksIntake: boolean): string {
     const { queueJob, queueList, queueHint } = this.#tables;
     const ids = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}`;
     const term = (name: string, type: string): string => `(${GIVEN} -> id ->> '${name}')::${type}`;
     const count = `signal_count + coalesce(${term('count', 'int')}, 0)`;
     const sizeBytes = `signal_bytes + coalesce(${term('sizeBytes', 'int')}, 0)`;
     const wakes = `state > 'waiting' and (last_start is not null or ${term('isUrgent', 'boolean')})`;
+    const isBehind = `not ${lacksKeyJobs(this.#tables, 'job.id', `(${GIVEN} -> job.id ->> 'behind')`)}`;
     return `with locked as materialized (
-  select id, case
+  select id, case ${checksIntake ? `when ${isBehind} then 'behind'` : ''}
     when (state in ('completed', 'cancelled') or (inbox_closed and ${term('count', 'int')} is not null))
       and ${term('isLate', 'boolean')} is not true then 'ended'
     when ${count} > ${term('countMax', 'bigint')} or ${sizeBytes} > ${term('sizeMaxBytes', 'bigint')} then 'full'
     when state = 'dead' then 'stuck' else 'stored' end as result
-  from ${queueJob} where ${ids} for no key update skip locked
+  from ${queueJob} job where ${ids} for no key update skip locked
 ), posted as (
   update ${queueJob} set inbox = inbox + 1, signal_count = ${count}, signal_bytes = ${sizeBytes},
     state = case when ${wakes} then replace(state, '-time', '') else state end,

@@ -10,6 +10,7 @@ import type {
   OutputWrite,
   UnclaimedEnd,
 } from '../../../ports/journal-store.ts';
+import { IntakeAheadError } from '../../../ports/queue-intake.ts';
 import type {
   AddedIds,
   CancelledJobs,
@@ -54,6 +55,7 @@ import { mergedByQueue } from './counting.ts';
 import { ENDINGS, ExchangeStatements } from './exchange.ts';
 import { ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
+import { isBehindIntake } from './intake-order.ts';
 import { PostgresJobIndex } from './job-index.ts';
 import { OUTPUTS, PostgresJournals } from './journals.ts';
 import { pinExpiry } from './pins.ts';
@@ -144,6 +146,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const [row] = await (tx === undefined
       ? this.#insert(jobs, insertion)
       : queryWithin(tx, this.#warnings)(...insertion));
+    if (!isNull(row?.['overtaking'])) throw new IntakeAheadError(listIn<string>(row?.['overtaking']));
     if (row?.['stopping'] === true) throw jobStopping();
     if (!isNull(row?.['used'])) throw new UsedIdsError(new Map(listIn<[string, string]>(row?.['used'])));
     if (tx === undefined) this.#wakeups.notify(queue);
@@ -157,8 +160,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   #insert(jobs: readonly NewQueueJob[], insertion: Parameters<Query>): ReturnType<Query> {
-    // Without duplicates to look for, the statement reads no table, so its plan suits any size.
-    const query = this.#batchQuery(jobs.some(mayCollide) ? jobs.length : 0);
+    // With nothing to look for, the statement reads no table, so its plan suits any size.
+    const query = this.#batchQuery(jobs.some(mayCollide) || jobs.some(isBehindIntake) ? jobs.length : 0);
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
       query(...insertion).catch((error: unknown) => (isLockTimeout(error) ? 'locked' : Promise.reject(error))),
     );
@@ -178,6 +181,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       hasFingerprints: jobs.some((job) => job.fingerprint !== undefined),
       lockTimeoutMs: isWithin ? undefined : timeoutMs,
       isIndexed,
+      checksIntake: jobs.some(isBehindIntake),
       mayStall: !isWithin && jobs.length > TWINS_IN_BUFFER_MAX && jobs.some(mayCollide),
     });
     const payloads = `[${sorted.map(({ job }) => job.data)}]`;

@@ -17,6 +17,7 @@ import { isFinished } from '../../support/queue-stages.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Settling } from './exchange.ts';
 import { ascii } from './fragments.ts';
+import { intakeFieldsOf } from './intake-order.ts';
 
 /** The fields that are stored below. */
 type StoredJob = EveryField<
@@ -55,6 +56,7 @@ export const rowOfJob = (job: StoredJob, offsetUs: number): object => ({
   replaces_cancelled: job.replacesCancelled,
   fingerprint: job.fingerprint,
   terms: termsText(job.terms),
+  ...intakeFieldsOf(job),
 });
 
 export interface StoredRow

@@ -30,6 +30,7 @@ import {
   stateAt,
   turn,
 } from './fragments.ts';
+import { overtaking } from './intake-order.ts';
 import { termInsertion } from './job-index.ts';
 import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
 import { PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
@@ -72,6 +73,8 @@ export interface AddShape {
   readonly isIndexed: boolean;
   /** Whether the response can be so large that the server must give up on a client that does not read it. */
   readonly mayStall: boolean;
+  /** Whether some must not overtake the jobs of an intake. */
+  readonly checksIntake: boolean;
 }
 
 export class QueueStatements {
@@ -95,7 +98,8 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. The lock of a plain
    * duplicate is shared, and blocks no other `add`.
    */
-  add({ mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed, mayStall }: AddShape): string {
+  add(shape: AddShape): string {
+    const { mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed, mayStall, checksIntake } = shape;
     const job = this.#tables.queueJob;
     const ifReplaced = (column: string, value: string): string =>
       `${column} = case when excluded.id in (select id from given where replaces) then ${value} else twin.${column} end`;
@@ -113,15 +117,15 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     const isWanted = replacesCancelled
       ? `(${isNew} or id in (select id from former)) and not ${IS_STOPPING} and (select count(*) from freed) >= 0`
       : isNew;
-    const unlessUsed = hasFingerprints ? 'and not exists (table used)' : '';
-    return `with ${hasFingerprints ? `${this.#usedIds()},` : ''} ${replacesCancelled ? `${this.#freeIds(lockTimeoutMs, unlessUsed)},` : ''} given as (
+    const unlessUsed = `${hasFingerprints ? 'and not exists (table used)' : ''} ${checksIntake ? 'and not exists (table overtaking)' : ''}`;
+    return `with ${checksIntake ? `${overtaking(this.#tables)},` : ''} ${hasFingerprints ? `${this.#usedIds()},` : ''} ${replacesCancelled ? `${this.#freeIds(lockTimeoutMs, unlessUsed)},` : ''} given as (
   select *, ${dueAt('delay', 'run_at')} as due_at from rows from (
     json_to_recordset($2::text::json) as (
       id text, key text, key_slots int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int,
       version bigint, named boolean, fingerprint text, terms text),
     json_array_elements($3::text::json)
   ) with ordinality as jobs (id, key, key_slots, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, fingerprint, terms, data, n)
-  ${mayCollide ? `where ${isWanted} ${unlessUsed}` : ''}
+  where ${mayCollide ? isWanted : 'true'} ${unlessUsed}
 ), ${mayCollide ? `twins as materialized (${twins}),` : ''} added as (
   insert into ${job} as twin (id, queue, state, due_at, priority, key, key_slots, dedupe_key, size, data, options, version, named, fingerprint, terms)
   select id, $1::text, case when key is null then ${stateAt('due_at')} else 'waiting-key' end,
@@ -134,6 +138,7 @@ select ${mayCollide ? TWIN_IDS : 'null'} as twins,
   ${mayCollide ? `to_json(array(select ${positionBy('id')} from added where named and ${positionBy('id')} is not null))::text` : 'null'} as named,
   ${mayStall ? `set_config('tcp_user_timeout', '10s', true) as timeout,` : ''}
   ${replacesCancelled ? IS_STOPPING : 'false'} as stopping,
+  ${checksIntake ? '(select json_agg(id) from overtaking)::text' : 'null'} as overtaking,
   ${hasFingerprints ? '(select json_agg(array[id, fingerprint]) from used)::text' : 'null'} as used`;
   }
 

@@ -9,7 +9,7 @@ import { byteLength } from '../../../runtime/values/size.ts';
 import type { RunLimits } from './format.ts';
 import { BATCH, RECORD_LENGTH } from './records.ts';
 
-export type PostResult = Exclude<InboxResult, 'locked'>;
+export type PostResult = Exclude<InboxResult, 'locked' | 'behind'>;
 
 export interface Post {
   readonly text: string;
@@ -18,6 +18,8 @@ export interface Post {
   readonly carriedBy?: string | undefined;
   /** Set for a signal. Without `limits`, those that the run was started with apply. */
   readonly signal?: { readonly limits: RunLimits | undefined; readonly isLate: boolean } | undefined;
+  /** Set for a signal with a `dedupeKey`, which a committed signal from SQL may have used first. */
+  readonly keyedId?: string | undefined;
 }
 
 interface Pending extends Post {
@@ -31,6 +33,8 @@ export interface InboxWriterOptions {
   readonly timeoutMs: number;
   send(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]>;
   limitsOf(id: string): Promise<RunLimits>;
+  /** The queue of the signals from SQL, and a function that delivers those among them that have these ids. */
+  readonly intake?: { readonly queue: string; relay(id: string, keyedIds: readonly string[]): Promise<void> };
 }
 
 /** A run records each signal again when it receives it, so signals may use only half of its limits. */
@@ -85,8 +89,8 @@ export class InboxWriter {
     this.#pending.delete(id);
   }
 
-  async #write(id: string, posts: readonly Post[]): Promise<InboxResult> {
-    const { env, timeoutMs, limitsOf } = this.#options;
+  async #write(id: string, posts: readonly Post[]): Promise<PostResult | 'locked'> {
+    const { env, timeoutMs, limitsOf, intake } = this.#options;
     const { signal } = posts[0]!;
     const record = `[${posts.map(({ text }) => text)}]`;
     const signals = signal && {
@@ -97,10 +101,14 @@ export class InboxWriter {
     };
     const write = { id, record, signals, isUrgent: posts.some(({ isUrgent }) => isUrgent) };
     const deadline = env.clock.monotonic() + timeoutMs;
-    for (let attempt = 1; ; attempt++) {
-      const result = await this.#writes.add(write, record.length);
-      if (result !== 'locked' || env.clock.monotonic() >= deadline) return result;
-      await sleep(env, backoff(env, { baseMs: 1, capMs: 100, jitter: { kind: 'equal' } })(attempt));
+    const keyedIds = posts.flatMap(({ keyedId }) => keyedId ?? []);
+    for (let attempt = 1, behind = keyedIds.length > 0 ? intake?.queue : undefined; ; attempt++) {
+      const result = await this.#writes.add({ ...write, behind }, record.length);
+      if (result === 'behind') {
+        await intake!.relay(id, keyedIds);
+        behind = undefined;
+      } else if (result !== 'locked' || env.clock.monotonic() >= deadline) return result;
+      else await sleep(env, backoff(env, { baseMs: 1, capMs: 100, jitter: { kind: 'equal' } })(attempt));
     }
   }
 }

@@ -44,11 +44,12 @@ import {
   type Signal,
   signalQueueOf,
 } from './format.ts';
-import { isObsolete, listStartsOf, startFingerprintOf } from './generations.ts';
-import { InboxWriter, type Post, type PostResult } from './inbox-writer.ts';
+import { isKeyed, isObsolete, listStartsOf, startFingerprintOf } from './generations.ts';
+import { InboxWriter, type InboxWriterOptions, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
 import { BATCH, itemsIn, itemText } from './records.ts';
 import { Replies, type Reply } from './replies.ts';
+import { relayCommitted, STORE_LIMITS } from './signal-relay.ts';
 import { UnreadSignals } from './unread-signals.ts';
 
 const JOBS_PER_READ = 100;
@@ -115,6 +116,8 @@ export class RunStore {
   readonly #reads: Batcher<JournalRead, Records>;
   readonly #payloads: Batcher<string, string | undefined>;
   readonly #inboxes: InboxWriter;
+  /** For the signals of transactions, for which the other writer may be waiting. */
+  readonly #relays: InboxWriter;
 
   constructor(context: Context<unknown>, workflow: string, timeoutMs: number) {
     this.context = context;
@@ -139,12 +142,16 @@ export class RunStore {
       page: (id, from) => this.read({ id, list: 'inbox', from }),
       dataOf: async (id) => fieldsIn(await this.#payloads.add(id)),
     });
-    this.#inboxes = new InboxWriter({
+    const inboxes: InboxWriterOptions = {
       env: context.env,
       timeoutMs,
       send: (writes) => this.#post(writes),
       limitsOf: async (id) => fieldsIn(await this.#payloads.add(id)).limits ?? DEFAULT_LIMITS,
-    });
+    };
+    const relay = (id: string, keyedIds: readonly string[]): Promise<void> =>
+      relayCommitted(this, id, STORE_LIMITS, Infinity, (signal) => !keyedIds.includes(signal.id));
+    this.#inboxes = new InboxWriter({ ...inboxes, intake: { queue: this.signalQueue.name, relay } });
+    this.#relays = new InboxWriter(inboxes);
   }
 
   get acceptsTransactions(): boolean {
@@ -383,7 +390,10 @@ export class RunStore {
     const stored = { ...message, nonce: randomId(this.context.env).slice(-8) };
     const text = itemText(this.context.values, stored);
     const carriedBy = message.kind === 'signal' ? message.carriedBy : undefined;
-    return this.#inboxes.post(id, { text, isUrgent: message.kind === 'cancel', carriedBy, signal });
+    const sent = signal && (message as Signal);
+    const keyedId = sent && isKeyed(sent) ? sent.id : undefined;
+    const writer = sent?.isTransactional ? this.#relays : this.#inboxes;
+    return writer.post(id, { text, isUrgent: message.kind === 'cancel', carriedBy, signal, keyedId });
   }
 
   async #post(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {

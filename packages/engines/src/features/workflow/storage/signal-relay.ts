@@ -15,7 +15,7 @@ import type { RelayedSignal, RunStore } from './run-store.ts';
 const SIGNALS_PER_READ = 16;
 
 /** The sender has been told that the signal is stored, so only the size of the store's counters limits it. */
-const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
+export const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
 
 /**
  * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its

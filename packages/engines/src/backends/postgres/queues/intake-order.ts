@@ -1,0 +1,19 @@
+/** Keeps an `add` from overtaking the jobs that the SQL functions have put into an intake. */
+import type { OrderedQueueJob } from '../../../ports/queue-intake.ts';
+import type { Tables } from '../schema.ts';
+import { lacksKeyJobs } from './fragments.ts';
+import { QUEUE_NAME } from './tables.ts';
+
+export const isBehindIntake = ({ behind }: OrderedQueueJob): boolean => behind !== undefined;
+
+/** The fields of a job in `$2` that {@link overtaking} reads. */
+export const intakeFieldsOf = ({ behind }: OrderedQueueJob): object | undefined =>
+  behind && { intake: behind.queue, intake_key: behind.key, intake_id: behind.idPrefix };
+
+/** Finds the jobs that must wait. No hexadecimal digit follows "g". */
+export const overtaking = (tables: Tables): string => `overtaking as materialized (
+  select id from json_to_recordset($2::text::json) as jobs (id text, intake text, intake_key text, intake_id text)
+  where intake_key is not null and not ${lacksKeyJobs(tables, 'intake_key', 'intake')}
+    or intake_id is not null and (select true from ${tables.queueJob} where id >= intake_id and id < intake_id || 'g'
+      and ${QUEUE_NAME} = intake and state || '' >= 'running' limit 1)
+)`;
