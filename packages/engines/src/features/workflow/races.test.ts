@@ -30,6 +30,10 @@ const withTimeout = (wf: WorkflowScope, member: Promise<unknown>): Promise<unkno
     member.then(resolve, reject);
     void wait(wf).then(() => resolve('late'));
   });
+function raced(member: Promise<unknown>): Promise<unknown> {
+  void Promise.race([member]);
+  return member;
+}
 const firstOf = (...members: Promise<unknown>[]): Promise<unknown> =>
   new Promise((resolve, reject) => {
     for (const member of members) member.then(resolve, reject);
@@ -401,7 +405,7 @@ test('wf.race() settles before its losers have ended, and lets them clean up', (
 test.each<[string, (wf: WorkflowScope) => Promise<unknown>]>([
   ['the promise of an async function', (wf) => wf.race([slowly(wf)])],
   ['a function without a parameter', (wf) => wf.race([() => slowly(wf)])],
-  ['such a promise that has been in a race', (wf) => wf.race([slowly(wf)].filter((each) => Promise.race([each])))],
+  ['such a promise that has been in a race', (wf) => wf.race([raced(slowly(wf))])],
   ['no members', (wf) => wf.race([])],
 ])('wf.race() refuses %s', (_, run) =>
   simulated(async ({ shared }) => {
