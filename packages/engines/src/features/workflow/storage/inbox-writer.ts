@@ -11,15 +11,18 @@ import { BATCH, RECORD_LENGTH } from './records.ts';
 
 export type PostResult = Exclude<InboxResult, 'locked' | 'behind'>;
 
+/** The queue of the committed signals that a signal must not overtake, and a function that delivers them. */
+export type Behind = { readonly queue: string; relay(): Promise<void> } | undefined;
+
 export interface Post {
   readonly text: string;
   readonly isUrgent: boolean;
   /** Set for the copy of a signal. The copies of one restart share a record with nothing else. */
   readonly carriedBy?: string | undefined;
   /** Set for a signal. Without `limits`, those that the run was started with apply. */
-  readonly signal?: { readonly limits: RunLimits | undefined; readonly isLate: boolean } | undefined;
-  /** Set for a signal with a `dedupeKey`, which a committed signal from SQL may have used first. */
-  readonly keyedId?: string | undefined;
+  readonly signal?:
+    | { readonly limits: RunLimits | undefined; readonly isLate: boolean; readonly behind?: Behind }
+    | undefined;
 }
 
 interface Pending extends Post {
@@ -33,8 +36,6 @@ export interface InboxWriterOptions {
   readonly timeoutMs: number;
   send(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]>;
   limitsOf(id: string): Promise<RunLimits>;
-  /** The queue of the signals from SQL, and a function that delivers those among them that have these ids. */
-  readonly intake?: { readonly queue: string; relay(id: string, keyedIds: readonly string[]): Promise<void> };
 }
 
 /** A run records each signal again when it receives it, so signals may use only half of its limits. */
@@ -90,7 +91,7 @@ export class InboxWriter {
   }
 
   async #write(id: string, posts: readonly Post[]): Promise<PostResult | 'locked'> {
-    const { env, timeoutMs, limitsOf, intake } = this.#options;
+    const { env, timeoutMs, limitsOf } = this.#options;
     const { signal } = posts[0]!;
     const record = `[${posts.map(({ text }) => text)}]`;
     const signals = signal && {
@@ -101,11 +102,11 @@ export class InboxWriter {
     };
     const write = { id, record, signals, isUrgent: posts.some(({ isUrgent }) => isUrgent) };
     const deadline = env.clock.monotonic() + timeoutMs;
-    const keyedIds = posts.flatMap(({ keyedId }) => keyedId ?? []);
-    for (let attempt = 1, behind = keyedIds.length > 0 ? intake?.queue : undefined; ; attempt++) {
+    const ahead = posts.flatMap(({ signal }) => signal?.behind ?? []);
+    for (let attempt = 1, behind = ahead[0]?.queue; ; attempt++) {
       const result = await this.#writes.add({ ...write, behind }, record.length);
       if (result === 'behind') {
-        await intake!.relay(id, keyedIds);
+        for (const { relay } of ahead) await relay();
         behind = undefined;
       } else if (result !== 'locked' || env.clock.monotonic() >= deadline) return result;
       else await sleep(env, backoff(env, { baseMs: 1, capMs: 100, jitter: { kind: 'equal' } })(attempt));

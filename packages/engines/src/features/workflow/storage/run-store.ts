@@ -44,12 +44,11 @@ import {
   type Signal,
   signalQueueOf,
 } from './format.ts';
-import { isKeyed, isObsolete, listStartsOf, startFingerprintOf } from './generations.ts';
-import { InboxWriter, type InboxWriterOptions, type Post, type PostResult } from './inbox-writer.ts';
+import { isObsolete, listStartsOf, startFingerprintOf } from './generations.ts';
+import { type Behind, InboxWriter, type InboxWriterOptions, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
 import { BATCH, itemsIn, itemText } from './records.ts';
 import { Replies, type Reply } from './replies.ts';
-import { relayCommitted, STORE_LIMITS } from './signal-relay.ts';
 import { UnreadSignals } from './unread-signals.ts';
 
 const JOBS_PER_READ = 100;
@@ -148,9 +147,7 @@ export class RunStore {
       send: (writes) => this.#post(writes),
       limitsOf: async (id) => fieldsIn(await this.#payloads.add(id)).limits ?? DEFAULT_LIMITS,
     };
-    const relay = (id: string, keyedIds: readonly string[]): Promise<void> =>
-      relayCommitted(this, id, STORE_LIMITS, Infinity, (signal) => !keyedIds.includes(signal.id));
-    this.#inboxes = new InboxWriter({ ...inboxes, intake: { queue: this.signalQueue.name, relay } });
+    this.#inboxes = new InboxWriter(inboxes);
     this.#relays = new InboxWriter(inboxes);
   }
 
@@ -327,8 +324,14 @@ export class RunStore {
    * @param limits By default, those that the run was started with.
    * @param isLate Stores it although the run has ended, so that `get()` lists it.
    */
-  signal(id: string, signal: Signal, limits: RunLimits | undefined, isLate: boolean = false): Promise<PostResult> {
-    return this.#write(id, signal, { limits, isLate });
+  signal(
+    id: string,
+    signal: Signal,
+    limits: RunLimits | undefined,
+    isLate: boolean = false,
+    behind?: Behind,
+  ): Promise<PostResult> {
+    return this.#write(id, signal, { limits, isLate, behind });
   }
 
   async *pages(state: QueueJobState): AsyncGenerator<readonly StoredQueueJob[]> {
@@ -390,10 +393,8 @@ export class RunStore {
     const stored = { ...message, nonce: randomId(this.context.env).slice(-8) };
     const text = itemText(this.context.values, stored);
     const carriedBy = message.kind === 'signal' ? message.carriedBy : undefined;
-    const sent = signal && (message as Signal);
-    const keyedId = sent && isKeyed(sent) ? sent.id : undefined;
-    const writer = sent?.isTransactional ? this.#relays : this.#inboxes;
-    return writer.post(id, { text, isUrgent: message.kind === 'cancel', carriedBy, signal, keyedId });
+    const writer = signal && (message as Signal).isTransactional ? this.#relays : this.#inboxes;
+    return writer.post(id, { text, isUrgent: message.kind === 'cancel', carriedBy, signal });
   }
 
   async #post(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {

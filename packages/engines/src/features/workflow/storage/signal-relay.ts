@@ -9,13 +9,14 @@ import type { WhenUsedOptions } from '../../../runtime/identity.ts';
 import { checkRepeatedSignal } from './first-signals.ts';
 import { jobIdOf, type RunLimits, type Signal } from './format.ts';
 import { isKeyed, withFingerprint } from './generations.ts';
+import type { Behind } from './inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
 
 /** Each may have 512 KiB. */
 const SIGNALS_PER_READ = 16;
 
 /** The sender has been told that the signal is stored, so only the size of the store's counters limits it. */
-export const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
+const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
 
 /**
  * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its
@@ -78,4 +79,10 @@ export async function relayCommitted(
     if (signals.length === 0 && jobs.length > 0) return;
     await Promise.all(signals.filter((each) => !isKnown(each)).map((each) => store.signal(jobId, each, STORE_LIMITS)));
   }
+}
+
+/** A committed signal from SQL may have used the `dedupeKey` of this one first. */
+export function committedTwinsOf(store: RunStore, jobId: string, signal: Signal): Behind {
+  const relay = () => relayCommitted(store, jobId, STORE_LIMITS, Infinity, ({ id }) => id !== signal.id);
+  return isKeyed(signal) ? { queue: store.signalQueue.name, relay } : undefined;
 }
