@@ -247,7 +247,7 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
 
   test('start() and signal() do not overtake a committed call with their id or dedupe key', async () => {
     const { shared, pool } = await open('first');
-    const orders = shared.workflow('orders', async (wf, input) => [
+    const orders = shared.workflow('orders', async (wf, input: number) => [
       input,
       await wf.receive('s'),
       await wf.receive('s'),

@@ -14,6 +14,7 @@ import { checkRepeatedSignal } from './storage/first-signals.ts';
 import { jobIdOf, type Signal, storable, storableInput } from './storage/format.ts';
 import { isKeyed, withFingerprint } from './storage/generations.ts';
 import type { RelayedSignal, RunStore } from './storage/run-store.ts';
+import { committedTwinsOf } from './storage/signal-relay.ts';
 
 type Options = Omit<WorkflowSignalOptions, 'tx'>;
 
@@ -105,8 +106,9 @@ export class SignalSender {
     // A run orders its events by their times, so they must not depend on the clock of a process that only sends.
     await serverClock.refresh();
     const message = { ...signal, atMs: Math.round(serverClock.now()) };
+    const twins = committedTwinsOf(store, jobId, signal);
     const [sent, isRepeat] = await store.send(
-      async (again) => [await store.signal(jobId, message, this.#definition), again] as const,
+      async (again) => [await store.signal(jobId, message, this.#definition, false, twins), again] as const,
     );
     const isStored = sent === 'stored' || sent === 'stuck';
     const compares = isKeyed(signal) && comparesContent(options);
