@@ -22,6 +22,8 @@ export interface ContinuedJournal<E = unknown> {
   entries: WorkflowEntry<E>[];
   /** The outcomes of the calls that must not be executed again, although they are not among those entries. */
   readonly kept: Map<string, WorkflowCallEntry<E> & WorkflowOutcome<E>>;
+  /** For those whose outcome has not been recorded again, the entries among which it was. */
+  readonly origins: Map<string, readonly WorkflowEntry<E>[]>;
   /** The epochs of the calls that have been given a new identity. */
   readonly epochs: Map<string, number>;
   /** The calls that have failed or were cancelled, and continue under their old identity. */
@@ -98,16 +100,23 @@ export function spansOf<E>({ entries, kept }: ContinuedJournal<E>): Span<E>[] {
 
 /** Applies the `redriven` entries of a stored journal. */
 export function continuedJournal<E>(stored: readonly WorkflowEntry<E>[]): ContinuedJournal<E> {
-  const journal: ContinuedJournal<E> = { entries: [], kept: new Map(), epochs: new Map(), retried: new Set() };
+  const journal: ContinuedJournal<E> = {
+    entries: [],
+    kept: new Map(),
+    origins: new Map(),
+    epochs: new Map(),
+    retried: new Set(),
+  };
   for (const entry of stored) {
     if (entry.kind === 'redriven') apply(journal, entry);
     else journal.entries.push(entry);
+    if ('call' in entry && OUTCOMES.includes(entry.kind)) journal.origins.delete(workflowCallKey(entry.call));
   }
   return journal;
 }
 
 function apply<E>(journal: ContinuedJournal<E>, redrive: WorkflowRedrive): void {
-  const { entries, kept, epochs, retried } = journal;
+  const { entries, kept, origins, epochs, retried } = journal;
   const spans = spansOf(journal);
   const { cut, actions } = redrive.plan ?? impliedPlan(entries, spans, redrive);
   const replayed = new Set<string>();
@@ -120,6 +129,8 @@ function apply<E>(journal: ContinuedJournal<E>, redrive: WorkflowRedrive): void 
     else if (actions[index] === ACTION_LETTERS.keep)
       kept.set(key, outcome as WorkflowCallEntry<E> & WorkflowOutcome<E>);
     else if (outcome !== undefined) retried.add(key);
+    if (!kept.has(key)) origins.delete(key);
+    else if (end !== NEVER) origins.set(key, entries);
   }
   journal.entries = entries
     .slice(0, cut)

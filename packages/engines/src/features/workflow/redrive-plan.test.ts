@@ -176,6 +176,67 @@ test.each<[string, Run, WorkflowRedriveOptions]>([
   }),
 );
 
+test.each<[string, Run, string, string[]]>([
+  ['a catch block', (step) => withStatus(step)(step('bad')), 'status#1', ['bad 1', 'paid 1']],
+  [
+    'a catch block that collects its error',
+    async (step) => {
+      const setStatus = async (as: string): Promise<string> => await step('status', { as });
+      const errors: unknown[] = [];
+      try {
+        await step('bad');
+        await setStatus('paid');
+      } catch (error) {
+        errors.push(error);
+        await setStatus('unpaid');
+      }
+      if (errors.length > 0) throw new AggregateError(errors);
+    },
+    'status#1',
+    ['bad 1', 'paid 1'],
+  ],
+  [
+    'a later item of a loop',
+    async (step) => {
+      const errors: unknown[] = [];
+      for (const user of ['bad', 'bob'])
+        try {
+          await step(user);
+          await step('charge', { as: `charge ${user}` });
+        } catch (error) {
+          errors.push(error);
+        }
+      if (errors.length > 0) throw new AggregateError(errors);
+    },
+    'charge#1',
+    ['bad 1', 'charge bad 1', 'charge bob 2'],
+  ],
+])('a run is stuck before its new path takes the kept result of %s', (_, run, fromStep, repeated) =>
+  simulated(async ({ shared }) => {
+    const { flow, services } = await failed(shared, run);
+    for (const options of [{ afterUndone: 'keep' } as const, {}]) {
+      await flow.redrive('r', options);
+      await expect(flow.result('r')).rejects.toThrow(`redrive the run with the fromStep "${fromStep}"`);
+    }
+    await flow.redrive('r', { fromStep });
+    await flow.result('r');
+    expect(services.log).toEqual(repeated);
+  }),
+);
+
+test('the work after a catch block is kept, if the new path makes no call in its place', () =>
+  simulated(async ({ shared }) => {
+    const { flow, services } = await failed(shared, async (step) => {
+      const errors: unknown[] = [];
+      for (const user of ['bad', 'bob', 'cy'])
+        await step(user).catch((error) => step(`report ${user}`).then(() => errors.push(error)));
+      if (errors.length > 0) throw new AggregateError(errors);
+    });
+    await flow.redrive('r', { afterUndone: 'keep' });
+    await flow.result('r');
+    expect(services.log).toEqual(['bad 1']);
+  }));
+
 test('a decision to keep earlier work does not keep the calls of a catch block', () =>
   simulated(async ({ shared }) => {
     const { flow, services } = await failed(shared, (step, wf) => withStatus(step)(signUp(step, wf)));

@@ -237,7 +237,8 @@ function whyNotKept(calls: readonly WorkflowPlannedCall[]): string | undefined {
 
 /** A name that several calls have needs a number, because rewinding too far would repeat work. */
 function rewoundCall(run: string, stored: readonly Entry[], fromStep: string): WorkflowCallId {
-  const made = continuedJournal(stored).entries.flatMap((entry) => ('call' in entry ? entry.call : []));
+  const { entries, kept } = continuedJournal(stored);
+  const made = [...entries, ...kept.values()].flatMap((entry) => ('call' in entry ? entry.call : []));
   const byKey = new Map(made.map((call) => [workflowCallKey(call), call]));
   const calls = [...byKey.values()].filter((call) => workflowTraitsOf(call).isCalled);
   const labelOf = ({ name, occurrence = 0 }: WorkflowCallId): string => `${name}#${occurrence + 1}`;

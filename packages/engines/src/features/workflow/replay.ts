@@ -5,7 +5,7 @@ import { continuedJournal } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { isSameValue } from '../../runtime/values/compare.ts';
 import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
-import { describeDefect, FunctionHost, isDelivery } from './execution/function-host.ts';
+import { describeDefect, FunctionHost } from './execution/function-host.ts';
 import { checkedResult } from './execution/outgoing-values.ts';
 import { seedOf } from './execution/random.ts';
 import type { Definition } from './options.ts';
@@ -74,21 +74,15 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
   const entries = journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode'));
   const host = new FunctionHost(definition.context.env);
-  host.kernel.recorded(entries);
   const begun = entries[0]?.kind === 'begun' ? entries[0] : undefined;
   // The schema has not been applied yet, and there is nothing to compare the code with.
   if (entries.length === 0 && end === undefined && definition.schema !== undefined) return undefined;
   const { acceptsNewOrder } = definition;
   const opening = { format, acceptsNewOrder, hasCrashed: false, id, seed: () => seed };
   host.isFinished = end !== undefined;
-  await host.start(run, { ...opening, input: begun?.value === undefined ? input : begun.value });
-  for (;;) {
-    const progress = host.kernel.next(0);
-    if (progress.kind === 'stuck') return describeDefect(progress);
-    const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
-    if (deliveries.length === 0) break;
-    await host.deliver(deliveries);
-  }
+  const given = begun?.value === undefined ? input : begun.value;
+  const defect = await host.replay(run, { ...opening, input: given }, entries);
+  if (defect !== undefined) return describeDefect(defect);
   if (end !== undefined && host.restart !== undefined) return 'the run has completed, but the function restarts it';
   const replayed = host.kernel.end;
   if (end === undefined) return compareFailures(entries, replayed);

@@ -23,10 +23,11 @@ import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';
 import type { WorkflowFunction } from '../scope.ts';
-import { type Outcome, storable } from '../storage/format.ts';
+import { type Entry, type Outcome, storable } from '../storage/format.ts';
 import { checkPromise, countAwait, follow, followMember } from './call-promises.ts';
 import { CallErrors } from './causes.ts';
 import type { EarlierCalls } from './earlier-calls.ts';
+import type { CallObserver } from './kept-places.ts';
 import { copyToThrow, detailsOfThrown } from './original-errors.ts';
 import { RunProgress } from './progress.ts';
 import { withRaces, wrapRaces } from './race-watch.ts';
@@ -130,6 +131,8 @@ export class FunctionHost implements ScopeTarget {
   /** The driver sets these. A replay that only checks the code has no use for them. */
   nowMs: () => number = () => 0;
   sendReply: ScopeTarget['sendReply'] = never;
+  observer: CallObserver | undefined;
+  #lastEnded: WorkflowCallId | undefined;
   #seed!: Opening['seed'];
   #randoms = 0;
   #hasAskedToRestart = false;
@@ -188,6 +191,23 @@ export class FunctionHost implements ScopeTarget {
     return this.#turn(() => {
       for (const delivery of deliveries) this.#settle(delivery);
     });
+  }
+
+  /** Runs the function through these entries, and starts nothing. Returns the defect that stops it, if any. */
+  async replay(
+    run: WorkflowFunction<never, unknown, unknown>,
+    opening: Opening,
+    entries: readonly Entry[],
+  ): Promise<Defect | undefined> {
+    this.kernel.recorded(entries);
+    await this.start(run, opening);
+    for (;;) {
+      const progress = this.kernel.next(0);
+      if (progress.kind === 'stuck') return progress;
+      const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
+      if (deliveries.length === 0) return undefined;
+      await this.deliver(deliveries);
+    }
   }
 
   /** Returns the task of a call, or for a compensation that of the call which it undoes. */
@@ -281,6 +301,7 @@ export class FunctionHost implements ScopeTarget {
       isCancelled: branch?.isCancelled,
     });
     this.#earlier?.made(id);
+    if (this.observer !== undefined) this.#orRefuse(`wf.${type}()`, () => this.observer!(id, this.#lastEnded));
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     let isAwaited = true;
     const review = (): void => {
@@ -309,6 +330,7 @@ export class FunctionHost implements ScopeTarget {
     const pending = this.#pending.get(key)!;
     const { task, branch, resolve, reject } = pending;
     this.#pending.delete(key);
+    this.#lastEnded = delivery.call;
     branch?.delete(pending);
     if (delivery.kind === 'deliver' && 'hasReported' in delivery.outcome) this.progress.discard();
     if (task.replyTo !== undefined && delivery.kind === 'deliver' && delivery.outcome.kind === 'done')

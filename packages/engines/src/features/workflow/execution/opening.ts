@@ -9,8 +9,9 @@ import type { WorkflowFunction } from '../scope.ts';
 import { storable } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { checkChild } from './children.ts';
-import type { FunctionHost, Task } from './function-host.ts';
+import { FunctionHost, type Task } from './function-host.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
+import { keptPlacesOf } from './kept-places.ts';
 import { checkedReply } from './outgoing-values.ts';
 import { seedOf } from './random.ts';
 
@@ -42,15 +43,19 @@ export async function startFunction(
     if (!isSameValue(output, input)) await journal.append({ kind: 'begun', atMs: host.nowMs(), value: output });
   }
   input = journal.begun?.value === undefined ? input : journal.begun.value;
-  await host.start(run, {
-    format,
-    acceptsNewOrder,
-    hasCrashed,
-    id,
-    input,
-    earlier: journal.earlier,
-    seed: () => seedOf(name, data),
-  });
+  const opening = { format, acceptsNewOrder, hasCrashed, id, input, seed: () => seedOf(name, data) };
+  if (journal.continued !== undefined) {
+    host.observer = await keptPlacesOf(journal.continued.origins, (entries, observer) => {
+      const copy = Object.assign(new FunctionHost(context.env), { observer });
+      // The function may change its input and the results, which the new path gets too.
+      const own = entries.map((each) =>
+        'value' in each ? { ...each, value: storable('a result', each.value) } : each,
+      );
+      return copy.replay(run, { ...opening, input: storable('the input', input) }, own);
+    });
+    journal.continued.origins.clear();
+  }
+  await host.start(run, { ...opening, earlier: journal.earlier });
 }
 
 /** Returns a function that throws if a task is impossible here. */

@@ -44,6 +44,15 @@ const COMPENSATION_MS = 20;
 export const showError = ({ name, message }: Pick<Error, 'name' | 'message'>): string =>
   name === CANCELLED || name === ALL_REJECTED ? name : message;
 
+/** Whether the worker replays the journal from before a redrive, which is not part of the new history. */
+function replaysFailedRun(): boolean {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 30;
+  const { stack } = new Error();
+  Error.stackTraceLimit = stackTraceLimit;
+  return stack!.includes('FunctionHost.replay');
+}
+
 /** One run of the function, from the top. */
 class Interpreter {
   readonly #host: Host;
@@ -56,7 +65,7 @@ class Interpreter {
     this.#host = host;
     this.#workflow = workflow;
     this.#log = host.logOf(runId);
-    this.#log.traces.push({ worker: host.worker, lines: this.#lines });
+    if (!host.isRepaired() || !replaysFailedRun()) this.#log.traces.push({ worker: host.worker, lines: this.#lines });
   }
 
   async block(wf: WorkflowScope, body: Block): Promise<unknown> {

@@ -21,7 +21,7 @@ import {
   REQUEST,
   replyTo,
 } from './observation.fixture.ts';
-import type { Block, Combinator, Program } from './program.fixture.ts';
+import type { Block, Combinator, Program, Try } from './program.fixture.ts';
 
 const TRIES_MAX = 20_000;
 
@@ -104,7 +104,7 @@ class Judge {
 export function judge(program: Program, { runs, replies, redrive }: Life, allowances: Allowances): ModelRun[] {
   const judge = new Judge(runs, allowances);
   const stuck = [...runs.values()].find(({ state }) => state === 'stuck');
-  if (stuck !== undefined && isRefusedRace(program, stuck)) return [];
+  if (stuck !== undefined && (isRefusedRace(program, stuck) || isRefusedResult(program, stuck))) return [];
   if (stuck !== undefined) throw new RunDisagreement(`${stuck.id} is stuck: ${stuck.outcome}`);
   for (const [generation, body] of [program.body, ...program.restarts].entries()) {
     const run = runs.get(generationId(generation));
@@ -124,12 +124,21 @@ export function judge(program: Program, { runs, replies, redrive }: Life, allowa
 
 /** "Or else the run becomes stuck with the signal still stored, and the error names wf.race()." */
 const isRefusedRace = (program: Program, { outcome, unreceived }: ObservedRun): boolean =>
-  outcome?.includes('wf.race()') === true && unreceived.length > 0 && hasDoubtfulRace(program);
+  outcome?.includes('wf.race()') === true &&
+  unreceived.length > 0 &&
+  someNode(program, (node) => 'members' in node && isDoubtful(node as Combinator));
 
-const hasDoubtfulRace = (node: unknown): boolean =>
-  typeof node === 'object' &&
-  node !== null &&
-  (('members' in node && isDoubtful(node as Combinator)) || Object.values(node).some(hasDoubtfulRace));
+/** "Calls that were made because of the failure are never taken for calls of the new path." */
+function isRefusedResult(program: Program, { outcome }: ObservedRun): boolean {
+  const name = /the fromStep "(\w+)#/.exec(outcome ?? '')?.[1];
+  return someNode(program, (node) => {
+    const first = (node as Try).handler?.[0];
+    return first?.kind === 'step' && first.name === name;
+  });
+}
+
+const someNode = (node: unknown, test: (node: object) => boolean): boolean =>
+  typeof node === 'object' && node !== null && (test(node) || Object.values(node).some((each) => someNode(each, test)));
 
 function checkReply(models: readonly ModelRun[], request: string, reply: string, { lostHistory }: Allowances): void {
   const isReplied = models.some(({ calls }) => calls.some(({ node }) => node.kind === 'reply' && node.to === request));

@@ -1,0 +1,72 @@
+/**
+ * Keeps the new path of a redriven run from taking the result of another call that has the same name and occurrence.
+ *
+ * A journal cannot tell the call of a `catch` block from further work. So the present code first replays the journal
+ * of the failed run, which shows where it makes each call. The run is stuck if the new path differs.
+ */
+import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
+import { invalid } from '../../../runtime/errors/engine-error.ts';
+import type { Entry } from '../storage/format.ts';
+
+/** Is told of each call of a function, with the last one whose outcome it has seen. It may throw to refuse the call. */
+export type CallObserver = (call: WorkflowCallId, cause: WorkflowCallId | undefined) => void;
+
+const FRAMES_MAX = 50;
+
+/** The synchronous frames of the workflow's code. The others vary with the runtime. */
+function placeInCode(): string {
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, 'stackTraceLimit', FRAMES_MAX);
+  const frames = String(new Error().stack).split('\n');
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  const end = frames.findIndex((frame) => /at async |[ (](node|ext):/.test(frame));
+  // The first frames are those of this file.
+  return frames.slice(3, end < 0 ? undefined : end).join();
+}
+
+/**
+ * Returns the observer for the new path, unless no call that may have followed a failure is waiting to be kept.
+ *
+ * @param origins By key of such a call, the journal that has its outcome.
+ */
+export async function keptPlacesOf(
+  origins: ReadonlyMap<string, readonly Entry[]>,
+  replay: (entries: readonly Entry[], observer: CallObserver) => Promise<unknown>,
+): Promise<CallObserver | undefined> {
+  /** The place is unknown if the present code does not make the call on the old path. */
+  const late = new Map<string, { readonly place?: string; readonly cause?: string | undefined }>();
+  const places = new Map<string, string>();
+  for (const entries of new Set(origins.values())) {
+    const failedAt = entries.findIndex(({ kind }) => kind === 'failed');
+    const ended = failedAt < 0 ? [] : entries.slice(failedAt).filter((entry) => 'call' in entry);
+    const since = new Set(ended.map(({ call }) => workflowCallKey(call)));
+    const keys = [...since].filter((key) => origins.get(key) === entries);
+    if (keys.length === 0) continue;
+    for (const key of keys) late.set(key, {});
+    await replay(entries, (call, last) => {
+      const [key, cause] = [workflowCallKey(call), last && workflowCallKey(last)];
+      if (origins.get(key) !== entries) return;
+      places.set(key, placeInCode());
+      if (since.has(cause!)) late.set(key, { place: places.get(key)!, cause });
+      else late.delete(key);
+    });
+  }
+  if (late.size === 0) return undefined;
+  const made = new Set<string>();
+  const visited = new Set<string>();
+  // In a loop, a call belongs to a later item if the call before it is still to come, and other items have made that.
+  const isStillToCome = (key: string): boolean =>
+    places.has(key) && !made.has(key) && visited.values().some((place) => place.startsWith(places.get(key)!));
+  return (call) => {
+    if (late.size === 0) return;
+    const [key, place] = [workflowCallKey(call), placeInCode()];
+    const earlier = late.get(key);
+    if (earlier !== undefined && (earlier.place !== place || isStillToCome(earlier.cause!)))
+      throw invalid(
+        `the redrive has kept ${describeWorkflowCall(call)} from after the failure, but the function now makes another call with that name. To run it, redrive the run with the fromStep "${call.name}#${(call.occurrence ?? 0) + 1}"`,
+      );
+    late.delete(key);
+    made.add(key);
+    visited.add(place);
+  };
+}
