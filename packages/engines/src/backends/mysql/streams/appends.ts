@@ -32,6 +32,9 @@ type Guard = readonly [sql: string, ...values: unknown[]];
 export const isVersionedSql = ({ streamMark }: Tables): string =>
   `(select 1 from ${streamMark} ${BY_KEY} where stream = ? and kind = 'key' limit 1)`;
 
+/** Writes a short text as bytes. The driver takes several times as long to escape a parameter. */
+const literal = (text: string): string => (text === '' ? "''" : `x'${bytes(text).toString('hex')}'`);
+
 const hasIds = ({ events }: StreamAppend): boolean => events.some(({ isUnique }) => isUnique);
 
 /** Sorted, so that two producers lock them in the same order, and split into statements. */
@@ -193,30 +196,21 @@ export class MysqlAppends {
     const columns = 'stream, append_key, id, is_unique, event_key, hash, version, partitions, headers, body, time_ms';
     const sizeOf = ({ id, key, headers, body }: NewStreamEvent): number =>
       ROW_BYTES + bytesIn([stream, id, key, headers, body]);
-    const name = bytes(stream);
+    const name = literal(stream);
     let index = 0;
     return inStatements(admission.events, sizeOf).map((part) => {
-      const rows = part.map(({ id, isUnique, key, hash, headers, body }) => {
-        const marker = index === 0 && append.mayRepeat ? bytes(append.id) : null;
+      const rows = part.map(({ id, isUnique, key, hash, headers }, at) => {
+        const marker = index === 0 && append.mayRepeat ? literal(append.id) : 'null';
         const version = admission.versions?.[index] ?? 0;
         index += 1;
-        return [
-          name,
-          marker,
-          bytes(id),
-          isUnique ? 1 : 0,
-          bytes(key),
-          hash,
-          version,
-          append.partitions,
-          bytes(headers),
-          bytes(body),
-        ];
+        // Numbering raises each time to that of the previous event, so only the first needs the costly precise one.
+        const timeMs = at === 0 ? `${NOW_MS} + (${guard})` : '1000 * unix_timestamp()';
+        const event = `${literal(id)},${isUnique ? 1 : 0},${literal(key)},${hash},${version}`;
+        return `(${name},${marker},${event},${append.partitions},${literal(headers)},?,${timeMs})`;
       });
-      // Numbering raises each time to that of the previous event, so only the first needs the costly precise one.
-      const list = `(?, ${NOW_MS} + (${guard}))${', (?, 1000 * unix_timestamp())'.repeat(rows.length - 1)}`;
-      const values = [rows[0], ...guardValues, ...rows.slice(1)];
-      return [`${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${list}`, values];
+      const values: unknown[] = part.map(({ body }) => bytes(body));
+      values.splice(1, 0, ...guardValues);
+      return [`${INSERT} into ${this.#tables.streamEvent} (${columns}) values ${rows}`, values];
     });
   }
 }

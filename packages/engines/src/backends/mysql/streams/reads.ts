@@ -7,7 +7,6 @@ import {
   type StreamSelection,
   type StreamState,
 } from '../../../ports/stream-store.ts';
-import { numbersOf } from '../../support/stream-log.ts';
 import type { Row } from '../client.ts';
 import { BY_KEY, bytes } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
@@ -110,13 +109,24 @@ export function parseRow(row: Row): { event: StoredStreamEvent; size: number } {
 
 export function inOrderOf(ranges: readonly StreamRange[], rows: readonly Row[]): SizedEvents {
   const isByPosition = ranges[0]!.partition === undefined;
-  const nameOf = ({ position, partition, offset }: StoredStreamEvent): string =>
-    isByPosition ? ` ${position}` : `${partition} ${offset}`;
-  const parsed = new Map(rows.map(parseRow).map((each) => [nameOf(each.event), each]));
-  const found = ranges.flatMap((range) =>
-    numbersOf(range).flatMap((number) => parsed.get(`${range.partition ?? ''} ${number}`) ?? []),
-  );
-  return { events: found.map(({ event }) => event), sizes: found.map(({ size }) => size) };
+  const lanes = new Map<number | undefined, Map<number, ReturnType<typeof parseRow>>>();
+  for (const row of rows) {
+    const parsed = parseRow(row);
+    const { position, partition, offset } = parsed.event;
+    const lane = lanes.getOrInsertComputed(isByPosition ? undefined : partition, () => new Map());
+    lane.set(isByPosition ? position : offset, parsed);
+  }
+  const [events, sizes]: [StoredStreamEvent[], number[]] = [[], []];
+  for (const { partition, after, limit } of ranges) {
+    const lane = lanes.get(partition);
+    for (let number = after + 1; number <= after + limit; number++) {
+      const parsed = lane?.get(number);
+      if (parsed === undefined) continue;
+      events.push(parsed.event);
+      sizes.push(parsed.size);
+    }
+  }
+  return { events, sizes };
 }
 
 export interface SizedEvents {
