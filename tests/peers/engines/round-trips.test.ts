@@ -64,10 +64,10 @@ describe.skipIf(redis === undefined)('Redis', () => {
   });
   afterAll(() => server.stop());
   testRoundTrips(
-    { address: () => ({ host: server.host, port: server.port }), open: openRedis },
+    { address: () => ({ host: server.host, port: server.port }), open: (port) => openRedis(port, true) },
     {
       add: 1,
-      append: 3,
+      append: 2,
       signal: 2,
       run: 12,
     },

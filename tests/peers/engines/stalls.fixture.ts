@@ -43,9 +43,13 @@ export const openMysql = (port: number): Process => {
   return { shared: mysql(pool, QUIET), close: () => pool.end() };
 };
 
-export const openRedis = (port: number): Process => {
+export const openRedis = (port: number, hasSubscriber = false): Process => {
   const client = new Redis({ host: '127.0.0.1', port }).on('error', () => {});
-  return { shared: redis(client, QUIET), close: async () => client.disconnect() };
+  const subscriber = hasSubscriber ? client.duplicate().on('error', () => {}) : undefined;
+  const close = async (): Promise<void> => {
+    for (const each of [client, subscriber]) each?.disconnect();
+  };
+  return { shared: redis(client, { ...QUIET, ...(subscriber && { subscriber }) }), close };
 };
 
 export async function openCluster(port: number): Promise<Process> {
