@@ -238,6 +238,28 @@ const storeCases: readonly EngineCase[] = [
     expectEqual([await positions(), await positions(0), await positions(1)], [[3, 4], [3], [4]], 'the positions');
   }),
 
+  streamCase('events that were numbered together are read and trimmed from any of them', async (world) => {
+    const { store, name } = world;
+    const hashes = Array.from({ length: 70 }, (_, at) => Number(at % 3 === 0));
+    await put(world, hashes);
+    const all = await store.read(name, [ALL], ANY_SIZE);
+    for (const through of [0, 1, 14, 15, 40, 69, 70]) {
+      await store.trim(name, through, 0);
+      for (const partition of [undefined, 0, 1]) {
+        const range = { partition, after: through >> 2, limit: 17 + (through >> 1) };
+        const lane = all.filter((event) => partition === undefined || event.partition === partition);
+        const expected = lane
+          .slice(range.after, range.after + range.limit)
+          .filter(({ position }) => position > through);
+        expectEqual(
+          await store.read(name, [range], ANY_SIZE),
+          expected,
+          `lane ${partition}, trimmed through ${through}`,
+        );
+      }
+    }
+  }),
+
   streamCase('concurrent sequencers give each event one position', async ({ store, name, subject }) => {
     await store.create(name, 2);
     const produce = async (hash: number): Promise<void> => {

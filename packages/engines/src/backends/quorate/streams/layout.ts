@@ -3,7 +3,8 @@
  *
  * - `new/<append>/<n>`: a {@link Pending}. The order of their revisions becomes the order of the positions.
  * - `tail`: the counters. Numbering is one request, on the condition that they are unchanged.
- * - `log/<position>` and `part/<partition>/<offset>`: an {@link Entry}.
+ * - `log/<position>` and `part/<partition>/<offset>`: a line with an {@link Entry} for each event of the run that ends
+ *   there. See `runs.ts`. The runs of earlier releases have one event.
  * - `key/<key>/<position>`: empty.
  * - `body/<append>/<n>`: the body of a large event. Earlier releases stored every body, at `body/<partition>/<offset>`.
  * - `append/<id>`, `id/<id>`: exist for as long as the first event of that append, and the unique event. The value

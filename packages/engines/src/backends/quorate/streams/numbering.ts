@@ -2,10 +2,19 @@
 import { countFitting } from '../../../ports/outbox-store.ts';
 import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
 import { parseTagged, taggedJson } from '../../support/format-tag.ts';
-import { emptyTail, type Plan, planned } from '../../support/stream-log.ts';
+import { emptyTail, type Place, type Plan, planned } from '../../support/stream-log.ts';
 import type { Compare, Operation } from '../client.ts';
 import { type Change, type Directory, inRequests, type Page } from '../queues/directory.ts';
-import { type Entry, inChanges, keyPrefix, lanePrefix, numberKey, type Pending, type StoredTail } from './layout.ts';
+import {
+  type Entry,
+  inChanges,
+  keyPrefix,
+  numberKey,
+  type Pending,
+  type StoredTail,
+  type Unnumbered,
+} from './layout.ts';
+import { runWrites } from './runs.ts';
 
 /** The pending keys that are read together. */
 export const OLDEST_PENDING = { limit: 64, isByAge: true } as const;
@@ -30,17 +39,11 @@ export function planOf(directory: Directory, { entries: [stored] }: Page, pendin
   const sizes = oldest.map(({ events }) => events.length);
   for (let count = countFitting(sizes, STREAM_PAGE_MAX); ; count = Math.ceil(count / 2)) {
     const taken = oldest.slice(0, count);
-    const events = taken.flatMap(({ events, timeMs }) => events.map((event) => ({ ...event, timeMs })));
+    const events = taken.flatMap(({ events, timeMs }) => events.map((event) => ({ hash: event.hash, timeMs, event })));
     const plan = planned(seen, events, count < pending.count);
-    const entries = events.map(({ hash: _, ...event }, at): Entry => ({ ...event, ...plan.places[at]! }));
-    const writes = entries.flatMap((entry) => {
-      const text = JSON.stringify(entry);
-      return [
-        directory.put(lanePrefix(undefined) + numberKey(entry.position), text),
-        directory.put(lanePrefix(entry.partition) + numberKey(entry.offset), text),
-        directory.put(keyPrefix(entry.key) + numberKey(entry.position), ''),
-      ];
-    });
+    const entries = events.map(({ event }, at) => entryOf(event, plan.places[at]!));
+    const writes = runWrites(directory, entries);
+    for (const { key, position } of entries) writes.push(directory.put(keyPrefix(key) + numberKey(position), ''));
     const requests = inRequests(inChanges([...writes, ...taken.map(({ key }) => directory.delete(key))]));
     if (requests.length > 1 && count > 1) continue;
     // The first key stands for a missing tail, which a deletion of the stream can bring back.
@@ -48,6 +51,12 @@ export function planOf(directory: Directory, { entries: [stored] }: Page, pendin
     const counters = directory.put('tail', taggedJson({ ...plan.tail, hasKeys: seen.hasKeys }));
     return { ...plan, entries, conditions, changes: requests.flat(), counters };
   }
+}
+
+/** It names each field, because spreading objects of varying shapes would cost several times as much. */
+function entryOf(event: Unnumbered, { position, partition, offset, timeMs }: Place): Entry {
+  const { id, isUnique, key, headers, version, appendId, size, body, bodyAt } = event;
+  return { id, isUnique, key, headers, version, appendId, size, body, bodyAt, position, partition, offset, timeMs };
 }
 
 /** Returns false if the plan is outdated. */

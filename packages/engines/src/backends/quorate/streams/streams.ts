@@ -28,7 +28,7 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { isOutage } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { parseTagged, taggedJson } from '../../support/format-tag.ts';
-import { emptyTail, fitting, indexesIn, numbersOf } from '../../support/stream-log.ts';
+import { emptyTail, fitting, indexesIn } from '../../support/stream-log.ts';
 import type { Compare, QuorateClient } from '../client.ts';
 import { change, Directory, inRequests, type Page, type ScanOptions } from '../queues/directory.ts';
 import { type Kind, kindOf, tryAppend } from './appends.ts';
@@ -38,7 +38,6 @@ import {
   getMany,
   keyPrefix,
   LAYOUT,
-  lanePrefix,
   numberKey,
   type StoredTail,
   setPrefix,
@@ -46,11 +45,10 @@ import {
 } from './layout.ts';
 import { StreamNames } from './names.ts';
 import { apply, type ClusterPlan, OLDEST_PENDING, planOf } from './numbering.ts';
+import { entriesOf, SCAN_MAX, trimming } from './runs.ts';
 
 const CONFLICTS_MAX = 30;
-/** An entry can have headers of many kilobytes, so a page of them is fetched in parts. */
-const SCAN_MAX = 200;
-/** The cluster sorts all pending keys for each page, so a producer numbers them after this many appends. */
+/** The cluster sorts all pending keys for each page, so a producer looks for a backlog after this many appends. */
 const UNNUMBERED_MAX = 32;
 /** A set with up to this many records is read whole. */
 const SMALL_SET = 33;
@@ -115,12 +113,14 @@ export class QuorateStreams implements StreamStore {
     const count = (this.#appendCounts.get(stream) ?? 0) + Math.ceil(append.events.length / 100);
     this.#appendCounts.set(stream, count < UNNUMBERED_MAX ? count : 0);
     // The events are stored, and any later call can number them.
-    if (count >= UNNUMBERED_MAX) await this.#numberAll(stream).catch(() => {});
+    if (count >= UNNUMBERED_MAX) await this.#numberBacklog(stream).catch(() => {});
     return refusal;
   }
 
-  /** The bound keeps one producer from working for all others indefinitely. */
-  async #numberAll(stream: string): Promise<void> {
+  /** It leaves a few pending keys to the consumers, because competing with them would waste the work of one side. */
+  async #numberBacklog(stream: string): Promise<void> {
+    if ((await this.#directory(stream).scan('new/', { limit: 0 })).count < UNNUMBERED_MAX) return;
+    // The bound keeps one producer from working for all others indefinitely.
     for (let pages = 0; pages < 8 && (await this.sequence(stream)); pages++);
   }
 
@@ -194,7 +194,8 @@ export class QuorateStreams implements StreamStore {
       const from = (await directory.get('indexed'))?.value;
       const { entries } = await directory.scan('log/', { limit: SCAN_MAX, from });
       const changes = entries.map(({ key, value }) => {
-        const entry: Entry = JSON.parse(value);
+        // The later events of a run were indexed when they were numbered.
+        const entry: Entry = JSON.parse(value.split('\n', 1)[0]!);
         return change([directory.exists(key)], [directory.put(keyPrefix(entry.key) + numberKey(entry.position), '')]);
       });
       const isLast = entries.length < SCAN_MAX;
@@ -252,7 +253,7 @@ export class QuorateStreams implements StreamStore {
     const guard = await this.#guard(directory, headerVersion);
     if (guard === undefined) return;
     const after = Math.max(0, through - STREAM_PAGE_MAX);
-    const entries = await entriesOf(directory, [{ after, limit: through - after }]);
+    const { entries, changes } = await trimming(directory, { after, limit: through - after });
     const last = [
       ...new Map(entries.flatMap(({ key, version }) => (version ? [[versionKey(key), version] as const] : []))),
     ];
@@ -265,23 +266,7 @@ export class QuorateStreams implements StreamStore {
         ? change([directory.isAt(key, versions[at]!.revision)], [directory.delete(key)])
         : [],
     );
-    const eventChanges = entries.map((entry) => {
-      const keys = [
-        lanePrefix(undefined) + numberKey(entry.position),
-        lanePrefix(entry.partition) + numberKey(entry.offset),
-        keyPrefix(entry.key) + numberKey(entry.position),
-      ];
-      if (entry.body === undefined) keys.push(bodyKey(entry));
-      if (entry.appendId !== undefined) keys.push(`append/${entry.appendId}`);
-      if (entry.isUnique) keys.push(`id/${entry.id}`);
-      // After a concurrent call, the id may already belong to a new event.
-      return change(
-        [directory.exists(keys[0]!)],
-        keys.map((key) => directory.delete(key)),
-      );
-    });
-    for (const request of inRequests([...resets, ...eventChanges]))
-      if (!(await directory.commit([guard], request))) return;
+    for (const request of inRequests([...resets, ...changes])) if (!(await directory.commit([guard], request))) return;
   }
 
   async remove(stream: string, head: number, headerVersion: number): Promise<boolean> {
@@ -351,22 +336,4 @@ async function withBodies(directory: Directory, all: readonly Entry[], sizeMax: 
     // It has been trimmed between the two reads.
     return body === undefined ? [] : [{ id, key, headers, body, position, partition, offset, timeMs, version }];
   });
-}
-
-async function entriesOf(directory: Directory, ranges: readonly StreamRange[]): Promise<Entry[]> {
-  const found: ({ readonly value: string } | undefined)[] = [];
-  if (ranges.length > 1) {
-    const keys = ranges.flatMap((range) =>
-      numbersOf(range).map((number) => lanePrefix(range.partition) + numberKey(number)),
-    );
-    for (let from = 0; from < keys.length; from += SCAN_MAX)
-      found.push(...(await getMany(directory, keys.slice(from, from + SCAN_MAX))));
-  } else {
-    const { partition, after, limit } = ranges[0]!;
-    for (let from = after; from < after + limit; from += SCAN_MAX) {
-      const bounds = { from: numberKey(from + 1), to: numberKey(Math.min(from + SCAN_MAX, after + limit) + 1) };
-      found.push(...(await directory.scan(lanePrefix(partition), { limit: SCAN_MAX, ...bounds })).entries);
-    }
-  }
-  return found.flatMap((each) => (each === undefined ? [] : JSON.parse(each.value)));
 }
