@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
 import { launchDbos, loadDbos, type Run } from './dbos.ts';
+import { type EventLoads, eventLoads } from './events.ts';
 import { type Emission, type Emitted, emitTimes } from './output.ts';
 import { type TurnCosts, turnCosts } from './restarts.ts';
 import { ScheduleLoads } from './schedules.ts';
@@ -30,6 +31,7 @@ export interface Engine {
   awake?(): Promise<number>;
   /** Starts the worker of a workflow with stored schedules. */
   schedules?(): ScheduleLoads;
+  events?(isWorker: boolean): EventLoads;
   turnCosts?(restarts: number): Promise<TurnCosts>;
 }
 
@@ -171,6 +173,7 @@ const quorate: Contender = {
         for await (const { value } of emitter.output<number>(id)) if (value !== '') yield value;
       },
       sleep: (id) => sleeper.start(id),
+      events: (isWorking) => eventLoads(shared, isWorking, IN_FLIGHT),
       turnCosts: (restarts) => turnCosts(shared, restarts),
       schedules: () => new ScheduleLoads(shared),
       awake: async () =>

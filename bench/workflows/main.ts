@@ -19,7 +19,16 @@ export interface WorkflowBenchOptions {
 }
 
 const COMPARED_ROWS = ['throughput', 'alone', 'children', 'signal', 'output', 'chunks'];
-const ROWS = [...COMPARED_ROWS, 'sleeping', 'restarts', 'find', 'idle-schedules', 'due-schedules'];
+const ROWS = [
+  ...COMPARED_ROWS,
+  'sleeping',
+  'restarts',
+  'find',
+  'idle-schedules',
+  'due-schedules',
+  'triggers',
+  'event-waits',
+];
 const FULL = { forMs: 2000, children: 1000, childrenMaxMs: 15_000, sleeping: 100_000, idleMs: 10_000 };
 const SHORT = { forMs: 300, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
 /** A run has reached its wait after this time. OpenWorkflow's idle worker polls once a second. */
@@ -43,6 +52,19 @@ async function signalLatency({ name, worker, sender }: Entrant, forMs: number): 
     await sleep(SETTLE_MS[name] ?? 60);
     const sentAt = await sender.ask('signal', id);
     latencies.push((await received) - sentAt);
+  }
+  return median(latencies);
+}
+
+/** Returns the median time from `append()` in another process to the next step of a waiting run. */
+async function eventLatency({ sender }: Entrant, count: number): Promise<number> {
+  const latencies: number[] = [];
+  while (latencies.length < count) {
+    const key = randomUUID();
+    await sender.ask('beginWaiting', key);
+    const sentAt = await sender.ask('appendEvent', key);
+    await sleep(50);
+    latencies.push((await sender.ask('resumedAt', key)) - sentAt);
   }
   return median(latencies);
 }
@@ -157,6 +179,37 @@ export async function benchWorkflows(
     print(
       `Quorate with ${count(total)} schedules due together: the last run began after ${count(tookMs)} ms (target 10,000)`,
     );
+    await leave(entrant);
+  }
+  if (wants('triggers')) {
+    const entrant = await enter('Quorate', 'triggers');
+    await entrant.sender.ask('openEvents', false);
+    const rates: [number, number][] = [];
+    // The first round warms up both paths.
+    while (rates.length <= runs) rates.push(await entrant.sender.ask('startRates', short ? 1000 : 10_000));
+    const [direct, triggered] = [0, 1].map((at) => Math.round(median(rates.slice(1).map((each) => each[at]!)))) as [
+      number,
+      number,
+    ];
+    print(
+      `Quorate, runs started by events: ${count(triggered)}/s, and by ${IN_FLIGHT} concurrent start() calls: ${count(direct)}/s (${(triggered / direct).toFixed(2)}×, target 0.8×)`,
+    );
+    await leave(entrant);
+  }
+  if (wants('event-waits')) {
+    const entrant = await enter('Quorate', 'event_waits');
+    await Promise.all([entrant.worker.ask('openEvents', true), entrant.sender.ask('openEvents', false)]);
+    await eventLatency(entrant, short ? 3 : 100);
+    for (const total of [100, size.sleeping]) {
+      await entrant.sender.ask('putWaiting', total);
+      // A worker polls less often once it has been idle for 30 seconds.
+      await sleep(3.5 * size.idleMs);
+      const [, statements] = await entrant.worker.ask('idle', 2 * size.idleMs);
+      const latencyMs = await eventLatency(entrant, short ? 5 : 100);
+      print(
+        `Quorate with ${count(total)} runs in waitFor(): ${latencyMs.toFixed(1)} ms from append() to the next step, ${statements.toFixed(2)} idle statements/s`,
+      );
+    }
     await leave(entrant);
   }
   if (wants('find')) await benchFind(urlOf('postgres'), short ? [1000, 10_000] : [10_000, 1_000_000], print);

@@ -7,12 +7,14 @@ import { perSecond } from '../engines/measure.ts';
 import { requestsSent } from '../engines/requests.ts';
 import { serve } from '../rpc.ts';
 import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
+import type { EventLoads } from './events.ts';
 import { type Emission, type Emitted, nowMs } from './output.ts';
 import type { TurnCosts } from './restarts.ts';
 import type { ScheduleLoads } from './schedules.ts';
 
 let engine: Engine;
 let schedules: ScheduleLoads | undefined;
+let events: EventLoads;
 let signalledAt = 0;
 let emitted: () => Promise<Emitted>;
 
@@ -74,6 +76,14 @@ const workloads = {
     schedules ??= engine.schedules!();
     return schedules.putIdle(count);
   },
+  async openEvents(isWorker: boolean): Promise<void> {
+    events = engine.events!(isWorker);
+  },
+  startRates: (count: number): Promise<[number, number]> => events.startRates(count),
+  putWaiting: (total: number): Promise<void> => events.putWaiting(total),
+  beginWaiting: (key: string): Promise<void> => events.begin(key),
+  resumedAt: (key: string): Promise<number> => events.resumedAt(key),
+  appendEvent: (key: string): Promise<number> => events.append(key),
   turnCosts: (restarts: number): Promise<TurnCosts> => engine.turnCosts!(restarts),
   dueSchedules: (count: number): Promise<number> => engine.schedules!().burst(count),
   /** Returns the heap in megabytes, and the statements per second. */

@@ -20,6 +20,7 @@ import {
   getWorkflowToken,
   Processor,
   QuorateModule,
+  Trigger,
   WorkflowProcessor,
 } from 'quorate/nestjs';
 import { describe, expect, test } from 'vitest';
@@ -270,6 +271,41 @@ describe('workflows and streams', () => {
     );
     const imports = [register({ version: 2, before: { 1: 'absent' } })];
     await expect(start(box, { imports, providers: [orders()] })).rejects.toThrow(/Orders.absent\(\) .* is missing/);
+  });
+
+  test('a trigger starts runs and adds jobs, and a run waits for an injected stream', async () => {
+    const box = openSandbox();
+    const sent: unknown[] = [];
+    class Shipping {
+      events!: Stream<string>;
+      async run(wf: WorkflowScope): Promise<string> {
+        return (await wf.waitFor('delivery', this.events, { key: wf.id })).body;
+      }
+      start({ key, body }: StreamEvent<string>): unknown {
+        return body === 'paid' ? { start: key } : undefined;
+      }
+      mail({ body }: StreamEvent<string>): unknown {
+        return { data: body };
+      }
+    }
+    WorkflowProcessor('shipping')(Shipping);
+    decorate(Shipping, 'start', Trigger('orders', { workflow: 'shipping' }));
+    decorate(Shipping, 'mail', Trigger('orders', { queue: 'mails' }));
+    const imports = [
+      QuorateModule.registerStream({ name: 'orders' }),
+      QuorateModule.registerWorkflow({ name: 'shipping' }),
+    ];
+    const app = await start(box, { imports, providers: [Shipping] });
+    const events = app.get<Stream<string>>(getStreamToken('orders'));
+    app.get(Shipping).events = events;
+    app
+      .get(Coordinator)
+      .queue('mails')
+      .work(({ data }) => void sent.push(data));
+    await events.append(['paid', 'delivered'].map((body) => ({ key: '7', body })));
+    await box.advance(60_000);
+    expect(await app.get<Workflow>(getWorkflowToken('shipping')).result('7')).toBe('delivered');
+    expect(new Set(sent)).toEqual(new Set(['paid', 'delivered']));
   });
 
   test('each consumer group of a stream receives every event', async () => {

@@ -109,6 +109,25 @@ describe('SQLite by URL', () => {
     expect(await shared.admin.workflow('reports').get(started)).toMatchObject({ input: [1], tags: ['a'] });
   });
 
+  test('the command shows the trigger of a run, what it waits for, and whom each group serves', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url);
+    const events = shared.stream('parcels');
+    const orders = shared.workflow('orders', (wf) => wf.waitFor('delivery', events, { key: 'track-1' }));
+    const trigger = orders.on(events, ({ key }) => ({ start: key }));
+    await events.append([{ key: '7', body: 'paid' }]);
+    await trigger.stopWhenCaughtUp();
+    await orders.work().stopWhenEmpty();
+    const [run, groups] = await Promise.all([
+      quorate('workflows', 'show', 'orders', '7', '--engine', url),
+      quorate('streams', 'groups', 'parcels', '--engine', url),
+    ]);
+    expect(run).toMatch(
+      /trigger +stream parcels, position 1.*waitFor +delivery +waiting.*stream parcels, key track-1/s,
+    );
+    expect(groups).toMatch(/\(trigger of workflow orders\).*\(waits of workflow orders\)/s);
+  });
+
   test('a command with a mistyped path fails, and creates no file', async () => {
     const path = newPath();
     await expect(quorate('locks', '--engine', `sqlite:${path}`)).rejects.toThrow(`${path} does not exist`);

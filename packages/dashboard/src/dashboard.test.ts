@@ -220,6 +220,19 @@ test('a signal is not stored in plain text beside a codec, and its numbers are n
   expect((await orders.get('7'))?.signals).toMatchObject([{ value: true }]);
 });
 
+test('a run shows its trigger and what it waits for, and a stream whom its groups serve', async () => {
+  const events = shared.stream('parcels');
+  const orders = shared.workflow('orders', (wf) => wf.waitFor('delivery', events, { key: 'track-1' }));
+  const trigger = orders.on(events, ({ key }) => ({ start: key }));
+  await events.append([{ key: '7', body: 'paid' }]);
+  await trigger.stopWhenCaughtUp();
+  await orders.work().stopWhenEmpty();
+  const run = JSON.stringify(await viewOf('workflows', { workflow: 'orders', run: '7' }));
+  expect(run).toMatch(/event 1 of stream parcels.*waitFor key track-1 of stream parcels/);
+  const stream = JSON.stringify(await viewOf('streams', { stream: 'parcels' }));
+  expect(stream).toMatch(/Trigger of workflow orders.*Waits of workflow orders/);
+});
+
 test('values of any type are shown, and those that cannot be decoded as encoded', async () => {
   const codec = { encode: btoa, decode: atob };
   const encoding = new Coordinator(shared.backend, shared.context.env, undefined, { codec });

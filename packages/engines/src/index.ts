@@ -202,6 +202,7 @@ export type {
   WorkflowStepOptions,
   WorkflowTransactionOptions,
   WorkflowUndo,
+  WorkflowWaitOptions,
 } from './features/workflow/scope.ts';
 export type { Workflow } from './features/workflow/workflow.ts';
 export { type GracefulShutdownOptions, gracefulShutdown } from './integrations/http/graceful-shutdown.ts';

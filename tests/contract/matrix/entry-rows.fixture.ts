@@ -102,7 +102,7 @@ const named = (prefix: string, names: string, row: Row): Rows =>
   Object.fromEntries(names.split(' ').map((name) => [prefix + name, row]));
 
 const NESTJS: Rows = {
-  ...named('nestjs:', 'Consume ConsumeBatches Cron Interval Processor WorkflowProcessor', DECLARES),
+  ...named('nestjs:', 'Consume ConsumeBatches Cron Interval Processor Trigger WorkflowProcessor', DECLARES),
   ...named('nestjs:', 'getQueueToken getStreamToken getWorkflowToken', CONVERTS),
   ...named('nestjs:', 'InjectCoordinator InjectQueue InjectStream InjectWorkflow', CONVERTS),
   ...named('nestjs:', 'CronRegistry QuorateModule WorkerHost WorkflowHost', {

@@ -1,7 +1,17 @@
 /** The rows of workflows, sagas and synchronous transactions. */
 import { type Coordinator, defineWorkflow, type Within, type WorkflowScope } from '@quorate/engines';
 import { expect } from 'vitest';
-import { type Check, carriedBy, each, inContract, LOCAL, type Row, type Rows, wrapped } from './cells.fixture.ts';
+import {
+  type Check,
+  carriedBy,
+  each,
+  inContract,
+  LOCAL,
+  type Row,
+  type Rows,
+  testedIn,
+  wrapped,
+} from './cells.fixture.ts';
 import { handles, IN_TRANSACTION, SMALL_HEAP, triggers } from './queue-rows.fixture.ts';
 import { ONCE, QUEUE, SAGAS, STREAM, WORKFLOW } from './scenes.fixture.ts';
 import { promisesOnce, reads, stores, writes, writesAll } from './storage-checks.fixture.ts';
@@ -29,6 +39,9 @@ const RUNS: Rows = {
     ),
     memory: SMALL_HEAP,
   },
+  'WorkflowClient.on': triggers((shared, name, decide, options) =>
+    shared.workflow(defineWorkflow(name)).on(shared.stream(name), decide, options),
+  ),
   'WorkflowClient.start': {
     ...stores(WORKFLOW, INPUTS, (_, input, shared, name) => shared.workflow(defineWorkflow(name)).start('new', input)),
     identity: promisesOnce(WORKFLOW, ({ name }, input, options, shared) =>
@@ -133,6 +146,11 @@ const SCOPE: Rows = {
   'WorkflowScope.receive': {
     ...makesRunStuck((wf, options) => wf.receive('question', options)),
     values: carriedBy('signals'),
+  },
+  'WorkflowScope.waitFor': {
+    ...makesRunStuck((wf, options, shared) => wf.waitFor('a', shared.stream('events'), options)),
+    values: carriedBy('events'),
+    order: testedIn('packages/engines/src/conformance/event-waits.ts', 'a name gets each event of its key once'),
   },
   'WorkflowScope.request': {
     ...makesRunStuck((wf, options) => wf.request('question', options)),

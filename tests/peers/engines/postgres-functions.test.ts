@@ -84,6 +84,19 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     await expect.poll(errors, SOON).toEqual(Array(2).fill(expect.stringMatching(/other/)));
   });
 
+  test('a run from SQL gets the events since its call, although it is added later', async () => {
+    const { shared, pool } = await open('events_of_runs');
+    const events = shared.stream('s');
+    const runs = shared.workflow('w', async (wf) => (await wf.waitFor('e', events, { key: 'a', timeoutMs: 0 }))?.body);
+    await pool.query(`select quorate_start_run('w', 'read', 'null'), quorate_start_run('w', 'relayed', 'null')`);
+    await events.append([{ key: 'a', body: 'event' }]);
+    await pool.query('select pg_sleep(0.01)');
+    await runs.get('read');
+    runs.work(QUICK);
+    await expect.poll(async () => (await runs.counts()).completed, SOON).toBe(2);
+    expect([await runs.result('read'), await runs.result('relayed')]).toEqual(['event', 'event']);
+  });
+
   test('quorate_append() and append() recognise the repeats of each other, and refuse other content', async () => {
     const { shared, pool } = await open('repeats', false);
     const stream = shared.stream('s');

@@ -1,6 +1,7 @@
 import type { Capability } from '../ports/capabilities.ts';
 import { actorStoreCases } from './actor-store.ts';
 import { dueCases } from './due-work.ts';
+import { eventWaitCases } from './event-waits.ts';
 import { failureCases } from './failures.ts';
 import { fullCases } from './full-backend.ts';
 import { jobCases } from './jobs.ts';
@@ -96,6 +97,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...workflowStepCases,
     ...workflowSignalCases,
     ...triggerCases,
+    ...eventWaitCases,
     ...usedIdCases.workflows,
     ...valueCases.workflows,
     ...hookCases.workflows,

@@ -1,5 +1,5 @@
 export { type WorkflowCallTraits, type WorkflowCallType, workflowTraitsOf } from '../workflow/call-types.ts';
-export type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from '../workflow/effects.ts';
+export type { WorkflowDefect, WorkflowEffect, WorkflowMatch, WorkflowProgress } from '../workflow/effects.ts';
 export {
   describeWorkflowCall,
   type WorkflowCall,
@@ -8,6 +8,7 @@ export {
   type WorkflowCallId,
   type WorkflowCauses,
   type WorkflowEntry,
+  type WorkflowEventSource,
   type WorkflowFailure,
   type WorkflowMessage,
   type WorkflowOutcome,

@@ -1,8 +1,10 @@
 /**
- * Puts what has happened to a run in order: messages, deadlines and the ends of attempts. On a tie they come in that
- * order. An event is released only when no earlier one can still turn up in the inbox.
+ * Puts what has happened to a run in order: messages, events of streams, deadlines and the ends of attempts. On a tie
+ * they come in that order. One is released only when no earlier one can still turn up in the inbox or in a stream.
  */
-import { type Call, isChild, isWait, takesSignal } from './call.ts';
+import { type Call, isChild, isWait, receives, takesEvent, takesSignal } from './call.ts';
+import type { WorkflowEffect } from './effects.ts';
+import { EventWaits, type Match } from './event-waits.ts';
 import { compareLetters, type Letter, WorkflowInbox } from './inbox.ts';
 import type { WorkflowCallEntry, WorkflowCallId } from './journal.ts';
 import { SortedList } from './sorted-list.ts';
@@ -28,9 +30,9 @@ interface Arrival<E> {
   readonly letter: Letter<E>;
 }
 
-type Candidate<E> = Timer<E> | Attempt<E> | Arrival<E>;
+type Candidate<E> = Timer<E> | Attempt<E> | Match<E> | Arrival<E>;
 
-export type AgendaEvent<E> = Timer<E> | Attempt<E> | (Arrival<E> & { readonly call: Call<E> });
+export type AgendaEvent<E> = Timer<E> | Attempt<E> | Match<E> | (Arrival<E> & { readonly call: Call<E> });
 
 const isSignal = <E>(event: Candidate<E>): boolean =>
   event.kind === 'message' && event.letter.message.kind === 'signal';
@@ -43,8 +45,11 @@ function isSuccess<E>(event: Candidate<E>): boolean {
 
 export class Agenda<E> {
   readonly inbox: WorkflowInbox<E> = new WorkflowInbox();
+  readonly events: EventWaits<E> = new EventWaits();
   /** The inbox had no further messages at this time. */
   asOfMs: number = Number.NEGATIVE_INFINITY;
+  /** When the run is cancelled, and with which error. */
+  deadline: { readonly atMs: number; readonly error: E } | undefined;
   readonly #timers = new SortedList<Timer<E>>((a, b) => a.atMs - b.atMs || a.call.sequence - b.call.sequence);
   readonly #timerOf = new Map<Call<E>, Timer<E>>();
   /** By name, the receives whose timeout is paused, because a signal is waiting in case they are awaited again. */
@@ -60,7 +65,8 @@ export class Agenda<E> {
 
   /** When the inbox must be read for the next event to be released. */
   get untilMs(): number | undefined {
-    const atMs = Math.min(this.#timers.first?.atMs ?? Infinity, this.#attempts.first?.atMs ?? Infinity);
+    const dueMs = Math.min(this.#timers.first?.atMs ?? Infinity, this.#attempts.first?.atMs ?? Infinity);
+    const atMs = Math.min(dueMs, this.events.next?.atMs ?? Infinity, this.deadline?.atMs ?? Infinity);
     return atMs === Infinity ? undefined : atMs;
   }
 
@@ -70,10 +76,11 @@ export class Agenda<E> {
     if (takesSignal(id)) this.inbox.listen(call, call.cancellation === undefined && !call.hasLost && phase !== 'over');
     // A child may have ended before its call was recorded, if the worker that started it has crashed.
     else if (isChild(id)) this.inbox.listen(call, phase !== 'over');
+    else if (takesEvent(id)) this.events.update(call);
     if (phase !== 'over' && (isWait(id) || call.untilMs !== undefined)) this.#waits.add(call);
     else this.#waits.delete(call);
     this.#resetTimer(call);
-    if (!takesSignal(id) || phase !== 'over') return;
+    if (!receives(id) || phase !== 'over') return;
     // It may have taken the signal for which others were paused.
     for (const paused of this.#paused.get(id.name) ?? []) this.#resetTimer(paused);
     this.#paused.delete(id.name);
@@ -81,6 +88,25 @@ export class Agenda<E> {
 
   addAttempt(id: WorkflowCallId, atMs: number, entry?: WorkflowCallEntry<E>): void {
     this.#attempts.add({ kind: 'attempt', atMs, id, entry, sequence: this.#attemptCount++ });
+  }
+
+  /** Returns the search that must come before `take()`, if streams may hold something that is earlier than the rest. */
+  searchBefore(nowMs: number, cancel: Letter<E, 'cancel'> | undefined): WorkflowEffect<E>[] {
+    if (this.events.isEmpty) return [];
+    const firstMs = Math.min(this.#earliest(nowMs)?.atMs ?? Infinity, cancel?.message.atMs ?? Infinity);
+    const atMs = firstMs === Infinity ? -Infinity : firstMs;
+    return this.events.areKnownAt(atMs) ? [] : this.events.search(atMs);
+  }
+
+  /** Turns the deadline into a cancellation, once all earlier messages are known. */
+  checkDeadline(): void {
+    if (this.deadline === undefined || this.deadline.atMs > this.asOfMs) return;
+    const { atMs, error } = this.deadline;
+    const message = { kind: 'cancel', id: 'deadline', error, atMs } as const;
+    const { inbox } = this;
+    if (inbox.cancellation === undefined || atMs < inbox.cancellation.orderMs)
+      inbox.cancellation = { message, position: Number.MAX_SAFE_INTEGER, orderMs: atMs };
+    this.deadline = undefined;
   }
 
   /**
@@ -106,6 +132,8 @@ export class Agenda<E> {
     const timer = this.#firstTimer();
     const attempt = this.#attempts.first;
     let event: Candidate<E> | undefined = letter && { kind: 'message', atMs: letter.message.atMs, letter };
+    const match = this.events.next;
+    if (match !== undefined && (event === undefined || match.atMs < event.atMs)) event = match;
     const isDue = timer !== undefined && timer.atMs <= Math.max(nowMs, this.asOfMs);
     if (isDue && (event === undefined || timer.atMs < event.atMs)) event = timer;
     return attempt !== undefined && (event === undefined || attempt.atMs < event.atMs) ? attempt : event;
@@ -117,9 +145,12 @@ export class Agenda<E> {
   #firstTimer(): Timer<E> | undefined {
     for (;;) {
       const timer = this.#timers.first;
-      if (timer === undefined || !timer.call.hasLost || !takesSignal(timer.call.id)) return timer;
+      if (timer === undefined || !timer.call.hasLost || !receives(timer.call.id)) return timer;
       const { name } = timer.call.id;
-      if ((this.inbox.firstSignalOf(name)?.message.atMs ?? Infinity) > timer.atMs) return timer;
+      const first = takesEvent(timer.call.id)
+        ? this.events.matchOf(timer.call)
+        : this.inbox.firstSignalOf(name)?.message;
+      if ((first?.atMs ?? Infinity) > timer.atMs) return timer;
       this.#stopTimer(timer.call);
       this.#paused.set(name, (this.#paused.get(name) ?? new Set<Call<E>>()).add(timer.call));
     }
@@ -133,6 +164,7 @@ export class Agenda<E> {
    * A successful step needs no read while nothing else waits, because not even a cancellation would change its result.
    */
   #isCertain(event: Candidate<E>): boolean {
+    if (!this.events.areKnownAt(event.atMs)) return false;
     // The result of a child that is being started must follow the entry of that start.
     if (event.kind === 'message') return isSignal(event) || this.inbox.addresseeOf(event.letter).phase !== 'busy';
     if (event.atMs <= this.asOfMs) return true;
@@ -145,7 +177,7 @@ export class Agenda<E> {
    */
   #isSolitary(event: Candidate<E>): boolean {
     if (event.kind === 'timer') return !isWait(event.call.id);
-    return event.kind === 'attempt' ? event.entry === undefined : isSignal(event);
+    return event.kind === 'attempt' ? event.entry === undefined : event.kind === 'event' || isSignal(event);
   }
 
   /**
@@ -167,6 +199,7 @@ export class Agenda<E> {
     else {
       this.#stopTimer(event.call);
       if (takesSignal(event.call.id)) this.inbox.listen(event.call, false);
+      else if (takesEvent(event.call.id)) this.events.remove(event.call);
     }
     return event;
   }

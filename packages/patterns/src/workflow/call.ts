@@ -8,7 +8,7 @@ export interface Mark {
   readonly turn: number;
 }
 
-export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compensates' | 'isCleanup'> {
+export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'event' | 'compensates' | 'isCleanup'> {
   readonly id: WorkflowCallId;
   /** Its place among the calls of the run. */
   readonly sequence: number;
@@ -51,6 +51,9 @@ export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'endMs' | 'compen
 export const isWait = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work === 'wait';
 export const isChild = (id: WorkflowCallId): boolean => workflowTraitsOf(id).work === 'child';
 export const takesSignal = (id: WorkflowCallId): boolean => workflowTraitsOf(id).takesSignal;
+export const takesEvent = (id: WorkflowCallId): boolean => workflowTraitsOf(id).takesEvent;
+/** Whether the call takes something that it must leave to others while it is not awaited. */
+export const receives = (id: WorkflowCallId): boolean => takesSignal(id) || takesEvent(id);
 
 export const newCall = <E>(
   id: WorkflowCallId,
@@ -65,6 +68,7 @@ export const newCall = <E>(
   waitMs: call.waitMs,
   endMs: call.endMs,
   workflow: call.workflow,
+  event: call.event,
   compensates: call.compensates,
   isCleanup: call.isCleanup,
   phase: 'new',

@@ -157,6 +157,12 @@ export class Calls<E> {
     }
     // A wait can get its outcome before it has begun.
     this.#toStart.delete(event.call);
+    if (event.kind === 'event') {
+      const { position, value, defect } = event.match;
+      // A run that is stuck at a call shows it, and can be rewound to it.
+      if (defect !== undefined) return this.#start(event.call, atMs);
+      return { kind: 'record', entry: { kind: 'done', value, call, atMs, event: { ...event.call.event!, position } } };
+    }
     const { message, position } = event.letter;
     const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
     const replyTo = message.kind === 'signal' ? message.replyTo : undefined;
@@ -170,7 +176,8 @@ export class Calls<E> {
     const waitMs = endMs === undefined ? call.waitMs : Math.max(0, endMs - nowMs);
     if (isWait(id)) {
       const deadline = waitMs === undefined ? undefined : { untilMs: nowMs + waitMs };
-      return { kind: 'record', entry: { kind: 'waiting', ...deadline, call: id, atMs: nowMs } };
+      const source = call.event && { event: call.event };
+      return { kind: 'record', entry: { kind: 'waiting', ...deadline, ...source, call: id, atMs: nowMs } };
     }
     this.move(call, 'busy');
     if (isChild(id)) return { kind: 'spawn', call: id, workflow: call.workflow!, isCancelled: false };

@@ -27,6 +27,11 @@ export type WorkflowEffect<E = unknown> =
       /** The time of the attempt's `waiting` entry, if a limit has refused it before. */
       readonly blockedAtMs?: number;
     }
+  /**
+   * Look for the first event of each `waitFor`, and pass the results to `events.searched()` before calling `next()`
+   * again. They count as no older than `atMs`. This effect comes alone.
+   */
+  | { readonly kind: 'search'; readonly calls: readonly WorkflowCallId[]; readonly atMs: number }
   /** The attempt that has called `committing()` may now append its own entry. */
   | { readonly kind: 'commit'; readonly call: WorkflowCallId }
   /**
@@ -57,6 +62,18 @@ export interface WorkflowDefect<E = unknown> {
   readonly isPause?: boolean | undefined;
   /** For a pause, the calls that have led to the error. */
   readonly causes?: WorkflowCauses | undefined;
+}
+
+/** The first event that a `waitFor` can get. */
+export interface WorkflowMatch<E = unknown> {
+  /** Its position in its stream. */
+  readonly position: number;
+  /** When it was appended. */
+  readonly atMs: number;
+  /** What the call returns. */
+  readonly value?: unknown;
+  /** Set if the call cannot get past this place. The run is stuck, unless something else ends the call earlier. */
+  readonly defect?: WorkflowDefect<E> | undefined;
 }
 
 /** What a `WorkflowReplay` needs next. */

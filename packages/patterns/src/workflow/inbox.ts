@@ -27,7 +27,7 @@ const addressOf = <E>({ message }: Letter<E>): string =>
   topicOf(message.kind === 'result' ? message.call : { type: 'receive', name: message.name });
 
 /** The latest turn's receive gets a signal, because earlier ones may have lost a race, unless only it may have. */
-function receiverAmong<E>(receivers: Iterable<Call<E>>): Call<E> {
+export function receiverAmong<E>(receivers: Iterable<Call<E>>): Call<E> {
   return Iterator.from(receivers).reduce((earlier, later) => {
     const isLoser = later.mayHaveLost && !earlier.mayHaveLost;
     return later.turn > earlier.turn && !isLoser && !areUsedTogether(earlier, later) ? later : earlier;

@@ -12,16 +12,26 @@ export interface WorkflowCallId {
   readonly occurrence?: number | undefined;
 }
 
+/** The events that a `waitFor` looks at. */
+export interface WorkflowEventSource {
+  /** The name of their stream. */
+  readonly stream: string;
+  /** Their key. */
+  readonly key: string;
+}
+
 /** A call as the workflow function makes it. */
 export interface WorkflowCall {
   readonly type: Exclude<WorkflowCallType, 'compensation'>;
   readonly name: string;
-  /** The duration of a `sleep`, or the timeout of a `receive`, in milliseconds. */
+  /** The duration of a `sleep`, or the timeout of a `receive` or a `waitFor`, in milliseconds. */
   readonly waitMs?: number | undefined;
   /** The end of a `sleep` that has no duration. */
   readonly endMs?: number | undefined;
   /** The workflow that a `child` runs. */
   readonly workflow?: string | undefined;
+  /** What a `waitFor` waits for. */
+  readonly event?: WorkflowEventSource | undefined;
   /** Whether the call has a compensation. */
   readonly compensates?: boolean | undefined;
   /** Whether the call goes ahead after the run has been cancelled, or its function has ended. */
@@ -39,7 +49,7 @@ export type WorkflowOutcome<E = unknown> =
 /** What can happen to one call. */
 export type WorkflowCallEvent<E = unknown> =
   | WorkflowOutcome<E>
-  /** A sleep or a receive has begun, a child has been started, or a limit has refused a step. */
+  /** A wait has begun, a child has been started, or a limit has refused a step. */
   | { readonly kind: 'waiting'; readonly untilMs?: number | undefined; readonly workflow?: string | undefined }
   /** An attempt is taking long. This is optional, and only informs people. */
   | { readonly kind: 'running' }
@@ -66,6 +76,8 @@ export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
   readonly message?: number | undefined;
   /** The `replyTo` of that message. */
   readonly replyTo?: string | undefined;
+  /** What a `waitFor` waits for, or with `position` what it has got. One that is done without it has timed out. */
+  readonly event?: (WorkflowEventSource & { readonly position?: number }) | undefined;
   /** Set for a step, a transaction or a child that cleans up. */
   readonly isCleanup?: true | undefined;
   /** The number of outcomes that the function had seen when it made the call. Left out if those are all so far. */
@@ -121,6 +133,8 @@ export type WorkflowEntry<E = unknown> =
   | { readonly kind: 'returned'; readonly atMs: number }
   /** The receive that has taken the signal at this position of the inbox has lost a race, or may have. */
   | { readonly kind: 'unread'; readonly signal: number; readonly atMs: number }
+  /** The same for the event of the `waitFor` with this key. */
+  | { readonly kind: 'untaken'; readonly waitFor: string; readonly atMs: number }
   /** The `defect` message at this position of the inbox has stopped the run. */
   | { readonly kind: 'stuck'; readonly message: number; readonly atMs: number };
 

@@ -7,12 +7,14 @@
  * 2. If only the promise of a loser settles, the signal goes back to the inbox when another receive needs it.
  * 3. If that is not certain, the run is stuck when another receive needs it.
  * 4. If the reaction makes calls, they are held until the loser is awaited again. The run is stuck if it would rest.
+ *
+ * The same holds for a `waitFor` and its event.
  */
-import { type Call, isWait, type Mark, takesSignal } from './call.ts';
+import { type Call, isWait, type Mark, receives, takesSignal } from './call.ts';
 import { workflowTraitsOf } from './call-types.ts';
 import type { Calls } from './calls.ts';
 import type { Letter, WorkflowInbox } from './inbox.ts';
-import { describeWorkflowCall, type WorkflowCallEntry } from './journal.ts';
+import { describeWorkflowCall, type WorkflowCallEntry, workflowCallKey } from './journal.ts';
 
 /** The moment at which a race was decided. `turn` is the one in which it began. */
 interface Loss extends Mark {
@@ -20,6 +22,16 @@ interface Loss extends Mark {
   readonly hasPromise: boolean;
   hasGivenBack?: true;
 }
+
+/** The position of a signal in the inbox, or the key of a `waitFor` that has taken an event. */
+type Place = number | string;
+
+/** The entry that gives a signal or an event back, without its time. */
+type Return =
+  { readonly kind: 'unread'; readonly signal: number } | { readonly kind: 'untaken'; readonly waitFor: string };
+
+const returnOf = (place: Place): Return =>
+  typeof place === 'number' ? { kind: 'unread', signal: place } : { kind: 'untaken', waitFor: place };
 
 /** A signal that a receive has taken, although it may have lost. */
 interface Doubt<E> {
@@ -42,11 +54,12 @@ export interface WorkflowRacer {
 }
 
 const describeDoubt = <E>({ call }: Doubt<E>): string =>
-  `${describeWorkflowCall(call.id)} has got a signal, but may have lost a race that is built by hand or has an async function as a member: use wf.race(), which cancels its losers, and redrive the run. If the loser has made calls since it lost, pass the first call of the race as fromStep`;
+  `${describeWorkflowCall(call.id)} has got ${takesSignal(call.id) ? 'a signal' : 'an event'}, but may have lost a race that is built by hand or has an async function as a member: use wf.race(), which cancels its losers, and redrive the run. If the loser has made calls since it lost, pass the first call of the race as fromStep`;
 
 const strandOf = <E>({ root, mark }: Call<E>): Mark => root ?? mark;
 const isHeld = <E>(call: Call<E>): boolean => call.isHeld;
-const isRepeat = <E>({ id }: Call<E>, of: Call<E>): boolean => takesSignal(id) && id.name === of.id.name;
+const isRepeat = <E>({ id, event }: Call<E>, of: Call<E>): boolean =>
+  receives(id) && id.name === of.id.name && event?.stream === of.event?.stream && event?.key === of.event?.key;
 const isWorking = <E>({ id, phase, isHeld }: Call<E>): boolean =>
   workflowTraitsOf(id).work === 'attempts' && phase !== 'waiting' && !isHeld;
 
@@ -66,14 +79,13 @@ export class UnseenRaces<E> {
   #clock = 0;
   /** Those whose losers are pending, and have not been awaited again. */
   #losses: Loss[] = [];
-  /** By position in the inbox. */
-  readonly #doubts = new Map<number, Doubt<E>>();
+  readonly #doubts = new Map<Place, Doubt<E>>();
   /** The signals that the journal gives to receives which, with the present code, have visibly lost. */
-  readonly #refused = new Map<number, Letter<E> | undefined>();
+  readonly #refused = new Map<Place, Letter<E> | undefined>();
   /** The call whose outcome the function is reacting to, until that decides a race. */
   #cause: Call<E> | undefined;
   /** The signal that it is reacting to, and whether that has resumed a part that is known to be awaited. */
-  #reaction: { readonly position: number; readonly doubt: Doubt<E>; isAwaited?: true } | undefined;
+  #reaction: { readonly position: Place; readonly doubt: Doubt<E>; isAwaited?: true } | undefined;
   /** A race that the next call of this turn would confirm. */
   #byCallback: Loss | undefined;
   #defect: string | undefined;
@@ -113,7 +125,7 @@ export class UnseenRaces<E> {
    */
   calledBack(isCombined: boolean): void {
     const cause = this.#cause;
-    if (cause === undefined || (isCombined && (!isWait(cause.id) || takesSignal(cause.id)))) return;
+    if (cause === undefined || (isCombined && (!isWait(cause.id) || receives(cause.id)))) return;
     this.#byCallback = { at: this.#clock++, turn: cause.usedInTurn ?? cause.turn, hasPromise: false };
   }
 
@@ -146,19 +158,19 @@ export class UnseenRaces<E> {
     this.#forget((doubt) => (call.isHeld && doubt.made.includes(call)) || (kind === 'done' && needs(call, doubt)));
   }
 
-  /** Call this for each outcome. It consumes the message at `position`, if the outcome has one. */
-  delivered(call: Call<E>, position: number | undefined): void {
+  /** Call this for each outcome. It consumes its message, if it has one. */
+  delivered(call: Call<E>, { message, event }: WorkflowCallEntry<E>): void {
     if (call.cancellation === undefined) this.#cause = call;
-    if (position === undefined) return;
-    const letter = this.#inbox.consume(position);
-    if (!takesSignal(call.id)) return;
+    const position = event === undefined ? message : workflowCallKey(call.id);
+    const letter = message === undefined ? undefined : this.#inbox.consume(message);
+    if (position === undefined || !receives(call.id)) return;
     if (call.hasLost || call.cancellation !== undefined) this.#refused.set(position, letter);
     else if (call.mayHaveLost)
       this.#reaction = { position, doubt: { call, letter, count: this.#calls.count, made: [] } };
   }
 
-  /** Applies an `unread` entry. */
-  unread(position: number): void {
+  /** Applies an `unread` or `untaken` entry. */
+  unread(position: Place): void {
     const doubt = this.#doubts.get(position);
     if (doubt !== undefined && doubt.loser === undefined) doubt.isRecorded = true;
     else {
@@ -197,22 +209,22 @@ export class UnseenRaces<E> {
   }
 
   /**
-   * Returns the position of a signal that needs an `unread` entry now, or why the run is stuck.
+   * Returns the entry that must give a signal or an event back now, or why the run is stuck.
    *
    * @param isCancelled Whether the run is being cancelled, so that it must not become stuck.
    */
-  check(hasEnded: boolean, isCancelled: boolean): number | string | undefined {
+  check(hasEnded: boolean, isCancelled: boolean): Return | string | undefined {
     if (isCancelled) this.#forget(({ loser }) => loser === undefined);
     else if (this.#defect !== undefined) return this.#defect;
     if (this.#doubts.size === 0) return undefined;
     const open = [...this.#calls.open.values()].filter(({ cancellation }) => cancellation === undefined);
-    const receives = open.filter(({ id }) => takesSignal(id));
+    const takers = open.filter(({ id }) => receives(id));
     for (const [position, doubt] of this.#doubts) {
       const { call, made, loser, isRecorded } = doubt;
       const isLeft = hasEnded && (loser !== undefined || (this.restarts && !made.some((each) => isRepeat(each, call))));
       const isBlocked = made.some(isHeld) && (hasEnded || !open.some(isWorking));
-      if (isLeft || isBlocked || receives.some((each) => needs(each, doubt)))
-        return isRecorded ? describeDoubt(doubt) : position;
+      if (isLeft || isBlocked || takers.some((each) => needs(each, doubt)))
+        return isRecorded ? describeDoubt(doubt) : returnOf(position);
     }
     return undefined;
   }

@@ -30,7 +30,7 @@ export interface PlannedCall {
    *
    * - `succeeded`, `handled`: it has succeeded, or has failed and the function has gone on.
    * - `failed`, `unfinished`: it has failed, or has no result because it was cancelled or interrupted.
-   * - `signal`: it is a receive, and gets its signal again.
+   * - `signal`: it is a receive or a `waitFor`, and gets its signal or its event again.
    * - `compensated`, `rewound`: it was undone, or `fromStep` covers it.
    * - `on-failure`, `cleanup`: it is a wait or another call that has cleaned up after the failure.
    * - `after-compensated`: it came after a call that was undone, and may depend on that call.

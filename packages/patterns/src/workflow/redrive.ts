@@ -64,9 +64,9 @@ export function endingOf(entries: readonly WorkflowEntry[]): number {
   return index < 0 ? entries.length : index;
 }
 
-/** Whether a receive has taken a signal, which it gets from the inbox again. */
+/** Whether a call has taken a signal or an event, which it gets from the inbox or the stream again. */
 export const hasSignal = <E>({ id, outcome }: Span<E>): boolean =>
-  workflowTraitsOf(id).takesSignal && outcome?.message !== undefined;
+  workflowTraitsOf(id).takesSignal ? outcome?.message !== undefined : outcome?.event !== undefined;
 
 /**
  * Returns the calls in the order of their first entries, followed by the kept ones that the function has not reached.

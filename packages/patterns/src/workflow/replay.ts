@@ -21,6 +21,7 @@ import { type Call, isChild, isWait } from './call.ts';
 import { workflowTraitsOf } from './call-types.ts';
 import { Calls } from './calls.ts';
 import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
+import type { EventWaits } from './event-waits.ts';
 import {
   describeWorkflowCall,
   startOf,
@@ -61,6 +62,8 @@ export class WorkflowReplay<E = unknown> {
   readonly #calls = new Calls<E>(this.#agenda);
   /** Numbers the outcomes, and relates each call to them. */
   readonly order: Readonly<Pick<Calls<E>, 'ended' | 'stamp'>> = this.#calls;
+  /** Takes the results of searches for events. */
+  readonly events: Pick<EventWaits<E>, 'searched' | 'doubt'> = this.#agenda.events;
   readonly #rejections = new Rejections<E>();
   readonly #races = new UnseenRaces<E>(this.#calls, this.#agenda.inbox);
   /** Takes the driver's reports on races whose members are not all calls. */
@@ -82,7 +85,6 @@ export class WorkflowReplay<E = unknown> {
   #timeMs: number | undefined;
   /** Set while the function has used the time of its start, and no entry has it yet. */
   #needsBegun = false;
-  #deadline: { readonly atMs: number; readonly error: E } | undefined;
 
   /** Whether a durable entry has not been applied yet. */
   get isReplaying(): boolean {
@@ -126,7 +128,7 @@ export class WorkflowReplay<E = unknown> {
 
   /** Cancels the run with `error` at that time, as a message would. */
   setDeadline(atMs: number, error: E): void {
-    this.#deadline = { atMs, error };
+    this.#agenda.deadline = { atMs, error };
   }
 
   /** Whether a call has been made and has not ended. */
@@ -302,6 +304,10 @@ export class WorkflowReplay<E = unknown> {
       case 'unread':
         this.#races.unread(entry.signal);
         return [];
+      case 'untaken':
+        this.#races.unread(entry.waitFor);
+        this.#agenda.events.forget(() => true);
+        return [];
       case 'stuck':
         this.#agenda.inbox.consume(entry.message);
         return [];
@@ -377,7 +383,7 @@ export class WorkflowReplay<E = unknown> {
     entry: WorkflowCallEntry<E> & { kind: 'done' | 'failed' | 'abandoned' },
   ): WorkflowEffect<E>[] {
     const { id, cancellation } = call;
-    this.#races.delivered(call, entry.message);
+    this.#races.delivered(call, entry);
     const { work, isCalled } = workflowTraitsOf(id);
     if (isCalled && work === 'attempts' && entry.kind !== 'abandoned') this.#steppedAtMs = entry.atMs;
     if (call.compensates === true) call.outcome = entry;
@@ -420,7 +426,7 @@ export class WorkflowReplay<E = unknown> {
     }
     const patches = this.#patches.takeEntries<E>(nowMs);
     if (patches.length > 0) return patches.map((entry) => ({ kind: 'record', entry }));
-    this.#checkDeadline();
+    this.#agenda.checkDeadline();
     const calls = this.#calls;
     const isOpen = this.#cancelled === undefined && this.#closed === undefined;
     const cancel = isOpen ? this.#agenda.inbox.cancellation : undefined;
@@ -435,8 +441,8 @@ export class WorkflowReplay<E = unknown> {
     if (defect !== undefined) return [];
     if (this.#cancelled !== undefined && this.#rejections.areExhausted && calls.areIdle) this.#drop();
     const doubt = this.#races.check(this.#end !== undefined, (cancel ?? this.#cancelled) !== undefined);
-    if (typeof doubt === 'number') return [{ kind: 'record', entry: { kind: 'unread', signal: doubt, atMs: nowMs } }];
-    if (doubt !== undefined) return this.#stop(doubt);
+    if (typeof doubt === 'string') return this.#stop({ why: doubt });
+    if (doubt !== undefined) return [{ kind: 'record', entry: { ...doubt, atMs: nowMs } }];
     const turn = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
     if (turn !== undefined) return [{ kind: 'record', entry: turn }];
     // A wait that was meant to clean up, but has lost a race, must not keep the run open.
@@ -445,29 +451,26 @@ export class WorkflowReplay<E = unknown> {
     const stops = calls.stop(nowMs, this.#closed?.kind === 'returned');
     if (stops.length > 0) return stops;
     if (this.#closed?.kind === 'aborted' && calls.open.size === 0) calls.nextCompensation();
+    const search = this.#agenda.searchBefore(nowMs, cancel);
+    if (search.length > 0) return search;
     const events = this.#agenda.take(nowMs, cancel);
+    const broken = events?.[0]?.kind === 'event' && events[0].match.defect !== undefined ? events[0] : undefined;
+    if (broken !== undefined && cancel !== undefined) return cancelling();
+    if (broken !== undefined && broken.call.phase !== 'new') return this.#stop(broken.match.defect!);
+    if (broken !== undefined) return [calls.effectOf(broken, nowMs)!];
     const earlier = this.orderAdvice && events?.[0]?.kind === 'message' && this.#races.overtakenBy(events[0].call);
-    if (earlier) return this.#stop(`${earlier} and a later receive wait for one signal: ${this.orderAdvice}`);
+    if (earlier) return this.#stop({ why: `${earlier} and a later receive wait for one signal: ${this.orderAdvice}` });
     const effects = (events ?? []).flatMap((event) => calls.effectOf(event, nowMs) ?? []);
-    if (cancel === undefined) return [...calls.start(nowMs), ...effects];
+    if (cancel === undefined) effects.unshift(...calls.start(nowMs));
+    if (cancel === undefined)
+      return effects.length > 0 || events === undefined ? effects : this.#agenda.events.search();
     if (events === undefined || effects.length > 0 || this.#end !== undefined) return effects;
     return events.length > 0 ? this.#decide(nowMs) : cancelling();
   }
 
-  #stop(why: string): [] {
-    this.#stuck = { why };
+  #stop(defect: WorkflowDefect<E>): [] {
+    this.#stuck = defect;
     return [];
-  }
-
-  /** The deadline takes effect only when all earlier messages are known. */
-  #checkDeadline(): void {
-    if (this.#deadline === undefined || this.#deadline.atMs > this.#agenda.asOfMs) return;
-    const { atMs, error } = this.#deadline;
-    const message = { kind: 'cancel', id: 'deadline', error, atMs } as const;
-    const { inbox } = this.#agenda;
-    if (inbox.cancellation === undefined || atMs < inbox.cancellation.orderMs)
-      inbox.cancellation = { message, position: Number.MAX_SAFE_INTEGER, orderMs: atMs };
-    this.#deadline = undefined;
   }
 
   #reportedDefect(nowMs: number): WorkflowEntry<E> | undefined {
@@ -487,8 +490,7 @@ export class WorkflowReplay<E = unknown> {
 
   #rest(): WorkflowProgress<E> {
     if (this.#stuck !== undefined) return { kind: 'stuck', ...this.#stuck };
-    const dueMs = Math.min(this.#agenda.untilMs ?? Infinity, this.#deadline?.atMs ?? Infinity);
-    const untilMs = dueMs === Infinity ? undefined : dueMs;
+    const { untilMs } = this.#agenda;
     if (this.#calls.open.size > 0) return { kind: this.#calls.busy > 0 ? 'busy' : 'waiting', untilMs };
     if (this.#end === undefined) return { kind: 'stuck', why: `the function ${FOREIGN_AWAIT}` };
     if (this.#closed?.kind !== 'aborted') return { kind: 'finished', outcome: this.#end, isCancelled: false };

@@ -28,7 +28,9 @@ async function existing(
 const groupsOf = ({ groups }: StreamStatus): ReturnType<typeof listed> =>
   listed(['GROUP', 'POSITION', 'LAG', 'SECONDS BEHIND', 'PAUSED', 'STOPPED', 'LAST ERROR'], groups, (group) => {
     return [
-      group.name,
+      group.owner === undefined
+        ? group.name
+        : `${group.name} (${group.owner.role} of ${group.owner.kind} ${group.owner.name})`,
       group.position,
       group.lag,
       Math.round(group.lagMs / 1000),

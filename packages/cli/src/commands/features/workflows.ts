@@ -100,6 +100,7 @@ function describe(run: WorkflowRunInfo): string {
     key: run.key,
     tags: run.tags.join(', ') || undefined,
     parent: run.parent && `${run.parent.workflow} ${run.parent.id}`,
+    trigger: run.trigger && `stream ${run.trigger.stream}, position ${run.trigger.position}`,
     started: run.startedAt.toISOString(),
     restarts: run.restarts === 0 ? undefined : String(run.restarts),
     redriven: run.redrivenAt.at(-1)?.toISOString(),
@@ -116,9 +117,10 @@ function describe(run: WorkflowRunInfo): string {
     ['STARTED', 'TYPE', 'NAME', 'STATE', 'FAILURES', 'ENDED OR DUE', 'DETAIL'],
     run.steps,
     (step) => {
-      const { child, state, failures, result } = step;
+      const { child, event, state, failures, result } = step;
       const outcome = state === 'done' ? toJsonText(result) : failures.at(-1)?.error.message;
-      const detail = [child && `${child.workflow} ${child.id}`, excerpt(outcome)].filter((part) => part !== undefined);
+      const subject = child ? `${child.workflow} ${child.id}` : event && `stream ${event.stream}, key ${event.key}`;
+      const detail = [subject, excerpt(outcome)].filter((part) => part !== undefined);
       return [
         step.startedAt,
         step.type,

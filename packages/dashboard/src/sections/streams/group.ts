@@ -18,7 +18,12 @@ const STATES: Readonly<Record<StreamPartitionStatus['state'], Badge>> = {
 export const isFailing = ({ stopped, partitions }: StreamGroupStatus): boolean =>
   stopped > 0 || partitions.some(({ failures }) => failures > 0);
 
-export const groupBadges = ({ paused }: StreamGroupStatus): Badge[] => (paused ? [badge('Paused', 'warning')] : []);
+export const groupBadges = ({ paused, owner }: StreamGroupStatus): Badge[] => [
+  ...(owner
+    ? [badge(`${owner.role === 'trigger' ? 'Trigger' : 'Waits'} of ${owner.kind} ${owner.name}`, 'neutral')]
+    : []),
+  ...(paused ? [badge('Paused', 'warning')] : []),
+];
 
 export async function groupView({ stream, group }: SelectedGroup, params: Params): Promise<View> {
   const here = { stream: stream.name, group: group.name };

@@ -52,7 +52,7 @@ export async function runView(shared: Shared, params: Params): Promise<View> {
 
 /** Leaves out what does not apply to the run. */
 function factsOf(workflow: string, run: WorkflowRunInfo): Fact[] {
-  const { parent, key, tags, restarts, state } = run;
+  const { parent, trigger, key, tags, restarts, state } = run;
   const [first, ...others] = run.steps.filter(isOpen);
   const facts: Fact[] = [
     [
@@ -69,6 +69,7 @@ function factsOf(workflow: string, run: WorkflowRunInfo): Fact[] {
     ['Version', String(run.version)],
     ['Key', key === undefined ? null : link(key, { workflow, key })],
     ['Tags', tags.length === 0 ? null : group(...tags.map((tag) => link(tag, { workflow, tag })))],
+    ['Trigger', trigger === undefined ? null : `event ${trigger.position} of stream ${trigger.stream}`],
     [
       'Parent',
       parent === undefined

@@ -47,13 +47,13 @@ export function timeline(run: WorkflowRunInfo, nowMs: number, params: Params): T
 
 /** One row for the call, followed by one for each of its failed attempts. */
 function rowsOf(step: WorkflowStepInfo, position: number, endMs: number, span: Span): Row[] {
-  const { type, name, child, state, failures, startedAt, dueAt, isSuperseded } = step;
+  const { type, name, child, event, state, failures, startedAt, dueAt, isSuperseded } = step;
   const shown = isSuperseded ? badge('Superseded', 'neutral') : STEP_STATES[state];
   const outcome = state === 'failed' ? errorExcerpt(failures.at(-1)?.error.message) : jsonExcerpt(step.result);
-  const isIdle = type === 'sleep' || type === 'receive';
+  const isIdle = type === 'sleep' || type === 'receive' || type === 'waitFor';
   const cells = [
     child === undefined ? name : link(name, { workflow: child.workflow, run: child.id }),
-    type,
+    event === undefined ? type : `${type} key ${event.key} of stream ${event.stream}`,
     shown,
     span(startedAt, endMs, isIdle && state === 'done' ? 'neutral' : shown.tone),
     duration(endMs - Number(startedAt)),

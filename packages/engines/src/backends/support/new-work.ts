@@ -13,8 +13,13 @@ export const SMALL_BYTES = 1024;
  */
 const REWRITABLE = /^(?:actors\/[^/]+\/(?:directory$|process\/)|schedule\/)/;
 
-/** Records that existing work creates: the invalidations of cached values, and the replies of runs to requests. */
-export const CONTINUING_PREFIXES: readonly string[] = ['cache//', 'workflow-replies/'];
+/** Records that existing work creates: the invalidations of cached values, and the replies and event waits of runs. */
+export const CONTINUING_PREFIXES: readonly string[] = [
+  'cache//',
+  'workflow-replies/',
+  'workflow-streams/',
+  'workflow-waits/',
+];
 
 /** A fenced record is the result of work that has been done. */
 export function isNewWorkRecord(

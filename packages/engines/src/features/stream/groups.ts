@@ -145,6 +145,12 @@ export async function redrive<Tx>(log: Log<Tx>, name: string, options: StreamBlo
 /** Moves each stopped partition past its failed event, or past the events that were deleted. Returns their number. */
 export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockOptions): Promise<number> {
   const isChosen = await chooser(log, options);
+  await log.changeHeader((snapshot) => {
+    const group = existing(log, snapshot, name);
+    return group.owner?.role === 'waits'
+      ? withGroup(log, snapshot, { ...group, skipped: snapshot.state.head })
+      : undefined;
+  });
   return changeCursors(log, name, async (cursor, snapshot) => {
     const { slot: partition, value } = cursor;
     if (!isChosen(cursor, snapshot)) return undefined;

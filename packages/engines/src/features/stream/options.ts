@@ -186,6 +186,8 @@ export function checkBlockOptions(options: StreamBlockOptions): StreamBlockOptio
 export interface ConsumeSettings {
   /** Whether the handler gets several events at once. */
   readonly isBatched: boolean;
+  /** Whether the handler is Quorate's own, and needs only the keys of the events. */
+  readonly isInternal: boolean;
   readonly from: StreamStart | OwnedStart | undefined;
   readonly concurrentMax: number;
   readonly sizeMax: number;
@@ -215,6 +217,7 @@ export function consumeSettings(
   checkFunction('retryDelayMs', retryDelayMs);
   return {
     isBatched: call === 'consumeBatches',
+    isInternal: owner?.role === 'waits',
     from: owner === undefined ? from : { owner, from, declaredAt: env.clock.monotonic() },
     concurrentMax: checkInteger('concurrentMax', concurrentMax, 1),
     sizeMax: checkInteger('sizeMax', options.sizeMax ?? 100, 1, STREAM_PAGE_MAX),

@@ -6,7 +6,7 @@ import { checkSize } from '../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
 import { MissingVersions } from './missing-versions.ts';
 import type { Definition, WorkflowStartOptions } from './options.ts';
-import { type RunData, runJob, storedLimits } from './storage/format.ts';
+import { type Requested, type RunData, runJob, storedLimits } from './storage/format.ts';
 import type { RunStore } from './storage/run-store.ts';
 
 /** The version of such a run until it is claimed. Its job has no version, so any worker may claim it. */
@@ -19,7 +19,7 @@ export async function startAnyVersion(
   store: RunStore,
   id: string,
   input: unknown,
-  options: WorkflowStartOptions = {},
+  options: WorkflowStartOptions & Requested = {},
 ): Promise<void> {
   await store.start([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
 }

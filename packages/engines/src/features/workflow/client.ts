@@ -1,6 +1,9 @@
 import type { Context } from '../../runtime/context.ts';
+import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from '../queue/triggers.ts';
+import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import { ANY_VERSION } from './any-version.ts';
 import { checkSchemas, type WorkflowSchemas } from './contract.ts';
+import type { WorkflowTriggerAction } from './events/trigger.ts';
 import type { WorkflowClientOptions, WorkflowStartOptions } from './options.ts';
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowSignals } from './schemas.ts';
@@ -30,6 +33,16 @@ export class WorkflowClient<I = unknown, R = unknown, Tx = never, S = WorkflowSi
    */
   start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<boolean> {
     return this.#declared.startVersion(ANY_VERSION, id, input, options);
+  }
+
+  /** Starts a trigger in this process, like {@link Workflow.on}. Its runs get the newest version. */
+  on<E>(
+    stream: StreamReference<E>,
+    decide: TriggerFunction<E, WorkflowTriggerAction<I, S>>,
+    options: TriggerOptions = {},
+  ): StreamConsumer {
+    const trigger = this.#declared.triggerOf(ANY_VERSION, this as unknown as WorkflowRuns);
+    return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
   }
 
   /** @internal */

@@ -4,6 +4,7 @@ import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import { UNFINISHED } from '../queue/keyed-jobs.ts';
 import { type QueueSchema, validated } from '../queue/schema.ts';
 import { startAnyVersion } from './any-version.ts';
+import { REQUESTED_AT } from './storage/format.ts';
 import type { RunStore, Start } from './storage/run-store.ts';
 import type { RelayedStart } from './storage/signal-relay.ts';
 
@@ -30,7 +31,7 @@ export async function committedRun(
       // A worker makes a dead letter of it.
       continue;
     }
-    await startAnyVersion(store, request.id!, input);
+    await startAnyVersion(store, request.id!, input, { [REQUESTED_AT]: job!.addedAtMs });
     // Otherwise it would start the run again after that has been deleted.
     await store.call(() => port.cancel(signalQueue.name, [id]));
     break;

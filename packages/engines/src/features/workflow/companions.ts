@@ -5,10 +5,15 @@ import type { Companion } from '../queue/companions.ts';
 import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
 import { deadlineCompanion } from './deadline-timers.ts';
 import type { WorkflowStartOptions } from './options.ts';
+import type { Requested } from './storage/format.ts';
 import type { RunStore } from './storage/run-store.ts';
 
 /** Starts a run on behalf of a schedule or of SQL. */
-export type StartRun = (id: string, input: unknown, options: WorkflowStartOptions & OnBehalf) => Promise<void>;
+export type StartRun = (
+  id: string,
+  input: unknown,
+  options: WorkflowStartOptions & OnBehalf & Requested,
+) => Promise<void>;
 
 export const scheduleTargetOf = (store: RunStore, start: StartRun, reading: Reading): ScheduleTarget => ({
   queue: store.queue,

@@ -5,6 +5,7 @@ import {
   type WorkflowCallId,
   type WorkflowCallType,
   workflowCallKey,
+  workflowTraitsOf,
 } from '@quorate/patterns/transactions';
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
@@ -29,7 +30,7 @@ import { UnreadSignals } from './storage/unread-signals.ts';
  *
  * - `queued`: it waits for a worker or for its key.
  * - `running`: a worker is executing it.
- * - `waiting`: it waits for a time, a signal, a child or the limits of a step.
+ * - `waiting`: it waits for a time, a signal, an event, a child or the limits of a step.
  * - `stuck`: it cannot continue until someone fixes the cause and redrives it.
  * - `completed`: its function has returned.
  * - `failed`, `cancelled`: its function has thrown, or it was cancelled. Its compensations have run.
@@ -103,7 +104,7 @@ export interface WorkflowStepInfo {
   readonly startedAt: Date;
   /** When it ended. */
   readonly finishedAt: Date | undefined;
-  /** The end of a sleep, the timeout of a receive, or the time of the next attempt. */
+  /** The end of a sleep, the timeout of a wait, or the time of the next attempt. */
   readonly dueAt: Date | undefined;
   /** What it returned. */
   readonly result: unknown;
@@ -111,6 +112,8 @@ export interface WorkflowStepInfo {
   readonly failures: readonly { readonly at: Date; readonly error: ErrorDetails }[];
   /** The run of a child. */
   readonly child: { readonly workflow: string; readonly id: string } | undefined;
+  /** What a `waitFor` waits for, and the position of the event that it has got. */
+  readonly event?: { readonly stream: string; readonly key: string; readonly position?: number };
 }
 
 /** A run with its timeline, from {@link WorkflowRuns.get}. */
@@ -220,7 +223,10 @@ export function timelineOf(
     if (entry.kind === 'done' || entry.kind === 'failed' || entry.kind === 'abandoned')
       step.finishedAt = new Date(atMs);
     if (entry.kind === 'done') step.result = entry.value;
-    const isTimeout = entry.kind === 'done' && call.type === 'receive' && entry.message === undefined;
+    if (entry.event !== undefined) step.event = entry.event;
+    const { takesSignal, takesEvent } = workflowTraitsOf(call);
+    const isTimeout =
+      entry.kind === 'done' && (takesSignal || takesEvent) && (entry.message ?? entry.event) === undefined;
     step.state = isTimeout ? 'timed-out' : entry.kind === 'retry' ? 'retrying' : entry.kind;
   }
   if (JOB_STATES[state] === 'completed' || JOB_STATES[state] === 'cancelled') abandonOpen();

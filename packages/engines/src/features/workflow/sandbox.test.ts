@@ -24,6 +24,21 @@ test('a test skips days, while steps await real I/O', async () => {
   expect((await orders.get('7'))?.steps.at(-1)?.state).toBe('timed-out');
 });
 
+test('triggers and waits take effect once although the sandbox repeats every handler and replays every run', async () => {
+  await using box = sandbox({ repeat: true });
+  const shared = box.instance();
+  const events = shared.stream<string>('events');
+  const runs = shared.workflow('runs', async (wf) => {
+    const { body } = await wf.waitFor('delivery', events, { key: wf.id, when: (event) => event.body === 'delivered' });
+    return [body, await wf.receive('note'), await wf.receive('note', { timeoutMs: DAY })];
+  });
+  runs.work();
+  runs.on(events, ({ key, body }) => (body === 'paid' ? { start: key } : { signal: key, name: 'note', value: body }));
+  for (const body of ['paid', 'delivered']) await events.append([{ key: '7', body }]).then(() => box.advance(DAY));
+  await box.advance(DAY);
+  expect(await runs.result('7')).toEqual(['delivered', 'delivered', undefined]);
+});
+
 test('after a crash, another instance repeats only the step that was running', async () => {
   await using box = sandbox();
   const keys: string[] = [];

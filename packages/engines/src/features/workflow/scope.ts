@@ -2,7 +2,9 @@
 
 import type { StoredValue } from '../../runtime/values/stored.ts';
 import type { JobOptionsFor } from '../queue/job-options.ts';
+import type { StreamReference } from '../queue/triggers.ts';
 import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
+import type { StreamEvent } from '../stream/events.ts';
 import type { WorkflowContract } from './contract.ts';
 import type {
   WorkflowChunkInput,
@@ -117,6 +119,16 @@ export interface WorkflowReceiveOptions extends WorkflowCallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** Options of {@link WorkflowScope.waitFor}. `E` is the type of the bodies. */
+export interface WorkflowWaitOptions<E = unknown> extends WorkflowCallOptions {
+  /** The key of the event. */
+  readonly key: string;
+  /** Returns whether an event of that key matches. It must be synchronous, and have no effects. By default all match. */
+  readonly when?: ((event: StreamEvent<E>) => unknown) | undefined;
+  /** Resolves with undefined if no event has matched after this many milliseconds. Unlimited by default. */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** A request that a run has received. Only its first reply counts. A reply goes ahead after a cancellation too. */
 export interface WorkflowRequest<T = unknown, Reply = unknown> {
   /** What the caller has sent. */
@@ -216,6 +228,24 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
     name: Name & WorkflowNameFor<S, NoInfer<T>>,
     options: WorkflowReceiveOptions,
   ): Promise<WorkflowSignalValue<S, Name, T> | undefined>;
+  /**
+   * Returns the first matching event of a key since the run was started or triggered, even if it came before this call.
+   * Calls with one name never get an event twice. The run uses no worker meanwhile.
+   *
+   * @example
+   * const event = await wf.waitFor('delivery', parcels, { key: tracking, when: ({ body }) => body.delivered });
+   */
+  waitFor<E>(
+    name: string,
+    stream: StreamReference<E>,
+    options: WorkflowWaitOptions<E> & { readonly timeoutMs?: undefined },
+  ): Promise<StreamEvent<StoredValue<E>>>;
+  /** Returns the first matching event of a key, or undefined after `timeoutMs`. */
+  waitFor<E>(
+    name: string,
+    stream: StreamReference<E>,
+    options: WorkflowWaitOptions<E>,
+  ): Promise<StreamEvent<StoredValue<E>> | undefined>;
   /**
    * Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own.
    */

@@ -49,6 +49,7 @@ export const WORKFLOW: ExposedClass = exposedClass<Omit<Workflow, keyof Workflow
   {
     start: rejects(ANY, ANY, START),
     startVersion: INTERNAL,
+    triggerOf: INTERNAL,
     startWithin: INTERNAL,
     work: throws({ concurrentMax: true, ttlMs: true, pollMs: true, keepMs: true, signal: true }),
     on: throws(ANY, ANY, TRIGGER_OPTIONS),
@@ -61,7 +62,7 @@ export const WORKFLOW: ExposedClass = exposedClass<Omit<Workflow, keyof Workflow
 export const WORKFLOW_CLIENT: ExposedClass = exposedClass<Omit<WorkflowClient, keyof WorkflowRuns>>(
   WorkflowClient,
   'workflow',
-  { start: rejects(ANY, ANY, START), startWithin: INTERNAL },
+  { start: rejects(ANY, ANY, START), startWithin: INTERNAL, on: throws(ANY, ANY, TRIGGER_OPTIONS) },
   RUNS,
 );
 

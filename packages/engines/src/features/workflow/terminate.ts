@@ -3,6 +3,8 @@
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { NO_CALLER } from '../../runtime/handlers/caller.ts';
+import { EventMarks } from './events/marks.ts';
+import { unregister } from './events/registry.ts';
 import { stateOf } from './run-info.ts';
 import { type ChildRun, childKey, isNote, jobIdOf, keyOf, type RunData, runJob } from './storage/format.ts';
 import { listStartsOf } from './storage/generations.ts';
@@ -41,7 +43,9 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
   const ended = { ...job, state: 'cancelled' } as const;
   await Promise.all([store.send(() => store.tellParent(ended)), store.timers.remove(job)]);
   const unread = new UnreadSignals();
-  const children = await readJournal(store, job, unread);
+  const events = new EventMarks(JSON.parse(job.data));
+  const children = await readJournal(store, job, unread, events);
+  for (const wait of events.open) await unregister(store, jobId, wait);
   for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE)
     await Promise.all(children.slice(start, start + TERMINATIONS_AT_ONCE).map((child) => terminateChild(store, child)));
   if (isChanged) await store.reportUnread(job, unread);
@@ -54,12 +58,18 @@ interface OpenChild extends ChildRun {
 }
 
 /** Returns the children that have not reported an outcome. It keeps no results in memory. */
-async function readJournal(store: RunStore, job: StoredQueueJob, unread: UnreadSignals): Promise<OpenChild[]> {
+async function readJournal(
+  store: RunStore,
+  job: StoredQueueJob,
+  unread: UnreadSignals,
+  events: EventMarks,
+): Promise<OpenChild[]> {
   const open = new Map<string, OpenChild>();
   const byCall = new Map<string, string>();
   const { id } = JSON.parse(job.data) as RunData;
   for await (const item of store.items(job.id, 'journal', listStartsOf(job).journal)) {
     if (item.kind === 'starting') open.set(childKey(item.child), { ...item.child, isStarting: true });
+    events.addItem(item);
     if (isNote(item)) continue;
     unread.addEntry(item);
     if (!('call' in item) || workflowTraitsOf(item.call).work !== 'child') continue;

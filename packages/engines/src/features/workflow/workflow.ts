@@ -148,19 +148,24 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     decide: TriggerFunction<E, WorkflowTriggerAction<I, S>>,
     options: TriggerOptions = {},
   ): StreamConsumer {
+    const trigger = this.triggerOf(this.version, this as unknown as WorkflowRuns);
+    return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
+  }
+
+  /** `runs` sends the signals, with its own schemas. @internal */
+  triggerOf(version: number, runs: WorkflowRuns): RunTrigger {
     const { context, schema } = this.#definition;
-    const trigger = new RunTrigger({
+    return new RunTrigger({
       store: this.store,
       schema,
-      signal: (id, name, value, own) => (this as unknown as WorkflowRuns).signal(id, name, value, own),
+      signal: (id, name, value, own) => runs.signal(id, name, value, own),
       newRun: async (id, input, own, origin) => {
         const copy = storableInput('the input', input);
         if (schema !== undefined) await validated(schema, storable('the input', copy), 'the input', 'workflow');
         if (own.deadlineMs !== undefined) await context.serverClock.refresh();
-        return this.#newRun(id, copy, own, this.version, origin);
+        return this.#newRun(id, copy, own, version, origin);
       },
     });
-    return startTrigger(trigger, stream, decide as TriggerFunction<E, WorkflowTriggerAction>, options);
   }
 
   /**

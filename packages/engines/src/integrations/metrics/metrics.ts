@@ -21,6 +21,7 @@ const NAMED: readonly OperationKind[] = [
   'saga.step',
   'workflow.step',
   'workflow.wait',
+  'workflow.waitFor',
   'workflow.output',
   'workflow.end',
   'workflow.stuck',

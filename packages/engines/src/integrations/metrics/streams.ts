@@ -14,8 +14,9 @@ export interface StreamSource {
 
 /**
  * Adds the state of all event streams to a `prom-client` registry, as `quorate_stream_events`, `quorate_stream_lag`,
- * `quorate_stream_lag_seconds`, `quorate_stream_stopped_partitions` and `quorate_stream_paused`. Each scrape reads the
- * backend. If that fails, `quorate_stream_up` is 0 and the other series are absent.
+ * `quorate_stream_lag_seconds`, `quorate_stream_stopped_partitions`, `quorate_stream_paused` and
+ * `quorate_stream_group_info`. Each scrape reads the backend. If that fails, `quorate_stream_up` is 0 and the other
+ * series are absent.
  *
  * All processes report the same figures, so one is enough. Dispose of the result to remove the metrics.
  *
@@ -51,6 +52,15 @@ export function measureStreams(registry: Registry, shared: StreamSource, options
     ({ stopped }) => stopped,
   );
   perGroup('quorate_stream_paused', 'Whether a group is paused.', ({ paused }) => Number(paused));
+  gauges.define(
+    'quorate_stream_group_info',
+    'The workflow or queue whose trigger or waits a group serves. Always 1.',
+    ['stream', 'group', 'kind', 'name', 'role'],
+    (gauge, streams) => {
+      for (const { name: stream, groups } of streams)
+        for (const { name: group, owner } of groups) if (owner) gauge.set({ stream, group, ...owner }, 1);
+    },
+  );
   gauges.define('quorate_stream_up', 'Whether the streams could be read for this scrape.', [], (gauge) => gauge.set(1));
   return gauges;
 }

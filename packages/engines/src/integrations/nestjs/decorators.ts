@@ -9,7 +9,7 @@ import {
   type WorkflowWorkOptions,
 } from '../../index.ts';
 import { markClass, markMethod } from './metadata.ts';
-import type { CronOptions, CronSchedule } from './options.ts';
+import type { CronOptions, CronSchedule, TriggerDecoratorOptions } from './options.ts';
 
 /** Returns the injection token of a queue, for example to override it in a test. */
 export const getQueueToken = (name: string): string => `QuorateQueue_${name}`;
@@ -95,6 +95,17 @@ export function Consume(stream: string, group: string, options: StreamConsumeOpt
 /** Like {@link Consume}, but the method receives the arguments of a `stream.consumeBatches()` handler. */
 export function ConsumeBatches(stream: string, group: string, options: StreamConsumeOptions = {}): MethodDecorator {
   return markMethod({ kind: 'consumeBatches', name: stream, group, options });
+}
+
+/**
+ * Makes a method the function of a trigger, as in `workflow.on()` or `queue.on()`.
+ *
+ * @example
+ * \@Trigger('signups', { workflow: 'onboarding' })
+ * onSignUp({ key, body }: StreamEvent<User>) { return { start: key, input: body }; }
+ */
+export function Trigger(stream: string, options: TriggerDecoratorOptions): MethodDecorator {
+  return markMethod({ kind: 'trigger', name: stream, options });
 }
 
 /**

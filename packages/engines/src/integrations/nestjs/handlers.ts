@@ -107,6 +107,8 @@ export class Handlers {
         return this.#planCronJob(provider, decorated, handler);
       case 'workflow':
         return this.#planWorkflow(provider, decorated);
+      case 'trigger':
+        return this.#planTrigger(provider, decorated, handler);
       case 'queue': {
         const { name, options } = decorated;
         const queue = this.#registered<Queue>(provider, getQueueToken(name)) ?? this.#shared.queue(name);
@@ -133,6 +135,19 @@ export class Handlers {
     const start = async (): Promise<unknown> =>
       this.#registry.jobs.set(name, await this.#shared.cron(name, options, handler));
     return { subject: `the cron job ${name}`, start };
+  }
+
+  #planTrigger(provider: HandlerProvider, { name, options, method }: Decorated<'trigger'>, handler: Method): Plan {
+    const { workflow, queue, ...rest } = options ?? {};
+    if ((workflow === undefined) === (queue === undefined))
+      throw invalid(`the @Trigger() of ${provider.describe(method)} needs either workflow or queue`);
+    const stream = this.#registered<Stream>(provider, getStreamToken(name)) ?? this.#shared.stream(name);
+    const target =
+      workflow === undefined
+        ? (this.#registered<Queue>(provider, getQueueToken(queue!)) ?? this.#shared.queue(queue!))
+        : (this.#registered<Workflow>(provider, getWorkflowToken(workflow)) ?? this.#shared.admin.workflow(workflow));
+    const start = (): unknown => stream.source && target.on?.(stream as Stream, handler as never, rest);
+    return { subject: `the group ${rest.group ?? workflow ?? queue} of the stream ${name}`, start };
   }
 
   #planWorkflow(provider: HandlerProvider, { name, contract, options }: Decorated<'workflow'>): Plan {

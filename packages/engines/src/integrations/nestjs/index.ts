@@ -12,6 +12,7 @@ export {
   InjectWorkflow,
   Interval,
   Processor,
+  Trigger,
   WorkerHost,
   WorkflowHost,
   WorkflowProcessor,
@@ -27,4 +28,5 @@ export type {
   RegisterQueueOptions,
   RegisterStreamOptions,
   RegisterWorkflowOptions,
+  TriggerDecoratorOptions,
 } from './options.ts';

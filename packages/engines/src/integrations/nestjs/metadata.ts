@@ -1,7 +1,7 @@
 /** What the decorators record. Each appends to a list, so that several can be applied to one class or method. */
 import type { AnyWorkflowContract, QueueWorkOptions, StreamConsumeOptions, WorkflowWorkOptions } from '../../index.ts';
 import { invalid } from '../../internal.ts';
-import type { CronSchedule } from './options.ts';
+import type { CronSchedule, TriggerDecoratorOptions } from './options.ts';
 import { requireRootModule } from './root-check.ts';
 
 export type HandlerMetadata =
@@ -12,6 +12,7 @@ export type HandlerMetadata =
       readonly contract?: AnyWorkflowContract;
       readonly options: WorkflowWorkOptions;
     }
+  | { readonly kind: 'trigger'; readonly name: string; readonly options: TriggerDecoratorOptions }
   | { readonly kind: 'cron'; readonly schedule: CronSchedule | ((provider: never) => CronSchedule) }
   | {
       readonly kind: 'consume' | 'consumeBatches';

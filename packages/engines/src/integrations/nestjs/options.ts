@@ -6,6 +6,7 @@ import type {
   JobOptions,
   QueueOptions,
   StreamOptions,
+  TriggerOptions,
   WorkflowOptions,
 } from '../../index.ts';
 
@@ -83,3 +84,10 @@ export interface CronSchedule extends JobOptions {
 
 /** Options of `@Cron()` with a pattern. */
 export type CronOptions = Omit<CronSchedule, 'cron' | 'everyMs'>;
+
+/** Options of `@Trigger()`: the name of a workflow or of a queue, and the options of its `on()`. */
+export type TriggerDecoratorOptions = TriggerOptions &
+  (
+    | { readonly workflow: string; readonly queue?: undefined }
+    | { readonly queue: string; readonly workflow?: undefined }
+  );

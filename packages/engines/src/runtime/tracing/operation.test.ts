@@ -24,6 +24,7 @@ const scheduledChat = (): Promise<void> =>
     const chats = shared.workflow('chats', async (wf) => {
       const question = await wf.request('ask');
       for (const name of ['think', 'answer']) await wf.step(name, ({ emit }) => emit(name), { rateLimit });
+      await wf.waitFor('rating', shared.stream('ratings'), { key: wf.id, timeoutMs: 1 });
       await question.reply('done');
       return wf.restart(undefined);
     });
@@ -59,7 +60,13 @@ describe('a subscriber to the tracing channels', () => {
     ]);
     expect(told('cache.fill')).toEqual([['rates', 'done']]);
     expect(told('outbox.deliver')).toEqual([['mail', 'done']]);
-    for (const kind of ['workflow.request', 'workflow.wait', 'workflow.output', 'workflow.restart'] as const)
+    for (const kind of [
+      'workflow.request',
+      'workflow.wait',
+      'workflow.waitFor',
+      'workflow.output',
+      'workflow.restart',
+    ] as const)
       expect(ofChat, kind).toContainEqual([kind, 'done', expect.objectContaining({ name: 'chats' })]);
     expect(told('job.run')).toEqual([['report', 'failed']]);
     const of = (kind: OperationKind): object[] => seen.filter(([each]) => each === kind).map(([, , call]) => call);

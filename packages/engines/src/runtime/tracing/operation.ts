@@ -86,6 +86,8 @@ export interface OperationDetails {
   };
   /** A step has begun to wait for its `rateLimit` or `concurrentMax`. It ends immediately. */
   'workflow.wait': { readonly id: string; readonly step: string };
+  /** A `wf.waitFor()` has found no event, and begins to wait. It ends immediately. */
+  'workflow.waitFor': { readonly id: string; readonly step: string; readonly stream: string };
   /** Storing `count` chunks of a run's output. */
   'workflow.output': { readonly id: string; readonly count: number };
   /** The end of a workflow's run. It fails if the run has, and `isInterrupted` says that it was cancelled. */
@@ -151,6 +153,7 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'saga.step',
   'workflow.step',
   'workflow.wait',
+  'workflow.waitFor',
   'workflow.output',
   'workflow.end',
   'workflow.stuck',

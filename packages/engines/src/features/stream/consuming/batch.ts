@@ -287,7 +287,7 @@ export class Batch<Tx> implements HandlerRun {
 
   #decoded(stored: StoredStreamEvent): StreamEvent {
     const { values } = this.#config.log.context;
-    return eventOf(values, stored, values.decode(stored.body));
+    return eventOf(values, stored, this.#config.settings.isInternal ? undefined : values.decode(stored.body));
   }
 
   async #validated(stored: StoredStreamEvent): Promise<StreamEvent> {
@@ -309,7 +309,7 @@ export class Batch<Tx> implements HandlerRun {
 
   /** Calls the handler for the events of the current call, unless the claim has ended while it waited for its turn. */
   async #invoke(call: () => unknown): Promise<void> {
-    const { log, group, handler } = this.#config;
+    const { log, group, handler, settings } = this.#config;
     const { context } = log;
     const isBatch = handler.kind === 'batch';
     const { events } = this.#call!;
@@ -317,7 +317,7 @@ export class Batch<Tx> implements HandlerRun {
       if (!this.#mayCall) return undefined;
       const run = async (): Promise<void> => {
         await invoke(
-          () => describeEvents(this.#config, events, this.#attempt, isBatch),
+          settings.isInternal ? undefined : () => describeEvents(this.#config, events, this.#attempt, isBatch),
           async () =>
             awaitOutcome(context.env, 'the handler', await (current === undefined ? call() : current.run(this, call))),
         );

@@ -58,6 +58,8 @@ export interface Group {
   readonly notBeforeMs?: number | undefined;
   readonly isPaused?: true | undefined;
   readonly owner?: StreamGroupOwner | undefined;
+  /** For a group that wakes runs: `skip()` has passed over events up to this position. */
+  readonly skipped?: number | undefined;
 }
 
 /** Tells a group from an earlier or later one of the same name. */

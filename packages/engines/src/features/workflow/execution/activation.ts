@@ -18,6 +18,8 @@ import { isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
+import { EventSearches } from '../events/searches.ts';
+import type { Wakers } from '../events/wakers.ts';
 import type { Definition } from '../options.ts';
 import { OutputWriter } from '../output/writer.ts';
 import type { WorkflowFunction } from '../scope.ts';
@@ -58,6 +60,7 @@ export interface WorkerState {
   readonly definition: Definition;
   readonly store: RunStore;
   readonly cache: RunCache;
+  readonly wakers: Wakers;
   readonly ttlMs: number;
   readonly pollMs: number;
   readonly keepMs: number;
@@ -104,6 +107,7 @@ export class Activation implements StepRun, ParentRun {
   #hasCaughtUp = false;
   #gate: StepGate | undefined;
   #output: OutputWriter | undefined;
+  #ownSearches: EventSearches | undefined;
 
   constructor(worker: WorkerState, claim: HeldJob, data: RunData) {
     this.definition = worker.definition;
@@ -150,6 +154,12 @@ export class Activation implements StepRun, ParentRun {
     return this.#gate;
   }
 
+  get #searches(): EventSearches {
+    const tracking = { track: this.#track.bind(this), trackWrite: this.#trackWrite.bind(this) };
+    this.#ownSearches ??= new EventSearches(this, this.#host, { ...tracking, wakers: this.#worker.wakers });
+    return this.#ownSearches;
+  }
+
   /** Never rejects. Resolves with undefined if the claim should be left to expire. */
   async run(run: WorkflowFunction<never, unknown, unknown>): Promise<QueueOutcome | undefined> {
     const { context } = this.definition;
@@ -177,6 +187,7 @@ export class Activation implements StepRun, ParentRun {
       if (this.#claim.job.crashes > 0) await this.output.load();
       this.#host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
+      if (this.journal.events.ended.length > 0) this.#searches.removeLeftovers(this.#claim.job.crashes > 0);
       if (isResumed) this.kernel.unblock();
       if (!isResumed) await startFunction(this, this.#host, run, this.#claim.job.crashes > 0);
       const outcome = await this.#loop();
@@ -216,7 +227,8 @@ export class Activation implements StepRun, ParentRun {
   }
 
   append(entry: Entry): Promise<void> {
-    const written = this.journal.append(entry, this.#host.restart !== undefined);
+    const write = (): Promise<void> => this.journal.append(entry, this.#host.restart !== undefined);
+    const written = 'call' in entry && entry.call.type === 'waitFor' ? this.#searches.append(entry, write) : write();
     this.#trackWrite(written);
     if (entry.kind === 'abandoned' && this.#host.taskOf(entry.call)?.limits) this.#track(this.gate.abandon(entry.call));
     // A step that is given up between its attempts may have emitted chunks under an earlier claim.
@@ -314,6 +326,8 @@ export class Activation implements StepRun, ParentRun {
     if (deliveries.length > 0) return this.#deliver(deliveries);
     this.#checkLimits();
     if (this.#halt !== undefined && isIdle) return this.#halt();
+    if (progress.kind === 'effects' && progress.effects[0]?.kind === 'search')
+      return this.#searches.search(progress.effects[0]);
     if (progress.kind === 'effects')
       return isIdle ? this.#beginWaits(progress.effects) : void this.#act(progress.effects);
     if (progress.untilMs !== undefined && progress.untilMs <= this.#nowMs) this.journal.isStale = true;

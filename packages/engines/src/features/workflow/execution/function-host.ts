@@ -296,6 +296,7 @@ export class FunctionHost implements ScopeTarget {
       waitMs,
       endMs,
       workflow: child?.workflow,
+      event: task.events && { stream: task.events.source.log.name, key: task.events.key },
       compensates: compensate !== undefined,
       isCleanup,
       isCancelled: branch?.isCancelled,

@@ -18,6 +18,7 @@ import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { EventMarks } from '../events/marks.ts';
 import { type CallWithEpoch, pendingRedrive } from '../redrive-plan.ts';
 import { type ChildRun, childKey, type Entry, isNote, type Message, type Note, type Proof } from '../storage/format.ts';
 import { digestOf, isLost } from '../storage/proofs.ts';
@@ -77,6 +78,7 @@ export class Journal {
   /** Whether the inbox is known to have grown. */
   isStale = false;
   readonly messages: Messages;
+  readonly events: EventMarks;
   readonly lostSenders: LostSenders = new LostSenders((proof) =>
     this.persist(() => isLost(this.#run.definition.context, proof)),
   );
@@ -116,6 +118,7 @@ export class Journal {
     this.#journal = new ListState(data.restart?.journal);
     this.#inbox = new ListState(data.restart?.inbox);
     this.#proven = this.seen;
+    this.events = new EventMarks(data);
     this.messages = new Messages({
       definition,
       data,
@@ -192,8 +195,12 @@ export class Journal {
 
   /** Writes a record without entries. Returns its position, if nothing else is in flight. */
   async checkpoint(): Promise<number> {
-    await this.#join({ kind: 'checkpoint', atMs: this.#nowMs }).written;
+    await this.note({ kind: 'checkpoint', atMs: this.#nowMs });
     return this.#journal.length - 1;
+  }
+
+  note(note: Note): Promise<void> {
+    return this.#join(note).written;
   }
 
   /**
@@ -265,7 +272,7 @@ export class Journal {
   async announce(children: readonly ChildRun[]): Promise<void> {
     const atMs = this.#nowMs;
     await Promise.all(
-      children.map(({ workflow, id }) => this.#join({ kind: 'starting', child: { workflow, id }, atMs }).written),
+      children.map(({ workflow, id }) => this.note({ kind: 'starting', child: { workflow, id }, atMs })),
     );
   }
 
@@ -401,6 +408,7 @@ export class Journal {
   #recorded(record: string): number {
     const items = itemsIn<Entry | Note>(this.#run.definition.context.values, record, 'decode');
     for (const item of items) if (item.kind === 'starting') this.#announced.add(childKey(item.child));
+    for (const item of items) this.events.addItem(item);
     const entries = items.filter((item): item is Entry => !isNote(item));
     this.progressAtMs = entries.at(-1)?.atMs ?? this.progressAtMs ?? items[0]?.atMs;
     this.#journal.add(record, entries.filter(isCounted).length);
@@ -415,6 +423,7 @@ export class Journal {
       this.#waits.add(entry);
       this.#errors.read(entry);
       this.earlier.add(entry);
+      this.events.addEntry(entry);
       this.lostSenders.addEntry(entry);
       if (entry.kind === 'begun') this.begun = entry;
       if (entry.kind !== 'running') this.lastKind = entry.kind;
@@ -426,7 +435,9 @@ export class Journal {
     const { context, signals } = this.#run.definition;
     const messages = itemsIn<Message>(context.values, record, 'decode');
     const checked = signals && (await this.messages.check(messages));
-    if (this.messages.isCopy(messages)) this.#inbox.skip(record);
+    const hasNotices = this.events.addNotices(messages);
+    if (hasNotices) this.#kernel.events.doubt();
+    if (hasNotices || this.messages.isCopy(messages)) this.#inbox.skip(record);
     else this.#inbox.add(record, messages.length);
     this.#kernel.received(this.messages.add(record, messages, checked), Number.NEGATIVE_INFINITY);
     return messages;

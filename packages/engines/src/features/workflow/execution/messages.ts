@@ -101,7 +101,8 @@ export class Messages {
       if (message.replyTo && message.fingerprint) this.fingerprints.set(message.replyTo, message.fingerprint);
     }
     this.unread.addMessage(message, isIgnored);
-    if (isIgnored || isRepeat || checked === undefined) return { kind: 'ignored', id: '', atMs: message.atMs };
+    if (isIgnored || isRepeat || checked === undefined || checked.kind === 'events')
+      return { kind: 'ignored', id: '', atMs: message.atMs };
     if (checked.kind === 'terminate') throw new Terminated();
     if (checked.kind === 'cancel') {
       this.cancellation ??= checked;

@@ -1,6 +1,6 @@
 /** Starts the function of a run: with the output of its schema, its deadline, and its way of replying. */
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
 import { validated } from '../../queue/schema.ts';
 import { deadlineError } from '../deadline.ts';
@@ -62,7 +62,9 @@ export async function startFunction(
 export function checkerOf({ context }: Definition, store: RunStore): (task: Task) => void {
   const { backend } = context;
   const isAsync = backend.transactions !== undefined && store.port.appendWithin !== undefined;
-  return ({ type, child }) => {
+  return ({ type, child, events }) => {
+    if (events !== undefined && events.source.log.context !== context)
+      throw invalid('the stream must come from the same coordinator as the workflow');
     if (child !== undefined) checkChild(context, child);
     if (type === 'transaction' && !isAsync && backend.syncTransactions === undefined)
       throw new EngineError('unsupported', `${backend.name} has no transactions: use wf.step()`);

@@ -61,6 +61,7 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
     journal: journalFrom,
     inbox: inboxFrom,
     ...remembered(context.values, data, received),
+    events: journal.events.remembered(),
   };
   const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
   const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };

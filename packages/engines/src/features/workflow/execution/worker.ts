@@ -12,10 +12,11 @@ import { payloadDigestOf } from '../../queue/results.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
 import { ANY_VERSION, assignVersion } from '../any-version.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
+import { Wakers } from '../events/wakers.ts';
 import { Backfills } from '../finding/backfill.ts';
 import { RunSweeper } from '../finding/sweeper.ts';
 import type { Definition, WorkflowWorkOptions } from '../options.ts';
-import { FORMAT, type RunData } from '../storage/format.ts';
+import { FORMAT, REQUESTED_AT, type RunData } from '../storage/format.ts';
 import type { RelayedSignal, RunStore } from '../storage/run-store.ts';
 import { type RelayedStart, relay } from '../storage/signal-relay.ts';
 import { Activation, type WorkerState } from './activation.ts';
@@ -57,10 +58,12 @@ function runWorker(
   const { concurrentMax, ttlMs = 10_000, pollMs, keepMs } = options;
   const draining = new AbortController();
   const cache = new RunCache(context.memory.copies);
+  const wakers = new Wakers(store, options);
   const state: WorkerState = {
     definition,
     store,
     cache,
+    wakers,
     ttlMs,
     pollMs: pollMs ?? 1000,
     keepMs: keepMs ?? KEEP_MS,
@@ -93,10 +96,15 @@ function runWorker(
     return isAnnounced ? { ...outcome, payloadDigest: payloadDigestOf(claim.job.data) } : outcome;
   };
 
-  const receive = (id: string, data: RelayedSignal | RelayedStart, caller: Caller): Promise<void> =>
-    'start' in data
-      ? start(data.id, data.start.input, { whenUsed: data.whenUsed, [CALLER]: caller })
-      : relay(store, id, data);
+  const receive = async (id: string, data: RelayedSignal | RelayedStart, caller: Caller): Promise<void> => {
+    if (!('start' in data)) return relay(store, id, data);
+    const [job] = await store.request(() => store.port.get(store.signalQueue.name, [id], 0));
+    await start(data.id, data.start.input, {
+      whenUsed: data.whenUsed,
+      [CALLER]: caller,
+      [REQUESTED_AT]: job?.addedAtMs,
+    });
+  };
 
   const workOnRuns = (): QueueWorker =>
     store.jobQueue.workOn(
@@ -110,6 +118,7 @@ function runWorker(
       },
     );
   const workers = [workOnRuns()];
+  wakers.standBy();
   const lines = context.state(StepLines);
   const stopServingLines = lines.serve({ ttlMs, pollMs });
   if (store.acceptsTransactions)
@@ -128,6 +137,7 @@ function runWorker(
     handleEvent(): void {
       draining.abort();
       void stopServingLines().catch(() => {});
+      void wakers.stop();
     },
   };
   if (context.shutdown.draining.aborted) onDrain.handleEvent();
@@ -135,14 +145,14 @@ function runWorker(
   const stop = async (): Promise<void> => {
     offAbort(context.shutdown.draining, onDrain);
     draining.abort();
-    await Promise.all([stopServingLines(), ...workers.map((worker) => worker.stop())]);
+    await Promise.all([stopServingLines(), wakers.stop(), ...workers.map((worker) => worker.stop())]);
     cache.clear();
   };
   const stopWhenEmpty: QueueWorker['stopWhenEmpty'] = async (emptyOptions) => {
     try {
       // The runs would seem to be done while a step is being given its turn, so the two alternate.
       const alternates = emptyOptions?.includeDelayed !== true;
-      if (alternates) await stopServingLines();
+      if (alternates) await Promise.all([stopServingLines(), wakers.catchUp()]);
       // The signals go first, because they wake runs.
       for (const worker of workers.toReversed()) await worker.stopWhenEmpty(emptyOptions);
       while (alternates && (await lines.serveOnce({ ttlMs, pollMs }, ([workflow]) => workflow === name))) {

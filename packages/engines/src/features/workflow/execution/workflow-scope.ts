@@ -3,10 +3,18 @@ import { ANY, guardMethods, type Refuse, rejects, throws } from '@quorate/patter
 import type { WorkflowCall } from '@quorate/patterns/transactions';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
-import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../../runtime/validation/arguments.ts';
+import {
+  checkFrom,
+  checkFunction,
+  checkKnown,
+  checkName,
+  clampDuration,
+} from '../../../runtime/validation/arguments.ts';
 import { JOB_OPTIONS } from '../../queue/job-options.ts';
+import { type StreamReference, sourceOf } from '../../queue/triggers.ts';
 import { ANY_VERSION } from '../any-version.ts';
 import { isContract } from '../contract.ts';
+import type { EventQuery } from '../events/scan.ts';
 import { ATTEMPT_OPTIONS, checkAttempts } from '../options.ts';
 import type {
   WorkflowAttemptOptions,
@@ -16,6 +24,7 @@ import type {
   WorkflowReceiveOptions,
   WorkflowRequest,
   WorkflowScope,
+  WorkflowWaitOptions,
 } from '../scope.ts';
 import { type Outcome, type RunLimits, storable, storableInput } from '../storage/format.ts';
 import { follow, isCancellable, raceOf } from './call-promises.ts';
@@ -23,6 +32,7 @@ import { checkLimits, LIMIT_OPTIONS } from './step-gate.ts';
 
 const CALL_OPTIONS = { cleanup: true } as const;
 const RECEIVE_OPTIONS = { ...CALL_OPTIONS, timeoutMs: true } as const;
+const WAIT_OPTIONS = { ...RECEIVE_OPTIONS, key: true, when: true } as const;
 const STEP_OPTIONS = { ...CALL_OPTIONS, ...ATTEMPT_OPTIONS, ...LIMIT_OPTIONS, compensate: true } as const;
 const CHILD_OPTIONS = {
   ...CALL_OPTIONS,
@@ -59,6 +69,7 @@ export interface CallArguments {
   readonly attempts?: WorkflowAttemptOptions;
   readonly limits?: WorkflowLimitOptions | undefined;
   readonly child?: ChildSpec;
+  readonly events?: EventQuery;
 }
 
 export interface ChildSpec {
@@ -212,6 +223,17 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
     receive: (name: string, options?: WorkflowReceiveOptions) => receive(name, options),
     request: (name: string, options?: WorkflowReceiveOptions) =>
       receive(name, options, { wrap: (value, replyTo) => requestOf(name, value, replyTo) }),
+    waitFor: (name: string, stream: StreamReference, options: WorkflowWaitOptions<never>) =>
+      target.call('waitFor', name, branch, () => {
+        const call = { isCleanup: isCleanup(options ?? {}, WAIT_OPTIONS) };
+        const { key, when, timeoutMs } = options ?? {};
+        if (when !== undefined) checkFunction('when', when);
+        return {
+          ...call,
+          waitMs: timeoutMs === undefined ? undefined : durationOf('timeoutMs', timeoutMs),
+          events: { source: sourceOf(stream), key: checkName(key, 'key'), when: when as EventQuery['when'] },
+        };
+      }),
     child: (name, workflow, input, options = {}) =>
       target.call('child', name, branch, () => {
         if (!isContract(workflow) && typeof workflow?.start !== 'function')

@@ -68,7 +68,7 @@ export const seedsFrom = (first: number, count: number): number[] =>
 
 function showWrite({ method, parameters, worker }: Write): string {
   const text = JSON.stringify(parameters[1], (key, value) => {
-    if (key === 'record' || key === 'data') return JSON.parse(value);
+    if (key === 'record' || key === 'data') return value && JSON.parse(value);
     return ['claimId', 'stack', 'lastRead', 'signals', 'nonce', 'token', 'ttlMs', 'jobId'].includes(key)
       ? undefined
       : value;

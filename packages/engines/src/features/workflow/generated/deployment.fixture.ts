@@ -8,12 +8,13 @@ import type { JobReopening } from '../../../ports/journal-store.ts';
 import type { QueueSettlement } from '../../../ports/queue-store.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { Stream } from '../../stream/stream.ts';
 import { queueOf, type RunData } from '../storage/format.ts';
 import { ForgetfulQueues } from './forgetful-queues.fixture.ts';
 import { define, type GeneratedWorkflow } from './interpreter.fixture.ts';
 import { QUOTA } from './model-limits.fixture.ts';
-import { type Choice, generationId, ROOT_ID, RunLog, WORKFLOW } from './observation.fixture.ts';
-import type { Block, Program } from './program.fixture.ts';
+import { type Choice, generationId, ROOT_ID, RunLog, STREAM, WORKFLOW } from './observation.fixture.ts';
+import type { Block, Input, Program } from './program.fixture.ts';
 
 export const POLL_MS = 1000;
 export const TTL_MS = 3000;
@@ -61,6 +62,8 @@ export class Deployment {
   readonly store: ForgetfulQueues;
   /** Its requests take no time, so an input happens exactly when it is sent. */
   readonly client: GeneratedWorkflow;
+  /** The stream as the client sees it. No failover loses its events. */
+  readonly stream: Stream<string>;
   /** By job id, the last worker that has finished the job or made it a dead letter. */
   readonly finishers: Map<string, number> = new Map();
   /** By the number of the generation that each has begun. */
@@ -75,6 +78,7 @@ export class Deployment {
   readonly #logs = new Map<string, RunLog>();
   readonly #bodies: Map<string, Block>;
   readonly #epochMs: number;
+  readonly #eventName: string | undefined;
   #workers = 0;
   /** No failover loses these first writes, which have started or redriven the run. */
   #safeWrites = 1;
@@ -90,7 +94,14 @@ export class Deployment {
     this.#bodies = new Map([program.body, ...program.restarts].map((body, index) => [generationId(index), body]));
     this.#backend = new MemoryBackend(env);
     this.store = new ForgetfulQueues(env.clock, QUEUE);
-    this.client = this.#define(this.#connect(env, undefined), env, undefined);
+    this.#eventName = program.eventName;
+    const shared = this.#connect(env, undefined);
+    this.stream = shared.stream(STREAM, { partitions: 1 });
+    this.client = this.#define(shared, env, undefined);
+  }
+
+  isEvent(input: Input): boolean {
+    return input.kind === 'signal' && input.name === this.#eventName;
   }
 
   /** Converts a time of the engine to one of the simulation. */
@@ -177,6 +188,10 @@ export class Deployment {
       env,
       worker: worker?.number ?? 0,
       quota: shared.limit('quota', QUOTA),
+      events:
+        this.#eventName === undefined
+          ? undefined
+          : { name: this.#eventName, stream: shared.stream(STREAM, { partitions: 1 }) },
       bodies: this.#bodies,
       logOf: (runId) => this.logOf(runId),
       isRepaired: () => this.#isRedriven,
@@ -185,7 +200,7 @@ export class Deployment {
   }
 
   #connect(env: Env, worker: Worker | undefined): Coordinator {
-    const { name, guarantees, leases, records, logs, meters } = this.#backend;
+    const { name, guarantees, leases, records, logs, meters, streams } = this.#backend;
     const queues = new Proxy(this.store, {
       get: (store, method) => {
         const member = Reflect.get(store, method) as unknown;
@@ -195,7 +210,7 @@ export class Deployment {
           this.#request(env, { method: String(method), parameters, worker }, () => member.apply(store, parameters));
       },
     });
-    const backend = { name, guarantees, leases, records, logs, meters, queues };
+    const backend = { name, guarantees, leases, records, logs, meters, streams, queues };
     return new Coordinator<never>(backend, env, undefined, { onWarning() {} });
   }
 

@@ -240,4 +240,8 @@ class Generator {
   }
 }
 
-export const generate = (seed: number): Program => new Generator(seed).program();
+/** The model has one rule for signals and events, so a program can use either without changing its outcomes. */
+export const generate = (seed: number): Program => ({
+  ...new Generator(seed).program(),
+  eventName: seed % 9 === 4 ? SIGNALS[0] : undefined,
+});

@@ -4,7 +4,14 @@ import { SagaRefusal } from '@quorate/patterns/transactions';
 import type { Coordinator } from '../../../coordinator.ts';
 import { sleep, sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import type { RateLimiter } from '../../rate-limit/rate-limiter.ts';
-import type { WorkflowAttempt, WorkflowRequest, WorkflowScope, WorkflowUndo } from '../scope.ts';
+import type { Stream } from '../../stream/stream.ts';
+import type {
+  WorkflowAttempt,
+  WorkflowReceiveOptions,
+  WorkflowRequest,
+  WorkflowScope,
+  WorkflowUndo,
+} from '../scope.ts';
 import type { Workflow } from '../workflow.ts';
 import {
   ALL_REJECTED,
@@ -12,6 +19,7 @@ import {
   CallIds,
   type Execution,
   generationId,
+  NOISE,
   ROOT_ID,
   type RunLog,
   replyTo,
@@ -29,6 +37,8 @@ export interface Host {
   readonly env: Env;
   readonly worker: number;
   readonly quota: RateLimiter;
+  /** As in the program, with the stream of those events. */
+  readonly events: { readonly name: string; readonly stream: Stream<string> } | undefined;
   /** The bodies of the runs that have been started, by name. */
   readonly bodies: Map<string, Block>;
   logOf(runId: string): RunLog;
@@ -188,11 +198,17 @@ class Interpreter {
       case 'sleep':
         return wf.sleep(name, node.ms, { cleanup });
       case 'receive':
-        return wf.receive(name, { cleanup, timeoutMs: node.timeoutMs });
+        return this.#receive(wf, name, { cleanup, timeoutMs: node.timeoutMs });
       case 'child':
         this.#host.bodies.set(name, node.body);
         return wf.child(name, this.#workflow, name, { cleanup, compensate });
     }
+  }
+
+  #receive(wf: WorkflowScope, name: string, options: WorkflowReceiveOptions): Promise<unknown> {
+    const { events } = this.#host;
+    if (name !== events?.name) return wf.receive(name, options);
+    return wf.waitFor(name, events.stream, { ...options, key: wf.id, when: ({ body }) => body !== NOISE });
   }
 
   async #execute(id: string, step: Step, { key, attempt, signal }: WorkflowAttempt): Promise<string> {

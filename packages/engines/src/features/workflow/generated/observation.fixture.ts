@@ -108,6 +108,10 @@ export const ROOT_ID = 'run';
 /** The name of all requests. */
 export const REQUEST = 'ask';
 
+export const STREAM = 'events';
+/** The body of the events that no call is waiting for. */
+export const NOISE = 'noise';
+
 export const generationId = (generation: number): string => (generation === 0 ? ROOT_ID : `${ROOT_ID}#${generation}`);
 export const replyTo = (request: string): string => `reply to ${request}`;
 
@@ -141,8 +145,11 @@ export class CallIds {
   }
 }
 
+/** An event counts as its body. */
+export const plainValue = (value: unknown): unknown => Object(value).body ?? value;
+
 export const showValue = (value: unknown): string =>
-  Array.isArray(value) ? `[${value.map(showValue).join(', ')}]` : String(value);
+  Array.isArray(value) ? `[${value.map(showValue).join(', ')}]` : String(plainValue(value));
 
 /** The errors that do not come from the program, as a trace shows them. */
 export const CANCELLED = 'AbortError';

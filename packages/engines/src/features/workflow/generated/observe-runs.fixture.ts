@@ -1,7 +1,10 @@
 /** Collects what the store and the workflow's own code have seen of each run, once all have ended. */
 import { isDeepStrictEqual } from 'node:util';
+import { continuedJournal, workflowCallKey } from '@quorate/patterns/transactions';
+import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
 import { type Entry, isNote, jobIdOf, type Message, type Note, type Proof, type RunData } from '../storage/format.ts';
 import { digestOf } from '../storage/proofs.ts';
+import { itemsIn } from '../storage/records.ts';
 import type { Deployment } from './deployment.fixture.ts';
 import { showError } from './interpreter.fixture.ts';
 import {
@@ -9,6 +12,7 @@ import {
   generationId,
   type ObservedRun,
   type Outcome,
+  plainValue,
   ROOT_ID,
   type TraceLine,
   WORKFLOW,
@@ -54,7 +58,7 @@ function itemsOf<T>({ store }: Deployment, jobId: string, list: 'journal' | 'inb
   for (let position = from; position < end; position++) {
     const record = store.record(jobId, list, position);
     if (record === undefined) break;
-    items.push(...JSON.parse(record));
+    items.push(...(itemsIn(WITHOUT_CODEC, record, 'decode') as T[]));
   }
   return items;
 }
@@ -93,7 +97,7 @@ function readJournal(deployment: Deployment, jobId: string, from?: number, end?:
     if (type === 'compensation') compensated.add(call);
     else if (type === 'reply') repliedAt.set(call, atMs);
     else if (entry.kind === 'waiting') timerStarts.set(call, atMs);
-    else if (entry.kind === 'done') recorded.set(call, { value: entry.value });
+    else if (entry.kind === 'done') recorded.set(call, { value: plainValue(entry.value) });
     else if (entry.kind === 'failed') recorded.set(call, { error: showError(entry.error) });
   }
   return { timerStarts, repliedAt, recorded, compensated, isCancelledUnbegun: entries[0]?.kind === 'cancelling' };
@@ -114,6 +118,20 @@ function lastTraceOf(
   );
 }
 
+/** Returns the values of the signals and events that calls have taken, and have not given back. */
+function takenIn(deployment: Deployment, jobId: string, from?: number, end?: number): unknown[] {
+  const byPosition = new Map<number | string, unknown>();
+  for (const item of continuedJournal(
+    itemsOf<Entry>(deployment, jobId, 'journal', from, end).filter((each) => !isNote(each)),
+  ).entries)
+    if (item.kind === 'unread') byPosition.delete(item.signal);
+    else if (item.kind === 'untaken') byPosition.delete(item.waitFor);
+    else if (item.kind === 'done' && item.event !== undefined)
+      byPosition.set(workflowCallKey(item.call), plainValue(item.value));
+    else if (item.kind === 'done' && item.message !== undefined) byPosition.set(item.message, item.value);
+  return [...byPosition.values()];
+}
+
 /** Returns a generation of the root that has ended with a restart. */
 function observeGeneration(deployment: Deployment, generation: number, inputs: readonly Input[]): ObservedRun {
   const id = generationId(generation);
@@ -121,11 +139,7 @@ function observeGeneration(deployment: Deployment, generation: number, inputs: r
   const end = deployment.restarts.get(generation + 1)!;
   const jobId = jobIdOf(WORKFLOW, ROOT_ID);
   const journal = readJournal(deployment, jobId, start?.journalFrom, end.journalFrom);
-  const byPosition = new Map<number, unknown>();
-  for (const item of itemsOf<Entry>(deployment, jobId, 'journal', start?.journalFrom, end.journalFrom))
-    if (item.kind === 'unread') byPosition.delete(item.signal);
-    else if (item.kind === 'done' && item.message !== undefined) byPosition.set(item.message, item.value);
-  const taken = [...byPosition.values()];
+  const taken = takenIn(deployment, jobId, start?.journalFrom, end.journalFrom);
   return {
     ...journal,
     id,
@@ -164,6 +178,13 @@ async function observeRun(
   const id = generation === 0 ? runId : generationId(generation);
   const restart = generation === 0 ? undefined : deployment.restarts.get(generation);
   const finishedMs = finishedAt ? endOf(deployment, jobId, finishedAt.getTime()) : Number.POSITIVE_INFINITY;
+  const listed = signals.map(({ value }) => value);
+  const taken = takenIn(deployment, jobId, restart?.journalFrom);
+  const withEvents = inputs.flatMap((input) =>
+    input.kind === 'signal' && (deployment.isEvent(input) ? !taken.includes(input.value) : listed.includes(input.value))
+      ? input.value
+      : [],
+  );
   return {
     ...readJournal(deployment, jobId, restart?.journalFrom),
     id,
@@ -175,6 +196,6 @@ async function observeRun(
     outcome: result ?? (errorDetails ? showError(errorDetails) : error),
     startedMs: restart?.atMs ?? Math.max(deployment.sinceStart(startedAt.getTime()), deployment.replacedMs(jobId)),
     finishedMs,
-    unreceived: signals.map(({ value }) => value),
+    unreceived: inputs.some((input) => deployment.isEvent(input)) ? withEvents : listed,
   };
 }

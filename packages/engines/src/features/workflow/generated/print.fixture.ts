@@ -62,7 +62,7 @@ function work({ durationMs, failures, retryDelayMs, ending, ignoresAbort }: Step
   return `<${[`takes ${durationMs} ms`, retries, ending, ignoresAbort && 'ignores its signal'].filter(Boolean).join(', ')}>`;
 }
 
-export function print({ body, restarts, isRedriven, afterUndone = 'keep', inputs }: Program): string {
+export function print({ body, restarts, isRedriven, afterUndone = 'keep', eventName, inputs }: Program): string {
   const sent = inputs.map(
     (input) =>
       `at ${input.atMs} ms: ${input.kind === 'cancel' ? 'cancel()' : `signal('${input.name}', '${input.value}')`}`,
@@ -71,6 +71,7 @@ export function print({ body, restarts, isRedriven, afterUndone = 'keep', inputs
   return [
     ...functions,
     ...sent,
+    ...(eventName === undefined ? [] : [`the signals '${eventName}' are events, for wf.waitFor()`]),
     ...(isRedriven ? [`if it fails: redrive(), if necessary with ${afterUndone}`] : []),
   ].join('\n');
 }

@@ -110,6 +110,8 @@ export interface Program {
   readonly isRedriven: boolean;
   /** What the caller passes if the redrive is refused. Default `keep`. */
   readonly afterUndone?: 'keep' | 'repeat';
+  /** The signals with this name are events of a stream instead, and their receives are calls of `wf.waitFor()`. */
+  readonly eventName?: string | undefined;
   /** In the order of their times, which count from the start of the run. */
   readonly inputs: readonly Input[];
 }

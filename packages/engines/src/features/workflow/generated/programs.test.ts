@@ -7,7 +7,7 @@ const PROGRAMS: Readonly<Record<WayName, number>> = { uninterrupted: 60, replaye
 const SEED = process.env['QUORATE_SEED'];
 
 /** Names the situations that a trial has reached, to show that the programs and the faults are not idle. */
-function situationsOf({ models, runs }: Trial): string[] {
+function situationsOf({ models, runs, deployment }: Trial): string[] {
   const calls = models.flatMap((model) => model.calls);
   const logs = runs.map(({ log }) => log);
   const executions = logs.flatMap((log) => [...log.executions.values()]);
@@ -18,6 +18,9 @@ function situationsOf({ models, runs }: Trial): string[] {
     replay: logs.some(({ traces }) => traces.length > 1),
     'call after a cancellation': calls.some(({ isRejected }) => isRejected),
     'losing receive': calls.some(({ node, part }) => node.kind === 'receive' && !part.isAwaited),
+    event: deployment.events.some(({ event }) =>
+      /"waitFor.*"position/.test(JSON.stringify(Object(event).parameters) ?? ''),
+    ),
     restart: runs.some(({ generation }) => generation > 0),
     redrive: runs.some(({ earlier }) => earlier !== undefined),
     reply: calls.some(({ node }) => node.kind === 'reply'),
@@ -55,7 +58,7 @@ test.each(WAY_NAMES)('generated programs agree with the model: %s', async (way) 
   expect([...new Set(situations)]).toEqual(
     expect.arrayContaining([
       ...['completed', 'failed', 'cancelled', 'compensation', 'retry'],
-      ...['call after a cancellation', 'losing receive', 'cancelled child', 'restart', 'redrive', 'reply'],
+      ...['call after a cancellation', 'losing receive', 'cancelled child', 'restart', 'redrive', 'reply', 'event'],
       ...(way === 'uninterrupted' ? [] : ['repeat', 'replay']),
     ]),
   );

@@ -7,7 +7,7 @@ import { runTrial } from './check.fixture.ts';
 import { generate } from './generate.fixture.ts';
 import { define, type Host } from './interpreter.fixture.ts';
 import { QUOTA } from './model-limits.fixture.ts';
-import { generationId, RunLog } from './observation.fixture.ts';
+import { generationId, RunLog, STREAM } from './observation.fixture.ts';
 import type { Block } from './program.fixture.ts';
 
 interface Recording {
@@ -52,9 +52,11 @@ export async function replayAll(recordings: readonly Recording[]): Promise<Repla
     const program = generate(seed);
     const generations = [program.body, ...program.restarts].map((body, index) => [generationId(index), body] as const);
     const bodies = new Map([...generations, ...childrenIn(program)]);
+    const events =
+      program.eventName === undefined ? undefined : { name: program.eventName, stream: shared.stream<string>(STREAM) };
     for (const history of histories) {
       const log = new RunLog();
-      const host = { env, worker: 0, quota, bodies, logOf: () => log, isRepaired: () => false, nowMs: () => 0 };
+      const host = { env, worker: 0, quota, events, bodies, logOf: () => log, isRepaired: () => false, nowMs: () => 0 };
       const { mismatches } = await define(shared, host).replay([history]);
       const trace = log.traces.flatMap(({ lines }) => lines.map(({ text }) => text));
       replayed.push({ seed, id: history.id, mismatch: mismatches[0]?.error ?? null, trace });

@@ -1,7 +1,7 @@
 /** Sends the inputs of a run, and knows which of them the store still has. */
 import { sleep } from '../../../runtime/async/time.ts';
 import type { Deployment } from './deployment.fixture.ts';
-import { REQUEST, ROOT_ID } from './observation.fixture.ts';
+import { NOISE, REQUEST, ROOT_ID } from './observation.fixture.ts';
 import type { Input } from './program.fixture.ts';
 
 const REPLY_MAX_MS = 240_000;
@@ -47,6 +47,10 @@ export class Sender {
     const { client, world, store } = this.#deployment;
     if (store.jobs.some(({ stage }) => stage === 'dead')) return;
     const atMs = world.nowMs;
+    if (input.kind === 'signal' && this.#deployment.isEvent(input)) {
+      await this.#deployment.stream.append([NOISE, input.value].map((body) => ({ key: ROOT_ID, body })));
+      return void this.#acknowledged.push({ input: { ...input, atMs }, writes: 0 });
+    }
     try {
       if (input.kind === 'cancel') {
         if (!(await client.cancel(ROOT_ID))) return;

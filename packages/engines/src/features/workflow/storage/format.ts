@@ -48,6 +48,7 @@ export type CallEntry = WorkflowCallEntry<ErrorDetails>;
 export type Message = (
   | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'ignored' | 'signal' }>
   | Signal
+  | EventNotice
   | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number }
 ) & {
   readonly proof?: Proof | undefined;
@@ -56,6 +57,40 @@ export type Message = (
 };
 export type Cancellation = Extract<Message, { kind: 'cancel' }>;
 export type Outcome = WorkflowOutcome<ErrorDetails>;
+
+/** Tells a `waitFor` of events with its key. They stay in their stream. */
+export interface EventNotice {
+  readonly kind: 'events';
+  readonly id: string;
+  /** The id of the wait. */
+  readonly wait: string;
+  readonly positions: readonly number[];
+  readonly atMs: number;
+}
+
+/** What a search for the events of a `waitFor` has found out, apart from a match. */
+export interface SearchNote {
+  readonly kind: 'searched';
+  /** The key of the call. */
+  readonly wait: string;
+  /** It has no match up to this position. */
+  readonly through: number;
+  /** The consumer group with this epoch tells it of each event after this position. */
+  readonly coverage?: { readonly epoch: string; readonly after: number } | undefined;
+  /** Events up to this position were missing, which has made the run stuck. `epoch` is that of the call. */
+  readonly lost?: { readonly through: number; readonly epoch: number } | undefined;
+  /** A redrive has accepted the loss of the events up to this position. */
+  readonly accepted?: number | undefined;
+  readonly atMs: number;
+}
+
+/** What the `waitFor` calls of earlier generations have got. */
+export interface RememberedEvents {
+  /** For each name, stream and key: their digest, the last position taken and examined, and when one was last taken. */
+  readonly topics: readonly (readonly [digest: string, taken: number, examined: number, takenAtMs: number])[];
+  /** The latest such time among the topics that have been dropped. */
+  readonly forgottenMs?: number | undefined;
+}
 
 /** A record of the run that has written to its parent or its child. The write counts only if the record is stored. */
 export interface Proof {
@@ -81,10 +116,11 @@ export const childKey = ({ workflow, id }: ChildRun): string => `${workflow}/${i
  */
 export type Note =
   | { readonly kind: 'starting'; readonly child: ChildRun; readonly atMs: number }
+  | SearchNote
   | { readonly kind: 'checkpoint'; readonly atMs: number };
 
 export const isNote = (item: Entry | Note | Message): item is Note =>
-  item.kind === 'starting' || item.kind === 'checkpoint';
+  item.kind === 'starting' || item.kind === 'searched' || item.kind === 'checkpoint';
 
 /** Only the first message with a key counts. A `dedupeKey`, which is in the id, belongs to one name. */
 export const messageKey = (message: Message): string =>
@@ -139,6 +175,7 @@ export interface Restart extends Epoch {
   readonly unkeyed: string;
   /** The fingerprints of the last signals of `keyed`, in the same order. The codec applies to it. */
   readonly fingerprints?: string | undefined;
+  readonly events?: RememberedEvents | undefined;
 }
 
 export interface Redrive extends Epoch, RedriveChoices {
@@ -151,6 +188,13 @@ export interface Origin {
   readonly atMs: number;
   /** The event that has triggered it. */
   readonly event?: { readonly stream: string; readonly position: number } | undefined;
+}
+
+/** The key of an internal option of a start: when the application has asked for the run, if that was earlier. */
+export const REQUESTED_AT: unique symbol = Symbol('requested at');
+
+export interface Requested {
+  readonly [REQUESTED_AT]?: number | undefined;
 }
 
 export interface RunData {
@@ -196,10 +240,10 @@ export function runJob(
   { env, values, hooks }: Pick<Context<unknown>, 'env' | 'values' | 'hooks'>,
   workflow: string,
   run: Omit<RunData, 'format' | 'isOrdered' | 'tags'>,
-  options: JobOptionsFor<'start'> & Pick<RunData, 'tags'> & OnBehalf,
+  options: JobOptionsFor<'start'> & Pick<RunData, 'tags'> & OnBehalf & Requested,
   caller: Caller = hooks.callerOf(options),
 ): NewQueueJob {
-  const { key, keyConcurrentMax, tags } = options;
+  const { key, keyConcurrentMax, tags, [REQUESTED_AT]: atMs } = options;
   const isOrdered = key !== undefined && (keyConcurrentMax ?? 1) === 1;
   const data: RunData = {
     format: FORMAT,
@@ -207,6 +251,7 @@ export function runJob(
     token: run.token ?? randomId(env),
     tags: checkTags(tags),
     ...(isOrdered && { isOrdered }),
+    ...(atMs !== undefined && { origin: { atMs } }),
   };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
   return Object.assign(newJob(env, text, jobOptionsFor('start', options), '', caller), {

@@ -1,0 +1,86 @@
+/**
+ * Finds the runs that wait for a key. Each wait is an empty record, `workflow-waits/<workflow and stream>/<key>/<job
+ * id>/<wait id>`, so the cost of a lookup does not depend on other keys.
+ */
+import type { WorkflowEventSource } from '@quorate/patterns/transactions';
+import type { RecordStore } from '../../../ports/record-store.ts';
+import { readEach } from '../../../runtime/async/read-each.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import type { RunStore } from '../storage/run-store.ts';
+
+const PAGE_MAX = 500;
+/** With more keys than this, one request first checks whether the whole stream has only a few waits. */
+const FEW_KEYS = 4;
+const FEW_WAITS = 100;
+const VALUE = new TextEncoder().encode('{}');
+
+interface OwnWait extends WorkflowEventSource {
+  readonly id: string;
+}
+
+/** A wait as a lookup returns it. */
+export interface Registration {
+  readonly key: string;
+  readonly jobId: string;
+  readonly id: string;
+  remove(): Promise<unknown>;
+}
+
+type Listed = { readonly key: string; readonly revision: bigint };
+
+const streamPrefixOf = ({ workflow }: RunStore, stream: string): string =>
+  `workflow-waits/${fingerprintOf([workflow, stream]).slice(0, 16)}/`;
+
+const prefixOf = (store: RunStore, stream: string, key: string): string =>
+  `${streamPrefixOf(store, stream)}${fingerprintOf([key]).slice(0, 16)}/`;
+
+const recordOf = (store: RunStore, jobId: string, { stream, key, id }: OwnWait): string =>
+  `${prefixOf(store, stream, key)}${jobId}/${id}`;
+
+/** Stores a wait unless it exists. */
+export function register(store: RunStore, jobId: string, wait: OwnWait): ReturnType<RecordStore['put']> {
+  const { records } = store.context.backend;
+  return store.request(() => records.put(recordOf(store, jobId, wait), VALUE, 0n));
+}
+
+/** @param revision That of its record, if it is known. */
+export async function unregister(store: RunStore, jobId: string, wait: OwnWait, revision?: bigint): Promise<void> {
+  const { records } = store.context.backend;
+  const key = recordOf(store, jobId, wait);
+  const current = revision ?? (await store.request(() => records.get(key)))?.revision;
+  if (current !== undefined) await store.request(() => records.put(key, undefined, current));
+}
+
+/** Calls `use` with each page of the waits for these keys. */
+export async function forWaits(
+  store: RunStore,
+  stream: string,
+  keys: readonly string[],
+  use: (waits: readonly Registration[]) => Promise<void>,
+): Promise<void> {
+  const { records } = store.context.backend;
+  const list = (prefix: string, from: string, limit: number): Promise<readonly Listed[]> =>
+    store.request(() => records.list(prefix, { from, limit }));
+  const byPrefix = new Map(keys.map((key) => [prefixOf(store, stream, key), key]));
+  const waitsIn = (page: readonly Listed[]): Registration[] =>
+    page.flatMap(({ key: record, revision }) => {
+      const parts = record.split('/');
+      const [jobId, id] = parts.splice(-2) as [string, string];
+      const key = byPrefix.get(`${parts.join('/')}/`);
+      const remove = () => store.request(() => records.put(record, undefined, revision));
+      return key === undefined ? [] : { key, jobId, id, remove };
+    });
+  if (keys.length > FEW_KEYS) {
+    const prefix = streamPrefixOf(store, stream);
+    const all = await list(prefix, prefix, FEW_WAITS);
+    if (all.length < FEW_WAITS) return use(waitsIn(all));
+  }
+  await readEach([...byPrefix.keys()], async (prefix) => {
+    for (let from = prefix; ;) {
+      const page = await list(prefix, from, PAGE_MAX);
+      await use(waitsIn(page));
+      if (page.length !== PAGE_MAX) return;
+      from = `${page.at(-1)!.key}-`;
+    }
+  });
+}

@@ -1,0 +1,159 @@
+/** Reads the events of one key for one call, until one matches. */
+import { reasonOf } from '@quorate/patterns/base';
+import { describeWorkflowCall, type WorkflowCallId, type WorkflowMatch } from '@quorate/patterns/transactions';
+import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
+import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import { validated } from '../../queue/schema.ts';
+import { eventOf, type StreamEvent } from '../../stream/events.ts';
+import type { StreamSource } from '../../stream/source.ts';
+import type { Snapshot } from '../../stream/storage/records.ts';
+import { eventsAt, positionBefore, positionsOfKey } from '../../stream/storage/search.ts';
+import { type Origin, storable } from '../storage/format.ts';
+import { isAfterOrigin } from './origin.ts';
+import type { Topic } from './topic.ts';
+
+/** Usually the first event matches, and the others of its page are read in vain. */
+const PAGE_MIN = 16;
+const PAGE_MAX = 512;
+
+/** The validated arguments of `wf.waitFor()`. */
+export interface EventQuery {
+  readonly source: StreamSource;
+  readonly key: string;
+  readonly when: ((event: StreamEvent) => unknown) | undefined;
+}
+
+export type Match = WorkflowMatch<ErrorDetails>;
+
+/** What a scan needs of its run. */
+export interface ScanningRun {
+  readonly origin: Origin;
+  /** As in `EventMarks`. */
+  readonly forgottenMs: number | undefined;
+  /** Sends a request, and retries it while that can help. */
+  persist<T>(send: () => Promise<T>): Promise<T>;
+}
+
+export class Scan {
+  readonly call: WorkflowCallId;
+  readonly query: EventQuery;
+  readonly topic: Topic;
+  /** The head of the stream when the scan last reached it without a match. */
+  reached: number | undefined;
+  /** The number of events that have not matched. */
+  misses = 0;
+  /** The last event of the key that it has passed. */
+  #cursor: number;
+  /** Whether the cursor is known to be past the events from before the run. */
+  #isPlaced: boolean;
+  #announced = 0;
+
+  constructor(call: WorkflowCallId, query: EventQuery, topic: Topic) {
+    this.call = call;
+    this.query = query;
+    this.topic = topic;
+    this.#cursor = topic.floor;
+    this.#isPlaced = topic.floor > 0;
+  }
+
+  /** Returns whether its wait has been told of more events since the last call. */
+  hasNews(announced: number): boolean {
+    const before = this.#announced;
+    this.#announced = announced;
+    return announced > before;
+  }
+
+  /** Returns the first match up to the head of `snapshot`. It passes over deleted events. */
+  async next(run: ScanningRun, snapshot: Snapshot): Promise<Match | undefined> {
+    const { topic, query } = this;
+    const { log } = query.source;
+    const { head } = snapshot.state;
+    // A failover has lost events, and others will get their positions.
+    if (this.#cursor > head) this.#cursor = topic.floor = Math.min(topic.inherited, head);
+    this.reached = undefined;
+    for (let limit = PAGE_MIN; this.#cursor < head; limit = Math.min(2 * limit, PAGE_MAX)) {
+      const beyond = Math.max(this.#cursor, snapshot.header.value.trimmed);
+      const { positions, events, isLast } = await run.persist(() => this.#page(beyond, limit, head));
+      for (const position of positions) {
+        const event = events.get(position);
+        const isCandidate = event?.key === query.key && isAfterOrigin(run.origin, log.name, position, event.timeMs);
+        const match = isCandidate ? await this.#test(run, event) : undefined;
+        if (match !== undefined) return match;
+        if (isCandidate) this.misses++;
+        else if (topic.floor === this.#cursor) topic.floor = position;
+        this.#isPlaced ||= isCandidate || event === undefined;
+        this.#cursor = position;
+      }
+      if (isLast) break;
+      if (this.#isPlaced) continue;
+      const before = await run.persist(() => positionBefore(log, snapshot, run.origin.atMs));
+      this.#cursor = topic.floor = Math.max(this.#cursor, before);
+      this.#isPlaced = true;
+    }
+    this.reached = head;
+    return undefined;
+  }
+
+  /** Returns the next positions of the key, with the events that have not been taken. */
+  async #page(beyond: number, limit: number, head: number) {
+    const { source, key } = this.query;
+    const found = await positionsOfKey(source.log, { key, beyond, isReversed: false, limit });
+    const known = found.filter((position) => position <= head);
+    const wanted = known.filter((position) => !this.topic.taken.has(position));
+    const read = await eventsAt(source.log, wanted);
+    if (read.some(({ position }, at) => position !== wanted[at]) || (read.length === 0 && wanted.length > 0))
+      throw new EngineError('unavailable', `events of stream ${source.log.name} are being deleted`);
+    const positions = known.filter((position) => position < (wanted[read.length] ?? Number.POSITIVE_INFINITY));
+    return {
+      positions,
+      events: new Map(read.map((event) => [event.position, event])),
+      isLast: positions.length === known.length && known.length < limit,
+    };
+  }
+
+  async #test({ forgottenMs = -1 }: ScanningRun, stored: StoredStreamEvent): Promise<Match | undefined> {
+    const { source, when } = this.query;
+    const { name, context } = source.log;
+    const { position, timeMs: atMs } = stored;
+    const subject = `the event at position ${position} of stream ${name}`;
+    const defect = (why: string, error?: unknown): Match => ({
+      position,
+      atMs,
+      defect: {
+        why: `${describeWorkflowCall(this.call)} ${why}`,
+        error: error === undefined ? undefined : errorDetailsOf(error),
+      },
+    });
+    let event: StreamEvent;
+    try {
+      const body = context.values.decode(stored.body);
+      event = eventOf(
+        context.values,
+        stored,
+        source.schema ? await validated(source.schema, body, 'the body', 'stream') : body,
+      );
+    } catch (error) {
+      if (isCallbackFailure(error)) throw error;
+      return defect(`cannot read ${subject}: ${reasonOf(error)}`, error);
+    }
+    try {
+      const verdict = when === undefined || when(event);
+      if (verdict instanceof Promise) {
+        verdict.catch(() => {});
+        return defect('has an asynchronous when: it must return true or false');
+      }
+      if (!verdict) return undefined;
+    } catch (error) {
+      return defect(`has a when that threw for ${subject}`, error);
+    }
+    if (atMs <= forgottenMs && this.topic.inherited === 0)
+      return defect(`may have got ${subject} before: the run has waited for too many keys since. Start a new run`);
+    try {
+      return { position, atMs, value: storable('the event', { ...event }) };
+    } catch (error) {
+      return defect(`cannot record ${subject}: ${reasonOf(error)}`, error);
+    }
+  }
+}

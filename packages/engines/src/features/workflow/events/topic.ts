@@ -1,0 +1,24 @@
+import type { SearchNote } from '../storage/format.ts';
+
+/** The events of one key, as the calls with one name see them. */
+export class Topic {
+  /** The positions of the events that these calls have got. */
+  readonly taken: Set<number> = new Set();
+  /** The same, including those that a redrive or a lost race has given back. */
+  readonly everTaken: Set<number> = new Set();
+  /** The greatest position that they have got, or 0, and when they last got one. */
+  lastTaken = 0;
+  takenAtMs = 0;
+  /** The last event that they have got before the run restarted, or 0. */
+  inherited = 0;
+  /** None of the events up to this position is left for a later call. */
+  floor = 0;
+  /** They have looked at the events up to this position, so retention may delete those. */
+  examined = 0;
+  /** When that was stored. */
+  examinedAtMs: number | undefined;
+  /** The deletion that has made the run stuck. */
+  lost: SearchNote['lost'];
+  /** An operator has accepted the loss of the events up to this position. */
+  accepted = 0;
+}

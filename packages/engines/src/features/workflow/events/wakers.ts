@@ -1,0 +1,176 @@
+/**
+ * Wakes the runs that wait for events. A workflow has one consumer group on each stream that its runs have waited for.
+ * A record lists each such stream, so that every worker finds the groups without claiming a run.
+ */
+import { Batcher } from '@quorate/env/async';
+import { reasonOf } from '@quorate/patterns/base';
+import type { DueAnswer } from '../../../ports/due-work.ts';
+import { isOutage } from '../../../runtime/errors/classify.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { withoutAsyncContext } from '../../../runtime/process/async-context.ts';
+import type { StreamConsumer } from '../../stream/consuming/stream-consumer.ts';
+import type { StreamEvent } from '../../stream/events.ts';
+import { join } from '../../stream/groups.ts';
+import type { StreamGroupOwner } from '../../stream/options.ts';
+import type { Log } from '../../stream/storage/log.ts';
+import { Stream } from '../../stream/stream.ts';
+import type { WorkflowWorkOptions } from '../options.ts';
+import { BATCH } from '../storage/records.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { forWaits } from './registry.ts';
+
+/** As for the other work that a worker stands by for. */
+const STANDBY_POLL_MS = 5000;
+const STREAMS_MAX = 1000;
+const RETRY_MAX_MS = 5000;
+const GROUP_NAME_MAX_BYTES = 200;
+
+type Listed = NonNullable<DueAnswer['records']>;
+type Consumer = StreamConsumer & { readonly stopping: AbortSignal };
+
+export const waitGroupOf = (workflow: string): string =>
+  `workflow/${new TextEncoder().encode(workflow).length <= GROUP_NAME_MAX_BYTES ? workflow : `#${fingerprintOf([workflow])}`}`;
+
+/** The consumers of one worker. */
+export class Wakers {
+  readonly group: string;
+  /** Returns when the job of a run was added. Concurrent calls share their requests. */
+  readonly addedAtMs: (jobId: string) => Promise<number | undefined>;
+  readonly #store: RunStore;
+  readonly #options: Pick<WorkflowWorkOptions, 'ttlMs' | 'pollMs'>;
+  readonly #owner: StreamGroupOwner;
+  readonly #prefix: string;
+  /** By the name of the stream. */
+  readonly #consumers = new Map<string, Consumer>();
+  readonly #joining = new Map<string, Promise<void>>();
+  /** The revisions of the records that have been acted on, by key. */
+  readonly #seen = new Map<string, bigint>();
+  #watch: Disposable | undefined;
+  #isStopped = false;
+
+  constructor(store: RunStore, { ttlMs, pollMs }: WorkflowWorkOptions) {
+    this.group = waitGroupOf(store.workflow);
+    this.#store = store;
+    this.#options = { ttlMs, pollMs };
+    this.#owner = { kind: 'workflow', name: store.workflow, role: 'waits' };
+    this.#prefix = `workflow-streams/${fingerprintOf([store.workflow]).slice(0, 16)}/`;
+    const send = async (ids: readonly string[]): Promise<(number | undefined)[]> => {
+      const jobs = await store.request(() => store.port.get(store.queue, [...new Set(ids)], 0));
+      return ids.map((id) => jobs.find((job) => job.id === id)?.addedAtMs);
+    };
+    const reads = new Batcher({ defer: BATCH.defer, itemsMax: 100, concurrentMax: 2, send });
+    this.addedAtMs = (jobId) => reads.add(jobId);
+  }
+
+  /** Starts a consumer for each stream that other workers have joined, now or later. */
+  standBy(): void {
+    this.#lookAgain(true);
+  }
+
+  /** Whether this worker consumes the stream. */
+  serves(stream: string): boolean {
+    return this.#consumers.get(stream)?.stopping.aborted === false;
+  }
+
+  /** Resolves when the group exists, so that it gets all later events, and other workers can find it. */
+  join(log: Log<unknown>): Promise<void> {
+    const joining = this.#joining.get(log.name) ?? this.#join(log).finally(() => this.#joining.delete(log.name));
+    this.#joining.set(log.name, joining);
+    return joining;
+  }
+
+  /** Wakes the runs for the events that have been committed. A later wait starts its consumer again. */
+  async catchUp(): Promise<void> {
+    await this.#discover();
+    await Promise.allSettled(Array.from(this.#consumers.values(), (consumer) => consumer.stopWhenCaughtUp()));
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#watch?.[Symbol.dispose]();
+    await Promise.all(Array.from(this.#consumers.values(), (consumer) => consumer.stop()));
+  }
+
+  async #join(log: Log<unknown>): Promise<void> {
+    const { context } = this.#store;
+    await join(log, this.group, { owner: this.#owner, from: 'latest', declaredAt: 0 });
+    const key = this.#prefix + fingerprintOf([log.name]).slice(0, 16);
+    const value = new TextEncoder().encode(JSON.stringify({ workflow: this.#store.workflow, stream: log.name }));
+    // A new revision keeps a worker that has just missed the group from deleting the record.
+    for (let revision = this.#seen.get(key) ?? 0n, stored = false; !stored;) {
+      const expected = revision;
+      ({ revision, stored } = await this.#store.request(() => context.backend.records.put(key, value, expected)));
+      if (stored) this.#seen.set(key, revision);
+    }
+    this.#start(log.name);
+  }
+
+  #lookAgain(isFirst: boolean): void {
+    const { env, waitLoop, shutdown } = this.#store.context;
+    if (this.#isStopped || shutdown.phase !== 'open') return;
+    const pollMs = this.#options.pollMs ?? STANDBY_POLL_MS;
+    const since = env.clock.monotonic() - (isFirst ? pollMs : 0);
+    const isDue = ({ records = [] }: DueAnswer): boolean =>
+      records.some(({ key, revision }) => this.#seen.get(key) !== revision);
+    const query = { kind: 'records', prefix: this.#prefix, limit: STREAMS_MAX } as const;
+    this.#watch = waitLoop.watch(query, { pollMs, since, isDue }, (answer) => {
+      void this.#discover(answer?.records).then(() => this.#lookAgain(false));
+    });
+  }
+
+  /** Never rejects. */
+  async #discover(given?: Listed): Promise<void> {
+    const store = this.#store;
+    const { context } = store;
+    const { records } = context.backend;
+    try {
+      for (const { key, revision } of given ?? (await store.request(() => records.list(this.#prefix)))) {
+        const record = this.#seen.get(key) === revision ? undefined : await store.request(() => records.get(key));
+        if (record === undefined) continue;
+        const { stream } = JSON.parse(new TextDecoder().decode(record.value));
+        if ((await Stream.open(context, stream).source.log.load()).group(this.group) !== undefined) this.#start(stream);
+        // An operator has removed the group or the stream.
+        else await store.request(() => records.put(key, undefined, record.revision));
+        this.#seen.set(key, record.revision);
+      }
+    } catch (error) {
+      // The worker itself reports a backend that it cannot use.
+      if (given === undefined || isOutage(error) || context.shutdown.phase !== 'open') return;
+      const message = `workflow ${store.workflow} cannot follow the streams that its runs wait for: ${reasonOf(error)}`;
+      context.warnings.once('QUORATE_WORKFLOW', message, { error });
+    }
+  }
+
+  #start(stream: string): void {
+    const { context } = this.#store;
+    if (this.#isStopped || context.shutdown.phase !== 'open' || this.serves(stream)) return;
+    const retryDelayMs = (failures: number): number => Math.min(RETRY_MAX_MS, 100 * 2 ** failures);
+    const consumer = withoutAsyncContext(() =>
+      Stream.open(context, stream).source.consume({
+        group: this.group,
+        owner: this.#owner,
+        identity: [],
+        options: { ...this.#options, from: 'latest', attemptsMax: Number.MAX_SAFE_INTEGER, retryDelayMs },
+        // No event is to blame for a failure, so none may stop its partition.
+        handle: (events) =>
+          this.#wake(stream, events).catch((cause: unknown) => {
+            throw new Error(`the waiting runs cannot be woken: ${reasonOf(cause)}`, { cause });
+          }),
+      }),
+    );
+    this.#consumers.set(stream, consumer as Consumer);
+  }
+
+  async #wake(stream: string, events: readonly StreamEvent[]): Promise<void> {
+    const store = this.#store;
+    const byKey = Map.groupBy(events, ({ key }) => key);
+    await forWaits(store, stream, [...byKey.keys()], async (waits) => {
+      const atMs = Math.round(store.context.serverClock.now());
+      const notices = waits.map(async ({ key, jobId, id, remove }) => {
+        const positions = byKey.get(key)!.map(({ position }) => position);
+        if (!(await store.post(jobId, { kind: 'events', id: 'events', wait: id, positions, atMs }))) await remove();
+      });
+      await Promise.all(notices);
+    });
+  }
+}
