@@ -55,8 +55,9 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for queue: redis, postgres, sqlite, cluster, drain, add, latency, keys, shards, context,
                  and on request backlog, long-transaction;
                for streams: append, replay, scale, postgres, redis;
-               for backends: runs, alone, signal, late-signal, jobs, job-latency, events, event-latency, actors,
-                 small, large, postgres, redis, sqlite, cluster, mariadb, restate, dbos, bee-queue, redis-streams;
+               for backends: runs, alone, after-pause, signal, late-signal, jobs, job-latency, events, event-batches,
+                 event-latency, actors, small, large, loopback, 1ms, 10ms, postgres, redis, sqlite, cluster, mariadb,
+                 restate, dbos, bee-queue, graphile-worker, redis-streams;
                for import: postgres, redis, mysql, others;
                for core: writes;
                for services: proxy, fetch, dns, health;

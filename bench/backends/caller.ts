@@ -6,12 +6,13 @@ import { perSecond } from '../engines/measure.ts';
 import { Remote, serve } from '../rpc.ts';
 import { nowMs } from '../workflows/output.ts';
 import { type Library, openSystem } from './libraries.ts';
-import { ACTOR_KEYS, CALLERS, LONG_RUN_STEPS, type RowName } from './rows.ts';
-import { type Feature, IN_FLIGHT, SIGNALS, type System } from './system.ts';
+import { ACTOR_KEYS, BATCH, CALLERS, LONG_RUN_STEPS, PAUSE_MS, type RowName } from './rows.ts';
+import { IN_FLIGHT, type Setup, SIGNALS, type System } from './system.ts';
 import type { WorkerFunctions } from './worker.ts';
 
 /** The time that a worker gets to become idle before the next signal, job or event. */
 const GAP_MS = 8;
+const GAP_ROUND_TRIPS = 6;
 /** The duration of the untimed load before each measurement. */
 const WAKE_MS = 10;
 
@@ -19,6 +20,7 @@ const worker = new Remote<WorkerFunctions>(new URL('./worker.js', import.meta.ur
 let system: Required<System>;
 /** The jobs, events and signals that the worker must have handled. */
 let expected = 0;
+let gapMs = GAP_MS;
 
 /** Calls `measure` back to back, and returns the median. */
 async function medianDuring(forMs: number, measure: () => Promise<number>): Promise<number> {
@@ -29,7 +31,7 @@ async function medianDuring(forMs: number, measure: () => Promise<number>): Prom
 
 async function latency(send: () => Promise<unknown>): Promise<number> {
   const handled = worker.ask('handled', ++expected);
-  await sleep(GAP_MS);
+  await sleep(gapMs);
   const sentAtMs = nowMs();
   await send();
   return (await handled) - sentAtMs;
@@ -45,32 +47,46 @@ async function signalLatency(steps: number, payload: string): Promise<number> {
 }
 
 /** Returns the items per second, from the first call until the worker has handled the last item. */
-async function handledPerSecond(forMs: number, send: (index: number) => Promise<unknown>): Promise<number> {
+async function handledPerSecond(
+  forMs: number,
+  send: (index: number) => Promise<unknown>,
+  callers = CALLERS,
+  itemsPerCall = 1,
+): Promise<number> {
   const startedAtMs = nowMs();
   let count = 0;
   const call = async (): Promise<void> => {
     while (nowMs() < startedAtMs + forMs) await send(count++);
   };
-  await Promise.all(Array.from({ length: CALLERS }, call));
-  expected += count;
-  return (1000 * count) / ((await worker.ask('handled', expected)) - startedAtMs);
+  await Promise.all(Array.from({ length: callers }, call));
+  expected += count * itemsPerCall;
+  return (1000 * count * itemsPerCall) / ((await worker.ask('handled', expected)) - startedAtMs);
 }
+
+async function runLatency(payload: string): Promise<number> {
+  const startedAtMs = nowMs();
+  await system.run(randomUUID(), payload);
+  return nowMs() - startedAtMs;
+}
+
+const eventOf = (index: number, body: string) => ({ key: `k${index % 1024}`, body });
 
 const WORKLOADS: Record<RowName, (forMs: number, payload: string) => Promise<number>> = {
   runs: async (forMs, payload) => (await perSecond(IN_FLIGHT, forMs, () => system.run(randomUUID(), payload)))[0],
-  alone: (forMs, payload) =>
-    medianDuring(forMs / 2, async () => {
-      const startedAtMs = nowMs();
-      await system.run(randomUUID(), payload);
-      return nowMs() - startedAtMs;
-    }),
+  alone: (forMs, payload) => medianDuring(forMs / 2, () => runLatency(payload)),
+  'after-pause': (forMs, payload) => medianDuring(forMs, () => sleep(PAUSE_MS).then(() => runLatency(payload))),
   signal: (forMs, payload) => medianDuring(forMs / 2, () => signalLatency(0, payload)),
   'late-signal': (_, payload) => signalLatency(LONG_RUN_STEPS, payload),
   jobs: (forMs, payload) => handledPerSecond(forMs / 2, () => system.add(payload)),
   'job-latency': (forMs, payload) => medianDuring(forMs / 3, () => latency(() => system.add(payload))),
-  events: (forMs, payload) => handledPerSecond(forMs / 2, (index) => system.append(`k${index % 1024}`, payload)),
+  events: (forMs, payload) => handledPerSecond(forMs / 2, (index) => system.append([eventOf(index, payload)])),
+  'event-batches'(forMs, payload) {
+    const append = (call: number) =>
+      system.append(Array.from({ length: BATCH }, (_, n) => eventOf(call * BATCH + n, payload)));
+    return handledPerSecond(forMs / 2, append, 1, BATCH);
+  },
   'event-latency': (forMs, payload) =>
-    medianDuring(forMs / 3, () => latency(() => system.append(`k${expected % 1024}`, payload))),
+    medianDuring(forMs / 3, () => latency(() => system.append([eventOf(expected, payload)]))),
   async actors(forMs, payload) {
     let calls = 0;
     // Each call stores another value, so that none can skip its write.
@@ -80,9 +96,10 @@ const WORKLOADS: Record<RowName, (forMs: number, payload: string) => Promise<num
 };
 
 const functions = {
-  async open(library: Library, url: string, features: readonly Feature[]): Promise<void> {
-    await worker.ask('open', library, url, features);
-    system = (await openSystem(library, { url, features, onHandled: undefined })) as Required<System>;
+  async open(library: Library, setup: Setup): Promise<void> {
+    gapMs = GAP_MS + GAP_ROUND_TRIPS * setup.delayMs;
+    await worker.ask('open', library, setup);
+    system = (await openSystem(library, { ...setup, onHandled: undefined })) as Required<System>;
   },
   async measure(row: RowName, forMs: number, sizeBytes: number): Promise<number> {
     const payload = randomBytes(sizeBytes).toString('base64url').slice(0, sizeBytes);

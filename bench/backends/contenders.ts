@@ -22,6 +22,8 @@ export interface Contender {
   readonly name: string;
   readonly library: Library;
   readonly features: readonly Feature[];
+  /** Set if no proxy can be put before its server: SQLite has none, and a node tells its clients its own address. */
+  readonly isDirectOnly?: boolean;
   /** Returns undefined if the server is not installed. */
   start(print: (text: string) => void): Promise<Site | undefined>;
 }
@@ -105,8 +107,8 @@ const peer = (library: Library, name: string, features: readonly Feature[], star
 export const BACKENDS: readonly Contender[] = [
   backend('postgres', 'PostgreSQL', onPostgres),
   backend('redis', 'Redis', onRedis),
-  backend('sqlite', 'SQLite', onSqlite),
-  backend('cluster', 'One node', onOneNode),
+  { ...backend('sqlite', 'SQLite', onSqlite), isDirectOnly: true },
+  { ...backend('cluster', 'One node', onOneNode), isDirectOnly: true },
   backend('mariadb', 'MariaDB', onMariadb),
 ];
 
@@ -117,5 +119,6 @@ export const PEERS: readonly Contender[] = [
     installPeers([BEE_QUEUE], print);
     return onRedis();
   }),
+  peer('graphile-worker', 'graphile-worker', ['jobs'], onPostgres),
   peer('redis-streams', 'Redis Streams', ['events'], onRedis),
 ];

@@ -6,6 +6,7 @@ const MODULES = {
   restate: () => import('./restate.ts'),
   dbos: () => import('./dbos.ts'),
   'bee-queue': () => import('./bee-queue.ts'),
+  'graphile-worker': () => import('./graphile-worker.ts'),
   'redis-streams': () => import('./redis-streams.ts'),
 };
 

@@ -4,13 +4,14 @@ import { measureAlternating } from '../engines/measure.ts';
 import { Remote } from '../rpc.ts';
 import type { CallerFunctions } from './caller.ts';
 import { BACKENDS, type Contender, PEERS, type Site } from './contenders.ts';
+import { delayedUrl } from './delay.ts';
 import { ROWS, type RowName } from './rows.ts';
 import type { Feature } from './system.ts';
 
 export interface BackendBenchOptions {
   readonly runs: number;
   readonly short: boolean;
-  /** Rows, sizes, backends and peers. If none of a kind is named, all of that kind run. */
+  /** Rows, sizes, delays, backends and peers. If none of a kind is named, all of that kind run. */
   readonly only: readonly string[];
 }
 
@@ -26,18 +27,31 @@ const SIZES = [
   { id: 'small', label: '100 bytes', bytes: 100 },
   { id: 'large', label: '100 kB', bytes: 100_000 },
 ] as const;
+/** What is added to each round trip. */
+const DELAYS = [
+  { id: 'loopback', ms: 0 },
+  { id: '1ms', ms: 1 },
+  { id: '10ms', ms: 10 },
+] as const;
 const ROW_NAMES = (Object.keys(ROWS) as RowName[]).map((id) => ({ id }));
 
-async function enter(contenders: readonly Contender[], feature: Feature, print: Print): Promise<Entrant[]> {
+async function enter(
+  contenders: readonly Contender[],
+  feature: Feature,
+  delayMs: number,
+  print: Print,
+): Promise<Entrant[]> {
   const entrants: Entrant[] = [];
-  for (const { name, library, start } of contenders.filter(({ features }) => features.includes(feature))) {
+  for (const { name, library, features, isDirectOnly, start } of contenders) {
+    if (!features.includes(feature) || (isDirectOnly && delayMs > 0)) continue;
     const site = await start(print);
     if (site === undefined) {
       print(`Skipping ${name}: it is not installed`);
       continue;
     }
     const caller = new Remote<CallerFunctions>(new URL('./caller.js', import.meta.url));
-    await caller.ask('open', library, site.url, [feature]);
+    const url = await delayedUrl(site.url, delayMs);
+    await caller.ask('open', library, { url, delayMs, directUrl: site.url, features: [feature] });
     entrants.push({ name, site, caller });
   }
   return entrants;
@@ -50,7 +64,7 @@ async function leave({ site, caller }: Entrant): Promise<void> {
 }
 
 export async function benchBackends({ runs, short, only }: BackendBenchOptions, print: Print): Promise<number> {
-  const known = [...ROW_NAMES, ...SIZES, ...BACKENDS, ...PEERS].map(({ id }) => id);
+  const known = [...ROW_NAMES, ...SIZES, ...DELAYS, ...BACKENDS, ...PEERS].map(({ id }) => id);
   const unknown = only.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     print(`bench: --only accepts ${known.join(', ')}, got ${unknown}`);
@@ -63,26 +77,32 @@ export async function benchBackends({ runs, short, only }: BackendBenchOptions, 
   const isPeer = (name: string): boolean => PEERS.some((peer) => peer.name === name);
   const figures: Figure[] = [];
   print(`Node.js ${process.versions.node}`);
-  for (const feature of new Set(rows.map((row) => row.feature))) {
-    const entrants = await enter([...chosen(PEERS), ...chosen(BACKENDS)], feature, print);
-    const own = rows.filter((row) => row.feature === feature);
-    // Warm up the JIT compilers.
-    for (const { caller } of entrants) await caller.ask('measure', own[0]!.id, forMs, SIZES[0].bytes);
-    for (const size of chosen(SIZES)) {
-      for (const { id, label, unit, better, targets = {} } of own) {
-        // The length of a run and the size of a signal are independent.
-        if (id === 'late-signal' && size.id === 'large') continue;
-        const [figure] = await measureAlternating(
-          id === 'late-signal' ? 1 : runs,
-          [{ label: `${label}, ${size.label}`, unit, better }],
-          entrants,
-          async ({ caller }) => [await caller.ask('measure', id, forMs, size.bytes)],
-          print,
-        );
-        figures.push(againstBestOf({ ...figure!, targets: size.id === 'small' ? targets : {} }, isPeer));
+  for (const { ms: delayMs } of chosen(DELAYS)) {
+    const groups = Map.groupBy(
+      rows.filter((row) => delayMs === 0 || row.isDelayed),
+      (row) => row.feature,
+    );
+    const sizes = delayMs === 0 ? chosen(SIZES) : [SIZES[0]];
+    for (const [feature, own] of groups) {
+      const entrants = await enter([...chosen(PEERS), ...chosen(BACKENDS)], feature, delayMs, print);
+      // Warm up the JIT compilers.
+      for (const { caller } of entrants) await caller.ask('measure', own[0]!.id, forMs, SIZES[0].bytes);
+      for (const size of sizes) {
+        for (const { id, label, unit, better, isSmallOnly, targets = {} } of own) {
+          if (isSmallOnly && size.id === 'large') continue;
+          const [figure] = await measureAlternating(
+            id === 'late-signal' ? 1 : runs,
+            [{ label: `${label}, ${delayMs === 0 ? size.label : `${delayMs} ms per round trip`}`, unit, better }],
+            entrants,
+            async ({ caller }) => [await caller.ask('measure', id, forMs, size.bytes)],
+            print,
+          );
+          const hasTargets = size.id === 'small' && delayMs === 0;
+          figures.push(againstBestOf({ ...figure!, targets: hasTargets ? targets : {} }, isPeer));
+        }
       }
+      await Promise.all(entrants.map(leave));
     }
-    await Promise.all(entrants.map(leave));
   }
   print(`\n${table(figures)}`);
   return 0;

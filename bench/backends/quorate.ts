@@ -40,7 +40,7 @@ export async function open({ url, features, onHandled }: Opening): Promise<Syste
     listen: (id, steps) => listener.start(id, steps),
     signal: (id, _, payload) => listener.signal(id, 'go', payload),
     add: (payload) => queue.add(payload),
-    append: (key, body) => stream.append([{ key, body }]),
+    append: (events) => stream.append(events),
     call: (key, payload) => actors!.store(key).put(payload),
   };
 }

@@ -20,5 +20,18 @@ export async function open({ url, onHandled }: Opening): Promise<System> {
     await client.xgroup('CREATE', 'events', 'group', '0', 'MKSTREAM');
     void consume(client, onHandled);
   }
-  return { append: (key, payload) => client.xadd('events', '*', 'key', key, 'body', JSON.stringify(payload)) };
+  const xadd = ({ key, body }: { key: string; body: string }) => [
+    'events',
+    '*',
+    'key',
+    key,
+    'body',
+    JSON.stringify(body),
+  ];
+  return {
+    append: (events) =>
+      events.length === 1
+        ? client.call('xadd', xadd(events[0]!))
+        : client.multi(events.map((event) => ['xadd', ...xadd(event)])).exec(),
+  };
 }

@@ -5,6 +5,7 @@ import { createServer } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { freePorts } from '../core/free-ports.ts';
 import { requirePeer } from '../peers.ts';
+import { delayed } from './delay.ts';
 import { type Opening, SIGNALS, STEPS, type System } from './system.ts';
 
 interface Context {
@@ -38,7 +39,7 @@ async function takeSteps(context: Context, steps: number): Promise<void> {
   for (let n = 0; n < steps; n++) await context.run(`step ${n}`, () => n);
 }
 
-async function deploy(admin: string, onHandled: () => void): Promise<void> {
+async function deploy(admin: string, delayMs: number, onHandled: () => void): Promise<void> {
   process.env['RESTATE_LOGGING'] = 'ERROR';
   const sdk = requirePeer<Sdk>('@restatedev/restate-sdk');
   const stepper = sdk.workflow({ name: 'steps', handlers: { run: (context) => takeSteps(context, STEPS) } });
@@ -72,12 +73,13 @@ async function deploy(admin: string, onHandled: () => void): Promise<void> {
     sdk.createEndpointHandler({ services: [stepper, listener, store] }),
   );
   await once(server.listen(port, '127.0.0.1'), 'listening');
-  await post(`${admin}/deployments`, { uri: `http://127.0.0.1:${port}` });
+  await post(`${admin}/deployments`, { uri: `http://127.0.0.1:${await delayed(port!, delayMs)}` });
 }
 
 /** The URL is that of the ingress. The admin interface has the next port. */
-export async function open({ url, onHandled }: Opening): Promise<System> {
-  if (onHandled !== undefined) await deploy(`http://127.0.0.1:${Number(new URL(url).port) + 1}`, onHandled);
+export async function open({ url, delayMs, directUrl, onHandled }: Opening): Promise<System> {
+  if (onHandled !== undefined)
+    await deploy(`http://127.0.0.1:${Number(new URL(directUrl).port) + 1}`, delayMs, onHandled);
   return {
     run: (id, payload) => post(`${url}/steps/${id}/run`, payload),
     listen: (id, steps) => post(`${url}/listener/${id}/run/send`, steps),

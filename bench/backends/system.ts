@@ -19,15 +19,21 @@ export interface System {
   listen?(id: string, steps: number): Promise<unknown>;
   signal?(id: string, index: number, payload: string): Promise<unknown>;
   add?(payload: string): Promise<unknown>;
-  append?(key: string, payload: string): Promise<unknown>;
+  append?(events: readonly { readonly key: string; readonly body: string }[]): Promise<unknown>;
   /** Stores the payload and a count in an actor. */
   call?(key: string, payload: string): Promise<unknown>;
 }
 
-export interface Opening {
-  /** The contender's server. */
+export interface Setup {
+  /** The contender's server, behind a proxy that adds `delayMs` to each round trip. */
   readonly url: string;
+  readonly delayMs: number;
+  /** The same server without the proxy. */
+  readonly directUrl: string;
   readonly features: readonly Feature[];
+}
+
+export interface Opening extends Setup {
   /** Set in the worker, which calls it for each job, event and signal. */
   readonly onHandled: (() => void) | undefined;
 }

@@ -2,7 +2,7 @@
 import { serve } from '../rpc.ts';
 import { nowMs } from '../workflows/output.ts';
 import { type Library, openSystem } from './libraries.ts';
-import type { Feature, System } from './system.ts';
+import type { Setup, System } from './system.ts';
 
 let system: System;
 let handled = 0;
@@ -15,8 +15,8 @@ function onHandled(): void {
 }
 
 const functions = {
-  async open(library: Library, url: string, features: readonly Feature[]): Promise<void> {
-    system = await openSystem(library, { url, features, onHandled });
+  async open(library: Library, setup: Setup): Promise<void> {
+    system = await openSystem(library, { ...setup, onHandled });
   },
   async listen(id: string, steps: number): Promise<void> {
     await system.listen!(id, steps);
