@@ -166,9 +166,11 @@ describe.skipIf(programs === undefined)('the requests of runs on PostgreSQL', ()
   test('the callers of result() are notified when a run finishes, and not when it waits', async () => {
     const topic = '\u0001ended workflow/patient';
     let notifications = 0;
-    const { shared, pool } = await open((text, values) => {
-      if (text.includes('pg_notify') && values.includes(topic)) notifications++;
-    });
+    const { shared, pool } = await open(() => {});
+    const caller = new pg.Client({ host: server.host, port: server.port, user: 'postgres' });
+    await caller.on('notification', () => notifications++).connect();
+    onTestFinished(() => caller.end());
+    await caller.query('listen caller');
     await pool.query(`insert into quorate_queue_listener values ($1, 'caller', now() + interval '1 hour')`, [topic]);
     let notificationsBefore: number | undefined;
     const patient = shared.workflow('patient', async (wf) => {

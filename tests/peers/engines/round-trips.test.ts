@@ -30,10 +30,10 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
   testRoundTrips(
     { address: () => ({ path: server.socketPath }), open: openPostgres },
     {
-      add: 3,
+      add: 2,
       append: 4,
-      signal: 5,
-      run: 17,
+      signal: 3,
+      run: 14,
     },
   );
 });

@@ -2,9 +2,9 @@
  * Wakes idle queue workers and outbox relays with `NOTIFY`. Each registers, under a topic, the channel on which its
  * process already listens for locks. The topic of a queue is its name.
  *
- * A transaction that notifies holds a server-wide lock while it commits. So notifications are separate statements,
- * are throttled, and are not sent at all to a topic without listeners. Listeners on the sender's own channel are woken
- * directly, which saves them a round trip.
+ * A transaction that notifies holds a server-wide lock while it commits. So notifications are throttled, and are not
+ * sent at all to a topic without listeners. A write after a pause notifies at its own commit, and any other is followed
+ * by a statement that does not wait for the disk. Listeners on the sender's own channel are woken directly.
  */
 import { Batcher, nextMicrotask, repeat } from '@quorate/env/async';
 import type { MergeDetails } from '../../runtime/async/notifier.ts';
@@ -14,7 +14,8 @@ import { randomId } from '../../runtime/random-id.ts';
 import type { LeaseConnection } from '../sql/lease-connection.ts';
 import { ChannelProof, ECHO, ECHO_MS } from '../support/channel-proof.ts';
 import { ENDINGS_MAX_LENGTH, joinedEndings } from '../support/ending-lines.ts';
-import type { PostgresClient, Query } from './client.ts';
+import type { PostgresClient, Query, Row } from './client.ts';
+import { ASYNC_COMMIT } from './expressions.ts';
 import type { Listener } from './leases/subscriber.ts';
 import { notificationOf } from './notifications.ts';
 import type { Tables } from './schema.ts';
@@ -30,6 +31,8 @@ const PAUSE_PER_CALL_MS = 1;
 const PAUSE_MAX_MS = 10;
 /** The commit of the application's transaction cannot be observed, so workers are woken after each of these delays. */
 const AFTER_TRANSACTION_MS: readonly number[] = [5, 40, 200];
+/** A write that began before a listener's registration does not notify it. So the listener looks again after this time. */
+const REGISTERED_RECHECK_MS = 100;
 
 export interface WakeupOptions {
   readonly env: EngineEnv;
@@ -51,7 +54,12 @@ interface Pending {
   /** The calls since the last notification, and their combined `endings`. */
   calls: number;
   endings?: string | undefined;
+  /** Whether one of those calls has not notified the other processes itself. */
+  isUnsent?: boolean;
 }
+
+/** The parameters of `notifiedColumn`. The first is null if the write must not notify. */
+export type NotificationParameters = readonly [ownChannel: string | null, payload: string];
 
 export class Wakeups {
   readonly #options: WakeupOptions;
@@ -93,6 +101,18 @@ export class Wakeups {
     void this.#send(`now ${topic}`, topic, [0], endings);
   }
 
+  /** Returns the parameters for a write that is its own transaction, and has a `notifiedColumn`. Call `wrote` afterwards. */
+  parametersFor(topic: string, endings?: string): NotificationParameters {
+    const mayNotify = this.#options.tables.asyncCommit === ASYNC_COMMIT && !this.#pending.has(`now ${topic}`);
+    return [mayNotify ? (this.#listener?.channel ?? '') : null, notificationOf(payloadOf(topic), endings)];
+  }
+
+  /** Wakes the listeners that a write has not woken. `row` is from its response. */
+  wrote(topic: string, row: Row | undefined, endings?: string): void {
+    const notified = row?.['notified'];
+    if (typeof notified === 'boolean') void this.#send(`now ${topic}`, topic, [0], endings, notified);
+  }
+
   notifyAfterTransaction(topic: string, delaysMs: readonly number[] = AFTER_TRANSACTION_MS): void {
     if (this.#options.isPool) void this.#send(`later ${topic}`, topic, [...delaysMs]);
   }
@@ -103,11 +123,12 @@ export class Wakeups {
     this.#connected = new AbortController();
   }
 
-  async #send(id: string, topic: string, delays: number[], endings?: string): Promise<void> {
+  async #send(id: string, topic: string, delays: number[], endings?: string, isSent = false): Promise<void> {
     const isSending = this.#pending.has(id);
     const pending: Pending = this.#pending.get(id) ?? { delays, calls: 0 };
     this.#pending.set(id, pending);
     pending.delays = delays;
+    pending.isUnsent ||= !isSent;
     const joined = pending.calls++ === 0 ? endings : joinedEndings(pending.endings, endings);
     pending.endings = joined !== undefined && joined.length <= ENDINGS_MAX_LENGTH ? joined : undefined;
     const { env, tables } = this.#options;
@@ -122,11 +143,15 @@ from ${tables.queueListener} where queue = $1 and until > now() and channel <> $
       if (signal.aborted) break;
       if (isSkipped) continue;
       const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_PER_CALL_MS * pending.calls);
+      const { isUnsent } = pending;
       pending.calls = 0;
+      // The delays after a transaction all belong to one call.
+      pending.isUnsent = pending.delays.length > 0;
       const own = this.#listener;
       const woken = own?.subscription.deliver(payloadOf(topic), pending.endings) === true ? own.channel : '';
       // Workers find the jobs by polling if this fails.
-      await this.#query(statement, [topic, notificationOf(payloadOf(topic), pending.endings), woken]).catch(() => {});
+      if (isUnsent)
+        await this.#query(statement, [topic, notificationOf(payloadOf(topic), pending.endings), woken]).catch(() => {});
       await sleepUnlessAborted(env, pauseMs, signal);
     }
     this.#pending.delete(id);
@@ -225,6 +250,9 @@ from ${tables.queueListener} where queue = $1 and until > now() and channel <> $
     await listener.subscription.start();
     if (signal.aborted) return;
     await this.#registrations.add(topic);
+    void sleepUnlessAborted(this.#options.env, REGISTERED_RECHECK_MS, signal).then(
+      () => signal.aborted || listener.subscription.deliver(payloadOf(topic)),
+    );
     // Jobs may have been added before the registration.
     yield undefined;
     yield* listener.subscription.detailsOf(payloadOf(topic), signal, merge);

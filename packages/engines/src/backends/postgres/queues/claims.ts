@@ -131,11 +131,12 @@ export class PostgresClaims {
     const lookups = checksLists || passesSlots ? settlements.length : 0;
     const query = floors === undefined ? this.#batchQuery(lookups) : this.#query;
     const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
-    const [row = {}] = await query(statement, [queue, given, ...(wanted ?? [])]);
+    const endings = endingsTextOf(settlements);
+    const notification = settling === 'none' ? [] : this.#wakeups.parametersFor(ENDINGS + queue, endings);
+    const [row = {}] = await query(statement, [queue, given, ...(wanted ?? []), ...notification]);
     const settledIds = fieldsIn(row['settled']);
     const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
-    if (row['awaited'] === true)
-      this.#wakeups.notify(ENDINGS + queue, settled === undefined ? endingsTextOf(settlements) : undefined);
+    this.#wakeups.wrote(ENDINGS + queue, row, settled === undefined ? endings : undefined);
     const isSettled = ({ id }: QueueClaim): boolean => settled?.has(id) ?? true;
     if (settling === 'mixed') await this.#restoreDedupeKeys(queue, settlements.filter(isSettled));
     const claimed = await this.#claimedJobs(queue, row, claim?.keyQueue);

@@ -8,6 +8,7 @@ import {
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { rankOf } from '../../support/queue-stages.ts';
 import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
+import { notifiedColumn } from '../notifications.ts';
 import type { Tables } from '../schema.ts';
 import {
   ATTEMPT,
@@ -143,7 +144,10 @@ export class ExchangeStatements {
     this.#tables = tables;
   }
 
-  /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
+  /**
+   * `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. With
+   * settlements, the parameters of `notifiedColumn` come last.
+   */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
     const key = `${shape.settling} ${shape.checksLists} ${shape.restarts} ${shape.hasClaim} ${shape.readsLists} ${shape.mayBatch} ${shape.passesSlots} ${shape.versions}`;
@@ -153,7 +157,7 @@ export class ExchangeStatements {
 
   #exchange(shape: ExchangeShape): string {
     const { settling, hasClaim, runningMax, passesSlots, floors } = shape;
-    const { queueJob: job, queueHint: hint, queueListener } = this.#tables;
+    const { queueJob: job, queueHint: hint } = this.#tables;
     const hasSettlements = settling !== 'none';
     const horizon = after(`${LOOK_AHEAD_MS}`);
     const bounds = floors === undefined ? '' : `${since(floors.timed)} and due_at < ${horizon}`;
@@ -193,10 +197,15 @@ export class ExchangeStatements {
     const lists = `(select lists from (select ${claimedLists(this.#tables, '$7::text')} as lists offset 0) found
     where octet_length(lists) <= ${LOCKED_RESPONSE_MAX_BYTES})`;
     const picked = `(select string_agg(id, '${SEPARATOR}' order by n) from picked where (id in (select id from ${jobs})) is true)`;
-    const isAwaited = `exists (select from settled where state < 'running')
-    and exists (select from ${queueListener} where queue = '${ENDINGS}' || $1)`;
+    const notified = notifiedColumn(this.#tables, {
+      topic: `'${ENDINGS}' || $1`,
+      at: !hasClaim ? 3 : shape.readsLists ? 8 : 7,
+      when: `exists (select from settled where state < 'running')`,
+      // The payload names all settlements.
+      isReady: `(select count(*) from settled) = (select count(*) from jsonb_object_keys(${PARSED}))`,
+    });
     const summary = `select ${joined('id', 'settled')} as settled,
-  ${hasSettlements ? `${isAwaited} as awaited,` : ''}
+  ${hasSettlements ? `${notified},` : ''}
   ${hasClaim ? `${ifSmall(jobs, joined(FIELDS, jobs))} as jobs, ${picked} as ids,` : ''}
   ${shape.readsLists ? `${ifSmall(jobs, lists)} as lists,` : ''}
   ${isDrained(shape)} as drained,

@@ -16,7 +16,9 @@ import type {
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
 import type { Query } from '../client.ts';
 import type { BatchQuery } from '../driver/automatic-prepares.ts';
+import { notifiedColumn } from '../notifications.ts';
 import type { Tables } from '../schema.ts';
+import type { Wakeups } from '../wakeups.ts';
 import {
   after,
   ascii,
@@ -49,12 +51,14 @@ export interface JournalQueries {
 
 export class PostgresJournals {
   readonly #tables: Tables;
+  readonly #wakeups: Wakeups;
   readonly #queries: JournalQueries;
   /** The frequent statements. */
   readonly #sql: Readonly<Record<'append' | 'appendClosing' | 'post' | 'postBehind' | 'load', string>>;
 
-  constructor(tables: Tables, queries: JournalQueries) {
+  constructor(tables: Tables, wakeups: Wakeups, queries: JournalQueries) {
     this.#tables = tables;
+    this.#wakeups = wakeups;
     this.#queries = queries;
     const held = `select json_agg(json_build_array(id, inbox, renews))::text as held from held`;
     const closed = `closed as (update ${tables.queueJob} set inbox_closed = true where ${idIn('held where closes')})`;
@@ -143,8 +147,8 @@ export class PostgresJournals {
    * The lock keeps `maintain` from ending the claim before this commits. It neither waits for a transaction of the run,
    * nor keeps the claim from being renewed.
    */
-  async appendOutput(queue: string, writes: readonly OutputWrite[], onAwaited: () => void): Promise<boolean[]> {
-    const { queueJob, queueList, queueListener } = this.#tables;
+  async appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<boolean[]> {
+    const { queueJob, queueList } = this.#tables;
     const statement = `with held as materialized (
   select id, (${GIVEN} -> id ->> 'position')::int as next, (${GIVEN} -> id ->> 'dropBefore')::int as first,
     coalesce((${this.#lastPosition('job.id', `'output'`)}) + 1, 0) as length
@@ -156,14 +160,15 @@ export class PostgresJournals {
 ), dropped as (
   delete from ${queueList} where ctid = any (array(select old.ctid from held,
     lateral (select ctid from ${queueList} where id = held.id and list = 'output' and position < first offset 0) old where next = length))
-) select id, exists (select from ${queueListener} where queue = '${OUTPUTS}' || $1) as awaited from held where next <= length`;
+) select id, ${notifiedColumn(this.#tables, { topic: `'${OUTPUTS}' || $1`, at: 4 })} from held where next <= length`;
     const checks = writes.map(({ id, claimId, position, dropBefore }) => [id, { claimId, position, dropBefore }]);
     const rows = await this.#queries.workerBatch(writes.length)(statement, [
       queue,
       JSON.stringify(Object.fromEntries(checks)),
       recordsOf(writes),
+      ...this.#wakeups.parametersFor(OUTPUTS + queue),
     ]);
-    if (rows[0]?.['awaited'] === true) onAwaited();
+    this.#wakeups.wrote(OUTPUTS + queue, rows[0]);
     const accepted = new Set(rows.map(({ id }) => id));
     return writes.map(({ id }) => accepted.has(id));
   }
@@ -172,15 +177,21 @@ export class PostgresJournals {
     return `select position from ${this.#tables.queueList} where id = ${id} and list = ${list} order by position desc limit 1`;
   }
 
-  async post(queue: string, writes: readonly InboxWrite[], onWake: () => void): Promise<InboxResult[]> {
+  async post(queue: string, writes: readonly InboxWrite[]): Promise<InboxResult[]> {
     const terms = Object.fromEntries(
       writes.map(({ id, isUrgent, signals, behind }) => [id, { isUrgent, behind, ...signals }]),
     );
     const records = writes.map(({ id, record }) => ({ id, record: ascii(record) }));
     const query = this.#queries.applicationBatch(writes.length);
     const statement = writes.some(({ behind }) => behind !== undefined) ? this.#sql.postBehind : this.#sql.post;
-    const rows = await query(statement, [queue, JSON.stringify(terms), JSON.stringify(records)]);
-    if (rows.some((row) => row['woken'] === true)) onWake();
+    const rows = await query(statement, [
+      queue,
+      JSON.stringify(terms),
+      JSON.stringify(records),
+      ...this.#wakeups.parametersFor(queue),
+    ]);
+    const summary = rows.find((row) => row['result'] !== 'locked');
+    this.#wakeups.wrote(queue, summary);
     const results = new Map(rows.map((row) => [row['id'], row['result'] as InboxResult]));
     return writes.map(({ id }) => results.get(id) ?? 'ended');
   }
@@ -211,8 +222,9 @@ export class PostgresJournals {
   select id, 'inbox', position, record from json_to_recordset($3::text::json) as given (id text, record text) join posted using (id)
 ), hints as (
   insert into ${queueHint} (queue, key, due_at) select distinct $1::text, key, ${NOW} from posted where woken and not ${HAS_SLOT}
-) select id, result, exists (select from posted where woken) as woken from locked union all
-select id, 'locked', false from ${queueJob} where ${ids} and id not in (select id from locked)`;
+) select id, result, ${notifiedColumn(this.#tables, { topic: '$1', at: 4, when: 'exists (select from posted where woken)' })}
+from locked union all
+select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id from locked)`;
   }
 
   async jobsOfKey(queue: string, key: string, count: number): Promise<string[]> {

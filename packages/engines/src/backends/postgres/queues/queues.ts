@@ -48,6 +48,7 @@ import { type BatchQuery, batchQuery } from '../driver/automatic-prepares.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
+import { notifiedColumn } from '../notifications.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { PostgresClaims } from './claims.ts';
@@ -119,7 +120,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#batchQuery = batchQuery({ env, warnings, client, prepares });
     const workerBatchQuery = batchQuery({ env, warnings, client, prepares }, connection.route('other'));
     this.#index = new PostgresJobIndex(tables, this.#query);
-    this.#journals = new PostgresJournals(tables, {
+    this.#journals = new PostgresJournals(tables, wakeups, {
       worker: this.#workerQuery,
       workerBatch: workerBatchQuery,
       applicationBatch: this.#batchQuery,
@@ -144,12 +145,13 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   async #add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<AddedIds> {
     const insertion = this.#insertion(queue, jobs, tx !== undefined);
     const [row] = await (tx === undefined
-      ? this.#insert(jobs, insertion)
+      ? this.#insert(queue, jobs, insertion)
       : queryWithin(tx, this.#warnings)(...insertion));
     if (!isNull(row?.['overtaking'])) throw new IntakeAheadError(listIn<string>(row?.['overtaking']));
     if (row?.['stopping'] === true) throw jobStopping();
     if (!isNull(row?.['used'])) throw new UsedIdsError(new Map(listIn<[string, string]>(row?.['used'])));
-    if (tx === undefined) this.#wakeups.notify(queue);
+    // There is no row if an earlier attempt has added the job.
+    if (tx === undefined) this.#wakeups.wrote(queue, row ?? { notified: false });
     else this.#wakeups.notifyAfterTransaction(queue);
     if (!jobs.some(mayCollide)) return jobs.map(({ id }) => id);
     // The response names jobs by their positions in the request, counted from 1.
@@ -159,11 +161,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return jobs.map((job) => (job.isNamed && !named.has(job) ? undefined : (twins.get(job) ?? job.id)));
   }
 
-  #insert(jobs: readonly NewQueueJob[], insertion: Parameters<Query>): ReturnType<Query> {
+  #insert(queue: string, jobs: readonly NewQueueJob[], [statement, values = []]: Parameters<Query>): ReturnType<Query> {
+    const notifying = `${statement}, ${notifiedColumn(this.#tables, { topic: '$1', at: values.length + 1 })}`;
     // With nothing to look for, the statement reads no table, so its plan suits any size.
     const query = this.#batchQuery(jobs.some(mayCollide) || jobs.some(isBehindIntake) ? jobs.length : 0);
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
-      query(...insertion).catch((error: unknown) => (isLockTimeout(error) ? 'locked' : Promise.reject(error))),
+      query(notifying, [...values, ...this.#wakeups.parametersFor(queue)]).catch((error: unknown) =>
+        isLockTimeout(error) ? 'locked' : Promise.reject(error),
+      ),
     );
   }
 
@@ -220,11 +225,11 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    return this.#journals.post(queue, writes, () => this.#wakeups.notify(queue));
+    return this.#journals.post(queue, writes);
   }
 
   appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
-    return this.#journals.appendOutput(queue, writes, () => this.#wakeups.notify(OUTPUTS + queue));
+    return this.#journals.appendOutput(queue, writes);
   }
 
   async announceReply(queue: string): Promise<void> {

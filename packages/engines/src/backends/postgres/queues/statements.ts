@@ -89,7 +89,7 @@ export class QueueStatements {
    */
   addPlain(): string {
     return `insert into ${this.#tables.queueJob} (queue, id, priority, data, options, size, state, due_at, key_slots)
-values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text), 'waiting', ${NOW}, 1) on conflict (id) do nothing`;
+values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text), 'waiting', ${NOW}, 1) on conflict (id) do nothing returning 1 as added`;
   }
 
   /**
