@@ -50,6 +50,33 @@ export function testQueues(port: () => number): void {
       await single.end();
     });
 
+    test('a claim returns a job as it is now, although a poll has just read it', async () => {
+      const shared = await open();
+      const { backend } = shared;
+      const claim = { isRepeat: false, limit: 5, ttlMs: 60_000, acceptsSuspect: true };
+      const pollAndClaim = async (name: string, change: string) => {
+        await shared.queue(name).add('old');
+        await backend.due!([{ kind: 'queue', name }]);
+        if (change !== '') await pool.query(`update queues.quorate_queue_job set ${change} where queue = ?`, [name]);
+        const { jobs } = await backend.queues!.exchange(name, [], { ...claim, claimId: 'a'.repeat(24) });
+        return jobs.map(({ data, attempt }) => [data, attempt]);
+      };
+      expect(await pollAndClaim('unchanged', '')).toEqual([['"old"', 1]]);
+      expect(await pollAndClaim('debounced', `data = '"new"', duplicates = 1`)).toEqual([['"new"', 1]]);
+      expect(await pollAndClaim('taken', `stage = 'cancelled'`)).toEqual([]);
+    });
+
+    test('start() stores a run with its terms once, and leaves its connection as it was', async () => {
+      const single = createPool({ host: '127.0.0.1', port: port(), user: 'root', connectionLimit: 1 });
+      const runs = mysql(single, { database: 'queues', onWarning() {} }).workflow('blocks', async () => {});
+      const started = [await runs.start('a', undefined, { tags: ['x'] }), await runs.start('a', undefined)];
+      expect([started, (await runs.find({ tag: 'x' })).runs.length]).toEqual([[true, false], 1]);
+      expect((await single.query('select @@autocommit as is_on'))[0]).toEqual([{ is_on: 1 }]);
+      // This fails inside a transaction.
+      await single.query('set transaction read write');
+      await single.end();
+    });
+
     test('a sample of stored jobs runs in order', async () => {
       await pool.query(`insert into queues.quorate_queue_job
         (id, queue, stage, place, due_at, priority, job_key, key_slots, turn, hint, replaces, attempt, added_at, size, data) values

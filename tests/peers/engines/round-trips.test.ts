@@ -7,8 +7,9 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 import { countRoundTrips, TRIP_PATHS } from './round-trips.fixture.ts';
 import { openCluster, openMysql, openPostgres, openRedis } from './stalls.fixture.ts';
+import { variantsOfTier } from './variants.fixture.ts';
 
-const [postgres, [mysql], [redis]] = [postgresPrograms(), mysqlPrograms(), redisPrograms()];
+const [postgres, [redis]] = [postgresPrograms(), redisPrograms()];
 
 type Bounds = Record<keyof typeof TRIP_PATHS, number>;
 
@@ -38,10 +39,10 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
   );
 });
 
-describe.skipIf(mysql === undefined)('MySQL', () => {
+describe.each(variantsOfTier(mysqlPrograms()))('$name', (mysql) => {
   let server: MysqlServer;
   beforeAll(async () => {
-    server = await MysqlServer.start(mysql!);
+    server = await MysqlServer.start(mysql);
     const pool = createPool({ host: server.host, port: server.port, user: 'root' });
     await pool.query('create database stalls').finally(() => pool.end());
   });
@@ -49,10 +50,11 @@ describe.skipIf(mysql === undefined)('MySQL', () => {
   testRoundTrips(
     { address: () => ({ path: server.socketPath }), open: openMysql, isPolled: true },
     {
-      add: 5,
+      add: 3,
       append: 4,
-      signal: 10,
-      run: 25,
+      signal: 5,
+      // A run and its terms are added in one transaction, which MySQL cannot take as one request.
+      run: mysql.name === 'MariaDB' ? 15 : 20,
     },
   );
 });

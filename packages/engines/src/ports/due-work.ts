@@ -1,10 +1,11 @@
 /** The one request with which a coordinator asks what is due, on behalf of all its idle features. */
-import type { QueueRetention } from './queue-store.ts';
+import type { QueueClaimRequest, QueueRetention } from './queue-store.ts';
 
 /**
  * What an idle feature is waiting for.
  *
- * - `queue`: a job can be claimed, or `QueueStore.maintain` can make one claimable. A backend may ignore `versions`.
+ * - `queue`: a job can be claimed, or `QueueStore.maintain` can make one claimable. `versions` and `keyQueue` are
+ *   those of the claim that would follow. A backend may ignore them.
  * - `retention`: a finished job, a dead letter or the id of an expired job is older than its period.
  * - `outbox`: it has a message that is not a dead letter.
  * - `stream`: it has events without a position, its head differs from `head`, or the versions of the records in `set`
@@ -15,7 +16,7 @@ import type { QueueRetention } from './queue-store.ts';
  */
 export type DueQuery =
   | { readonly kind: 'outbox' | 'lease'; readonly name: string }
-  | { readonly kind: 'queue'; readonly name: string; readonly versions?: readonly number[] | undefined }
+  | ({ readonly kind: 'queue'; readonly name: string } & Pick<QueueClaimRequest, 'versions' | 'keyQueue'>)
   | ({ readonly kind: 'retention'; readonly name: string } & Omit<QueueRetention, 'keepMax' | 'keepDeadMax'>)
   | {
       readonly kind: 'stream';

@@ -65,6 +65,8 @@ const PACKET_TOO_LARGE = 1153;
 const NO_SUCH_INDEX = 1176;
 const LOCK_WAIT_TIMEOUT = 1205;
 const NO_SUCH_SAVEPOINT = 1305;
+const TRANSACTION_IN_PROGRESS = 1568;
+const SIGNALLED = 1644;
 const OUT_OF_RANGE = 1690;
 const PASSWORD_EXPIRED = 1820;
 const LOCK_NOWAIT = 3572;
@@ -79,6 +81,8 @@ export const isDuplicateKey = (error: unknown): boolean => errnoOf(error) === DU
 /** Whether a read with `nowait` has met a lock. */
 export const isLocked = (error: unknown): boolean =>
   errnoOf(error) === LOCK_WAIT_TIMEOUT || errnoOf(error) === LOCK_NOWAIT;
+export const isInTransaction = (error: unknown): boolean => errnoOf(error) === TRANSACTION_IN_PROGRESS;
+export const isSignalled = (error: unknown): boolean => errnoOf(error) === SIGNALLED;
 export const isMissingSavepoint = (error: unknown): boolean => errnoOf(error) === NO_SUCH_SAVEPOINT;
 export const isOutOfRange = (error: unknown): boolean => errnoOf(error) === OUT_OF_RANGE;
 

@@ -46,5 +46,10 @@ export const either = (mariadb: string, mysql: string): string => `/*M! ${mariad
 /** The spelling of a shared lock after which both servers accept `nowait` or `skip locked`. */
 export const SHARED_LOCK: string = either('lock in share mode', 'for share');
 
+/**
+ * In a dependent subquery, MySQL follows an index only if the order names its fixed columns, and MariaDB only if not.
+ */
+export const prefixed = (columns: string): string => either('', columns);
+
 /** Ends a `select` that takes shared locks. Unless it `waits`, it leaves out locked rows. */
 export const sharedLock = (waits: boolean): string => (waits ? 'lock in share mode' : `${SHARED_LOCK} skip locked`);

@@ -43,6 +43,7 @@ import { checkedVersion, prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { MysqlOutboxes } from './outboxes.ts';
 import { placeQueries } from './place.ts';
+import { Previews } from './queues/previews.ts';
 import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
@@ -137,7 +138,9 @@ export class MysqlBackend implements Backend<MysqlClient> {
       expectPool: () => poolOf(client),
       check: (under) => checkHeld(query, tables, under),
     });
+    const previews = new Previews(env);
     this.queues = new MysqlQueues({
+      previews,
       env,
       tables,
       connection,
@@ -155,7 +158,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
     });
     place.protect(this);
     const isKnown = checkBeforeFirstUse(this, () => checkedVersion(query, tables));
-    this.#due = new MysqlDue(query, tables);
+    this.#due = new MysqlDue(query, tables, previews);
     this.joined = {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),
       records: (tx) => new MysqlRecords(queryWithin(tx), tables, expiry, true),

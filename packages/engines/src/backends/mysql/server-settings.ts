@@ -4,9 +4,11 @@ export interface Settings {
   readonly packetMaxBytes: number;
   /** Whether the server has MariaDB's `innodb_snapshot_isolation`, whatever its value. */
   readonly hasSnapshotIsolation: boolean;
+  /** Whether the server runs a block of statements as one, as MariaDB does. */
+  readonly hasBlocks: boolean;
 }
 
-const NAMES = `('max_allowed_packet', 'innodb_snapshot_isolation')`;
+const NAMES = `('max_allowed_packet', 'innodb_snapshot_isolation', 'version')`;
 
 /** The settings that decide how statements are written. They are read when they are first needed. */
 export class ServerSettings {
@@ -21,6 +23,7 @@ export class ServerSettings {
     this.known = {
       packetMaxBytes: Number(values.get('max_allowed_packet') ?? Number.POSITIVE_INFINITY),
       hasSnapshotIsolation: values.has('innodb_snapshot_isolation'),
+      hasBlocks: values.get('version')?.includes('MariaDB') === true,
     };
     return this.known;
   }
@@ -33,7 +36,11 @@ const SET_STATEMENT = '/*M! set statement ';
  * roll the application's transaction back for that.
  */
 export function withLatestRows(sql: string, { hasSnapshotIsolation }: Settings): string {
-  if (!hasSnapshotIsolation) return sql;
-  const setting = `${SET_STATEMENT}innodb_snapshot_isolation = 0`;
+  return hasSnapshotIsolation ? withSetting(sql, 'innodb_snapshot_isolation = 0') : sql;
+}
+
+/** Changes a variable for one statement on MariaDB. */
+export function withSetting(sql: string, assignment: string): string {
+  const setting = SET_STATEMENT + assignment;
   return sql.startsWith(SET_STATEMENT) ? `${setting}, ${sql.slice(SET_STATEMENT.length)}` : `${setting} for */ ${sql}`;
 }

@@ -17,17 +17,30 @@ import {
 } from '../../ports/transactions.ts';
 import type { Precondition } from '../../runtime/async/precondition.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, type Query, queryOf } from './client.ts';
-import { queryWithin } from './driver/in-transaction.ts';
+import { IN_TRANSACTION, queryWithin } from './driver/in-transaction.ts';
 import { outsideTransactions } from './driver/open-transactions.ts';
-import { abortedBy, faultOf, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
+import {
+  abortedBy,
+  faultOf,
+  isConflict,
+  isInTransaction,
+  isLocked,
+  isMissingSavepoint,
+  isOutOfRange,
+  isReadOnly,
+  isSignalled,
+  translatingErrors,
+} from './errors.ts';
 import type { MysqlExpiry } from './expiry.ts';
 import { bytes, INSERT, NEXT_VERSION, sharedLock } from './expressions.ts';
 import { recordIn } from './records.ts';
 import { CLAIMS, type Tables } from './schema.ts';
 import { refuseSeveralWriters } from './server-checks.ts';
+import { type Settings, withSetting } from './server-settings.ts';
 
 interface PoolConnection extends MysqlPromiseClient {
   readonly connection?: {
@@ -70,6 +83,18 @@ export function poolOf(client: MysqlClient): Pool {
     'a single connection supports only one transaction at a time: pass a pool to mysql(), or pass your transaction as tx';
   throw new EngineError('unsupported', message);
 }
+
+/** A statement, and the number of rows that it inserts if all of them are new. */
+export interface Insert {
+  readonly sql: string;
+  readonly values: readonly unknown[];
+  readonly count: number;
+}
+
+const COLLISION = new Error('a row exists');
+
+const hasCollided = (error: unknown): boolean =>
+  error === COLLISION || [isSignalled, isLocked, isConflict, isOutOfRange, isInTransaction].some((test) => test(error));
 
 export interface TransactionOptions {
   readonly env: EngineEnv;
@@ -131,15 +156,22 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   /**
    * A transaction without the checks that the application's code needs. `work` must send one statement at a time, and
    * stop at the first error.
+   *
+   * @param settings Further assignments, which apply to this transaction only. Each starts with a comma.
    */
-  async runOwn<T>(work: (query: Query, connection: MysqlPromiseClient) => Promise<T>): Promise<T> {
-    const pool = poolOf(this.client);
-    const connection = await this.#oneWriter.before(() => translatingErrors(() => pool.getConnection()))();
+  async runOwn<T>(
+    work: (query: Query, connection: MysqlPromiseClient) => Promise<T>,
+    settings: string = '',
+  ): Promise<T> {
+    const connection = await this.#connect();
     const query = queryOf(connection, 'client');
     let isEnded = false;
     let wasReadOnly = false;
     try {
-      await outsideTransactions(this.client, query)(`set autocommit = 0${this.#endsStalled ? LOWER_TIMEOUTS : ''}`);
+      await outsideTransactions(
+        this.client,
+        query,
+      )(`set autocommit = 0${this.#endsStalled ? LOWER_TIMEOUTS : ''}${settings}`);
       const result = await work(query, connection);
       await query(`commit ${NO_CHAIN}`);
       isEnded = true;
@@ -159,6 +191,55 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
         checkIn().catch(() => connection.destroy()),
         connection,
       );
+    }
+  }
+
+  async #connect(): Promise<PoolConnection> {
+    const pool = poolOf(this.client);
+    return this.#oneWriter.before(() => translatingErrors(() => pool.getConnection()))();
+  }
+
+  /**
+   * Inserts rows in one transaction at `read committed`, in which `insert … select` locks no gaps. Returns false if
+   * nothing was stored, because an insert has met an existing row or a lock.
+   *
+   * MariaDB gets the transaction as one block, which needs no privilege or driver option, and does not wait for locks.
+   * MySQL has neither feature, so there the caller should check for locks first.
+   */
+  async insertNew(inserts: readonly Insert[], { hasBlocks }: Settings): Promise<boolean> {
+    try {
+      if (hasBlocks) await this.#runBlock(inserts);
+      else
+        await this.runOwn(async (query) => {
+          for (const { sql, values, count } of inserts) if ((await query(sql, values)).count !== count) throw COLLISION;
+        }, `, @@transaction_isolation = 'READ-COMMITTED'`);
+      return true;
+    } catch (error) {
+      if (hasCollided(error)) return false;
+      throw error;
+    }
+  }
+
+  async #runBlock(inserts: readonly Insert[]): Promise<void> {
+    const body = inserts.map(
+      ({ sql, count }) => `${withSetting(sql, 'innodb_lock_wait_timeout = 0')};
+if row_count() <> ${count} then signal sqlstate '45000'; end if;`,
+    );
+    // The first statement fails if the application has left a transaction open, which the others would end.
+    const block = `begin not atomic set transaction isolation level read committed;
+begin declare exit handler for sqlexception begin rollback ${NO_CHAIN}; resignal; end;
+start transaction; ${body.join('\n')} commit ${NO_CHAIN}; end; end`;
+    const connection = await this.#connect();
+    try {
+      const values = inserts.flatMap((insert) => insert.values);
+      const { serverStatus = 0 } = await queryOf(connection, 'client')(block, values);
+      if (serverStatus & IN_TRANSACTION) throw new EngineError('unavailable', 'MySQL: a statement was interrupted');
+      connection.release();
+    } catch (error) {
+      // An interruption bypasses the handler. It can leave the transaction open, or follow the commit.
+      if (hasCollided(error)) connection.release();
+      else connection.destroy();
+      throw !hasCollided(error) && !isReadOnly(error) && isTransient(error) ? asUnknown(error as EngineError) : error;
     }
   }
 

@@ -326,7 +326,7 @@ export class Worker<Tx> implements QueueWorker {
       const workedAt = this.#waiting.hasStarted ? undefined : this.#workedAt;
       const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt, workedAt };
       this.#jobsWatch = context.waitLoop.watch(
-        { kind: 'queue', name, versions: settings.versions },
+        { kind: 'queue', name, versions: settings.versions, keyQueue: settings.keyQueue },
         options,
         this.#lookForJobs,
       );

@@ -19,6 +19,7 @@ import { listColumns, listsIn } from './claimed-lists.ts';
 import { lockTwins } from './duplicates.ts';
 import { byId, bySeq, GIVEN_MAX_BYTES, type Given, type JobTable, type Selection } from './job-table.ts';
 import { dropRecords, follows } from './journals.ts';
+import { type Preview, STAMP } from './previews.ts';
 import { CLAIMED, claimedOf } from './reading.ts';
 import { claimed, IS_QUEUED, renewed, reported, restarted, SETTLED } from './transitions.ts';
 
@@ -178,16 +179,24 @@ export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimReq
   return jobs.filter(({ id }) => !lost.has(id));
 }
 
-/** Claims the next jobs, if a claim is given, and reports when `maintain` is due. */
-export async function claimNext(table: JobTable, claim?: QueueClaimRequest): Promise<Omit<QueueExchange, 'rejected'>> {
-  for (const factor of WINDOWS) {
+/**
+ * Claims the next jobs, if a claim is given, and reports when `maintain` is due.
+ *
+ * @param preview The only claimable job, if a poll has just read it. It is tried first.
+ */
+export async function claimNext(
+  table: JobTable,
+  claim?: QueueClaimRequest,
+  preview?: Preview,
+): Promise<Omit<QueueExchange, 'rejected'>> {
+  for (const source of preview === undefined ? WINDOWS : [preview, ...WINDOWS]) {
     const { room, epoch } = await roomFor(table, claim?.runningMax);
     const limit = Math.min(claim?.limit ?? 0, room);
-    const window = limit === 0 ? 0 : factor * Math.max(limit, WINDOW_MIN);
-    const { suspect, seqs, dueInMs } = await survey(table, window, claim);
-    if (claim === undefined || limit === 0 || seqs.length === 0) return { jobs: [], dueInMs };
-    const given = bySeq(seqs);
-    const where = `(stage = 'ready' or (stage = 'suspect' and seq = ${suspect ?? 0}))`;
+    const { given, where, dueInMs, job } =
+      typeof source === 'number'
+        ? await survey(table, limit === 0 ? 0 : source * Math.max(limit, WINDOW_MIN), claim)
+        : candidatesIn(source);
+    if (claim === undefined || limit === 0 || given.rows.length === 0) return { jobs: [], dueInMs };
     const change = [
       { given, where, skipsLocked: true, limit },
       claimed(microseconds(claim.ttlMs)),
@@ -195,19 +204,26 @@ export async function claimNext(table: JobTable, claim?: QueueClaimRequest): Pro
     ] as const;
     const count = await (epoch === undefined ? table.update(...change) : table.updateInEpoch(epoch, ...change));
     if (count === 0) continue;
-    const rows = await select(
-      table,
-      `seq, ${CLAIMED}${claim.keyQueue === undefined ? '' : `, ${listColumns(table, claim.keyQueue)}`}`,
-      given,
-      `stage = 'running' and last_claim = ?`,
-      [bytes(claim.claimId)],
-      count,
-    );
-    const jobs = new Map(rows.map((row) => [Number(row['seq']), { ...claimedOf(row), ...listsIn(row) }]));
-    return { jobs: seqs.flatMap((seq) => jobs.get(seq) ?? []), dueInMs: Math.min(dueInMs ?? claim.ttlMs, claim.ttlMs) };
+    const jobs = job === undefined ? await readClaimed(table, given, claim, count) : [job];
+    return { jobs, dueInMs: Math.min(dueInMs ?? claim.ttlMs, claim.ttlMs) };
   }
   // All candidates were locked. This makes the worker come back soon.
   return { jobs: [], dueInMs: 0 };
+}
+
+/** Returns those of the candidates that the claim has got, in order. */
+async function readClaimed(
+  table: JobTable,
+  given: Given,
+  { claimId, keyQueue }: QueueClaimRequest,
+  count: number,
+): Promise<ClaimedQueueJob[]> {
+  const lists = keyQueue === undefined ? '' : `, ${listColumns(table.tables, `x'${bytes(keyQueue).toString('hex')}'`)}`;
+  const isHeld = `stage = 'running' and last_claim = ?`;
+  const rows = await select(table, `seq, ${CLAIMED}${lists}`, given, isHeld, [bytes(claimId)], count);
+  const jobOf = (row: Row): ClaimedQueueJob => (lists === '' ? claimedOf(row) : { ...claimedOf(row), ...listsIn(row) });
+  const jobs = new Map<unknown, ClaimedQueueJob>(rows.map((row) => [Number(row['seq']), jobOf(row)]));
+  return given.rows.flatMap(([seq]) => jobs.get(seq) ?? []);
 }
 
 /** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
@@ -220,14 +236,21 @@ async function roomFor(table: JobTable, runningMax: number | undefined): Promise
   return { room: Math.max(0, Math.min(CLAIM_MAX, runningMax - Number(rows[0]?.['running']))), epoch };
 }
 
-interface Survey {
-  readonly suspect: number | undefined;
-  /** The claimable jobs in order, starting with the suspect. */
-  readonly seqs: readonly number[];
+/** The claimable jobs in order, starting with the suspect, and what each must still meet. */
+interface Candidates extends Pick<Selection, 'given' | 'where'> {
   readonly dueInMs: number | undefined;
+  /** Set if there is one candidate, which has been read. */
+  readonly job?: ClaimedQueueJob;
 }
 
-async function survey(table: JobTable, window: number, claim: QueueClaimRequest | undefined): Promise<Survey> {
+const candidatesIn = ({ seq, stamp, job, dueInMs }: Preview): Candidates => ({
+  given: { by: 'seq', columns: ['stamp'], rows: [[seq, stamp]] },
+  where: `stage = 'ready' and ${STAMP} = stamp`,
+  dueInMs,
+  job,
+});
+
+async function survey(table: JobTable, window: number, claim: QueueClaimRequest | undefined): Promise<Candidates> {
   const { queue, queueJob } = table.tables;
   const claimable = (stage: 'suspect' | 'ready', rank: bigint, limit: number): string =>
     `(select '${stage}' as kind, seq, size + ifnull(length(options), 0) as amount, place - ${rank} as urgency, due_at
@@ -261,9 +284,10 @@ and not exists (select 1 from ${queue} where name = ? and paused) order by place
       if (seqs.length === 0 || sizeBytes <= CLAIM_MAX_BYTES) seqs.push(Number(seq));
     }
   }
+  const suspect = String(rows[0]?.['kind']) === 'suspect' ? seqs[0] : 0;
   return {
-    suspect: String(rows[0]?.['kind']) === 'suspect' ? seqs[0] : undefined,
-    seqs,
+    given: bySeq(seqs),
+    where: `(stage = 'ready' or (stage = 'suspect' and seq = ${suspect}))`,
     dueInMs: dueTimes.length === 0 ? undefined : Math.min(...dueTimes),
   };
 }

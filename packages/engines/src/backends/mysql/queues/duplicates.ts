@@ -46,9 +46,14 @@ export async function wouldWait(table: JobTable, jobs: readonly NewQueueJob[]): 
     )) === 'locked'
   )
     return true;
+  return (await lockNamed(table, jobs)) === 'locked';
+}
+
+/** Like `lockTwins`, for the ids of the named jobs. */
+export async function lockNamed(table: JobTable, jobs: readonly NewQueueJob[]): Promise<number | 'locked'> {
   const ids = jobs.filter(({ isNamed }) => isNamed).map(({ id }) => bytes(id));
   const sql = `select seq from ${table.tables.queueJob} force index (by_id) where id in (?) ${ALL} for update nowait`;
-  return ids.length > 0 && (await table.query(sql, [ids]).catch(orLocked)) === 'locked';
+  return ids.length === 0 ? 0 : table.query(sql, [ids]).then(({ count }) => count, orLocked);
 }
 
 async function readIds(

@@ -4,6 +4,7 @@ import { columnsOf, termPrefixOf, termRangeOf } from '../../sql/job-index.ts';
 import { isCancelled, positionIn, termsText } from '../../support/job-index.ts';
 import { ALL, bytes, INSERT, SELECT_BY_KEYS } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
+import type { Insert } from '../transactions.ts';
 import { byId, type Given, type JobTable } from './job-table.ts';
 
 const hex = (value: string, digits: number): string => `lpad(lower(hex(${value})), ${digits}, '0')`;
@@ -41,13 +42,25 @@ export async function countPhase(table: JobTable, phase: JobPhase, limit: number
   return Number((await table.query(sql, [bytes(phase), table.queue])).rows[0]?.['count']);
 }
 
+const insertingTerms = ({ tables }: JobTable): string =>
+  `${INSERT} ignore into ${tables.queueList} (job, list, position, record, term)`;
+
+/** For a transaction at `read committed` that has just inserted these jobs. */
+export function termInsertion(table: JobTable, jobs: readonly Omit<UnindexedJob, 'phase'>[]): Insert {
+  const prefix = termPrefixOf(table.queue.toString());
+  const rows = jobs.flatMap(({ id, terms }) => terms.map((term, position) => [id, position, `${prefix}${term}/`]));
+  const given: Given = { by: 'id', columns: ['term_position', 'term_start'], rows };
+  const sql = `${insertingTerms(table)}
+select id, 'term', term_position, '', concat(term_start, ${INDEX_POSITION}) from ${table.joined(given)}`;
+  return { sql, values: table.parameters(given), count: rows.length };
+}
+
 /**
  * Stores the terms of the jobs that exist. It reads their positions first, because an `insert … select` would lock the
  * gaps before the jobs until the commit.
  */
 export async function insertTerms(table: JobTable, jobs: readonly Omit<UnindexedJob, 'phase'>[]): Promise<void> {
   if (jobs.length === 0) return;
-  const { queueList } = table.tables;
   const termsOf = new Map(jobs.map(({ id, terms }) => [id, terms]));
   const given = byId([...termsOf.keys()]);
   const sql = `${SELECT_BY_KEYS} id, terms, ${INDEX_POSITION} as found from ${table.joined(given)} ${ALL}`;
@@ -60,7 +73,7 @@ export async function insertTerms(table: JobTable, jobs: readonly Omit<Unindexed
   });
   for (const part of inStatements(records, bytesIn))
     await table.query(
-      `${INSERT} ignore into ${queueList} (job, list, position, record, term) values ${part.map(() => '(?)')}`,
+      `${insertingTerms(table)} values ${part.map(() => '(?)')}`,
       part.map((row) => row.map((value) => (typeof value === 'string' ? bytes(value) : value))),
     );
 }

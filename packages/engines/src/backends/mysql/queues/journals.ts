@@ -1,45 +1,45 @@
-/**
- * Journals and inboxes in MySQL. Their records share one table, and a foreign key deletes them with their job.
- *
- * No statement can both insert a message and change its job. So the message goes first, under the job's lock. The job's
- * `inbox` is then raised to the new length, which also wakes the job. Only then is the message acknowledged.
- */
-import type {
-  InboxResult,
-  InboxWrite,
-  JobReopening,
-  JournalPage,
-  JournalRead,
-  JournalWrite,
-} from '../../../ports/journal-store.ts';
+/** Journals in MySQL. The records of all lists share one table, and a foreign key deletes them with their job. */
+import type { JobReopening, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueSettlement } from '../../../ports/queue-store.ts';
-import { inboxResultOf, isStored } from '../../support/inbox-results.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
-import type { JobStage } from '../../support/queue-stages.ts';
-import type { Row } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
-import { ALL, BY_KEY, bytes, INSERT, microseconds, NOW, SELECT_BY_KEYS, withoutSafeUpdates } from '../expressions.ts';
+import {
+  ALL,
+  BY_KEY,
+  bytes,
+  INSERT,
+  microseconds,
+  NOW,
+  prefixed,
+  SELECT_BY_KEYS,
+  withoutSafeUpdates,
+} from '../expressions.ts';
+import type { Tables } from '../schema.ts';
 import { byId, GIVEN_MAX_BYTES, type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
-import { HAS_SLOT, IN_LINE, POSTED, reopened } from './transitions.ts';
+import { HAS_SLOT, IN_LINE, reopened } from './transitions.ts';
 
-const HAS_STOPPED = `stage in ('completed', 'cancelled', 'dead')`;
+export const HAS_STOPPED = `stage in ('completed', 'cancelled', 'dead')`;
 
 const HELD = `stage = 'running' and last_claim = claim and not cancelling`;
-const ACCEPTS = `(is_late or (stage not in ('completed', 'cancelled') and not (inbox_closed and has_signals)))`;
 
 type List = JournalRead['list'];
 
 /** A column of one record of the current job, or null. */
-const recordAt = (table: JobTable, column: string, list: List, position: string, lock: string = ''): string =>
+export const recordAt = (table: JobTable, column: string, list: List, position: string, lock: string = ''): string =>
   `(select ${column} from ${table.tables.queueList} stored_record ${BY_KEY}
 where stored_record.job = id and stored_record.list = '${list}' and stored_record.position = ${position} ${lock})`;
 
 const hasRecords = (table: JobTable, count: string): string =>
   `(${count} = 0 or ${recordAt(table, '1', 'journal', `${count} - 1`)} is not null)`;
 
-/** The position after the last stored record in a list of the current job. */
+/** An expression of the last stored record in a list of the current job, or null. */
+export const ofLastRecord = ({ queueList }: Tables, list: List, value: string): string =>
+  `(select ${value} from ${queueList} ${BY_KEY} where job = id and list = '${list}'
+order by ${prefixed('job desc, list desc,')} position desc limit 1)`;
+
+/** The position after that record. */
 export const endOf = ({ tables }: JobTable, list: List): string =>
-  `ifnull((select position + 1 from ${tables.queueList} ${BY_KEY} where job = id and list = '${list}' order by position desc limit 1), 0)`;
+  `ifnull(${ofLastRecord(tables, list, 'position + 1')}, 0)`;
 
 /** The length of the inbox of the current job, including messages that were dropped or are not acknowledged yet. */
 export const inboxEnd = (table: JobTable): string => `greatest(inbox, ${endOf(table, 'inbox')})`;
@@ -173,109 +173,6 @@ export async function appendWithin(table: JobTable, write: JournalWrite): Promis
   }
   await table.update({ given: claimsOf([write]), where: `${HELD} and crashes > 0` }, { crashes: '0' });
   return true;
-}
-
-/** A write that its inbox has room for, with the totals of the signals that the inbox then has. */
-interface Planned extends InboxWrite {
-  readonly position: number;
-  readonly signalCount: number;
-  readonly signalBytes: number;
-}
-
-export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<InboxResult[]> {
-  const found = await readInboxes(table, writes);
-  const results = new Map<string, InboxResult>();
-  const planned: Planned[] = [];
-  for (const write of writes) {
-    const row = found.get(write.id);
-    const state = row && {
-      stage: String(row['stage']) as JobStage,
-      isClosed: Number(row['is_closed']) === 1,
-      signals: Number(row['signals']) - Number(row['dropped_count']),
-      signalBytes: Number(row['size']) - Number(row['dropped_size']),
-    };
-    const result = inboxResultOf(state, write);
-    results.set(write.id, result);
-    if (state === undefined || !isStored(result)) continue;
-    const signalCount = Number(row!['signals']) + (write.signals?.count ?? 0);
-    const signalBytes = Number(row!['size']) + (write.signals?.sizeBytes ?? 0);
-    planned.push({ ...write, position: Number(row!['free']), signalCount, signalBytes });
-  }
-  const inserted: Planned[] = [];
-  for (const part of inParts(planned, ({ record }) => isLarge(record)))
-    inserted.push(...(await insertMessages(table, part)));
-  const acknowledged = new Set(await acknowledge(table, inserted));
-  for (const write of planned) if (!acknowledged.has(write)) results.set(write.id, 'locked');
-  return writes.map(({ id }) => results.get(id)!);
-}
-
-/** Each message that is not acknowledged yet counts as a signal. */
-async function readInboxes(table: JobTable, writes: readonly InboxWrite[]): Promise<Map<string, Row>> {
-  const given = byId(writes.map(({ id }) => id));
-  const pending = (total: string): string =>
-    `(select ${total} from ${table.tables.queueList} ${BY_KEY} where job = id and list = 'inbox' and position >= inbox)`;
-  const end = inboxEnd(table);
-  const sql = `${SELECT_BY_KEYS} id, stage, inbox_closed + 0 as is_closed, ${end} as free,
-signal_count + ${end} - inbox as signals, dropped_count, dropped_size,
-signal_bytes + if(${end} > inbox, ${pending('sum(length(record))')}, 0) as size from ${table.joined(given)} ${ALL}`;
-  return new Map((await table.query(sql, table.parameters(given))).rows.map((row) => [String(row['id']), row]));
-}
-
-/** Returns those that it has inserted. The jobs of the others are locked, or have changed since they were read. */
-async function insertMessages(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
-  const only = writes.length === 1 ? writes[0] : undefined;
-  const rows = writes.map(({ id, position, record, signals }) => [
-    id,
-    position,
-    Number(signals !== undefined),
-    Number(signals?.isLate === true),
-    only ? '' : record,
-  ]);
-  const given: Given = { by: 'id', columns: ['new_position', 'has_signals', 'is_late', 'new_record'], rows };
-  const sql = `${INSERT} into ${table.tables.queueList} (job, list, position, record)
-select id, 'inbox', new_position, ${only ? '?' : 'new_record'} from ${table.joined(given)} and ${ACCEPTS} for update skip locked`;
-  const count = await table.query(sql, [...(only ? [bytes(only.record)] : []), ...table.parameters(given)]).then(
-    (reply) => reply.count,
-    (error: unknown) => (isDuplicateKey(error) ? 0 : Promise.reject(error)),
-  );
-  if (count === 0 || count === writes.length) return writes.slice(0, count);
-  return matching(
-    table,
-    writes,
-    given,
-    `${recordAt(table, 'stored_record.record', 'inbox', 'new_position')} = new_record`,
-  );
-}
-
-/** Returns those whose jobs know of them. It waits only for a job that has been locked since its insert. */
-async function acknowledge(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
-  const givenOf = (some: readonly Planned[]): Given => ({
-    by: 'id',
-    columns: ['new_length', 'is_urgent', 'new_count', 'new_bytes'],
-    rows: some.map((each) => [each.id, each.position + 1, Number(each.isUrgent), each.signalCount, each.signalBytes]),
-  });
-  const set = {
-    ...POSTED,
-    signal_count: 'greatest(signal_count, new_count)',
-    signal_bytes: 'greatest(signal_bytes, new_bytes)',
-  };
-  const given = givenOf(writes);
-  if ((await table.update({ given, where: 'true', skipsLocked: true }, set)) === writes.length) return writes;
-  const skipped = await matching(table, writes, given, `inbox < new_length`);
-  const waits = await Promise.allSettled(
-    skipped.map((each) => table.update({ given: givenOf([each]), where: 'true' }, set)),
-  );
-  const failed = new Set(skipped.filter((_, index) => waits[index]!.status === 'rejected'));
-  return writes.filter((each) => !failed.has(each));
-}
-
-async function matching(table: JobTable, writes: readonly Planned[], given: Given, where: string): Promise<Planned[]> {
-  const { rows } = await table.query(
-    `${SELECT_BY_KEYS} id from ${table.joined(given)} and ${where} ${ALL}`,
-    table.parameters(given),
-  );
-  const ids = new Set(rows.map(({ id }) => String(id)));
-  return writes.filter(({ id }) => ids.has(id));
 }
 
 /** Deletes the first records of lists. */

@@ -12,12 +12,14 @@ import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import { VALUES_MAX_BYTES } from '../statement-size.ts';
 import type { MysqlTransactions } from '../transactions.ts';
 import { idsAfterInsertion, insertions, sizeOfJob } from './adding.ts';
-import { debounceTwins, explainFailedInsert, findExisting, wouldWait } from './duplicates.ts';
-import { insertTerms } from './job-index.ts';
+import { debounceTwins, explainFailedInsert, findExisting, lockNamed, wouldWait } from './duplicates.ts';
+import { insertTerms, termInsertion } from './job-index.ts';
 import { JobTable } from './job-table.ts';
 
 /** The part of a packet that is left for the statement itself. */
 const STATEMENT_BYTES = 65_536;
+/** It leaves room for the terms, which share the request with the jobs. */
+const SHORT_PATH_MAX_BYTES = VALUES_MAX_BYTES / 4;
 /** How long a transaction waits for a read on another connection. Transactions may be holding all of them. */
 const OUTSIDE_MAX_MS = 500;
 
@@ -40,6 +42,7 @@ export class Producer {
   async add(queue: string, jobs: readonly NewQueueJob[]): Promise<AddedIds> {
     const { query, tables } = this.#options;
     const table = new JobTable(query, tables, queue);
+    if (await this.#addNewRuns(table, jobs)) return jobs.map(({ id }) => id);
     const kept = jobs.some(mayCollide) ? await this.#awaitLocks(table, jobs) : new Map<string, string>();
     const fresh = jobs.filter(({ id }) => !kept.has(id));
     const statements = insertions(table, fresh, false, await this.#maxBytes(table, fresh));
@@ -57,6 +60,18 @@ export class Producer {
     });
     // Each row that an insert has collided with counts twice.
     return idsOf(table, jobs, kept, count === fresh.length);
+  }
+
+  /** The short path for a small batch of indexed jobs. Returns false if it has stored nothing, as if one exists. */
+  async #addNewRuns(table: JobTable, jobs: readonly NewQueueJob[]): Promise<boolean> {
+    const indexed = withTerms(jobs);
+    if (indexed.length === 0 || jobs.some(({ dedupeKey }) => dedupeKey !== undefined)) return false;
+    if (jobs.reduce((sum, job) => sum + sizeOfJob(table, job), 0) > SHORT_PATH_MAX_BYTES) return false;
+    const settings = await this.#settings.read(table.query);
+    if (!settings.hasBlocks && (await lockNamed(table, jobs)) !== 0) return false;
+    const [sql, values] = insertions(table, jobs, false, VALUES_MAX_BYTES)[0]!;
+    const inserts = [{ sql, values, count: jobs.length }, termInsertion(table, indexed)];
+    return this.#options.transactions.insertNew(inserts, settings);
   }
 
   async #inTransaction<T>(work: (query: Query) => Promise<T>): Promise<T> {

@@ -43,17 +43,20 @@ import { ALL, INSERT } from '../expressions.ts';
 import { LocalWakeups } from '../wakeups.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
 import { mergedSelects } from './counting.ts';
+import { post } from './inboxes.ts';
 import * as index from './job-index.ts';
 import { byId, bySeq, JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
 import { deleteFinished, maintain, purge } from './maintenance.ts';
 import { appendOutput } from './outputs.ts';
+import type { Previews } from './previews.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
 import { countJobs, getJobs, listDeadOfKey, listJobs, listKey, waitingMs } from './reading.ts';
 import { CANCELLED, CANCELLED_UNCLAIMED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
 
 export interface MysqlQueueOptions extends ProducerOptions {
   readonly connection: LeaseConnection<MysqlClient>;
+  readonly previews: Previews;
   /** For workers. These can use the reserved connection. */
   queryIn(lane: Lane): Query;
 }
@@ -104,6 +107,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
     const table = this.#table(queue, this.#workerQuery);
+    const preview = this.#options.previews.take(queue, settlements.length === 0 ? claim : undefined);
     const rejected = await settle(
       table,
       await journals.withStoredRecords(table, settlements),
@@ -113,7 +117,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
     const jobs = claim?.isRepeat === true ? await reclaim(table, claim) : [];
     if (jobs.length > 0) return { ...(await claimNext(table)), jobs, rejected };
-    return { ...(await claimNext(table, claim)), rejected };
+    return { ...(await claimNext(table, claim, preview)), rejected };
   }
 
   extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
@@ -139,7 +143,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   }
 
   async post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    const posted = await journals.post(this.#table(queue), writes);
+    const posted = await post(this.#table(queue), writes);
     this.#local.notify(queue);
     return posted;
   }

@@ -18,7 +18,8 @@ import { INDEX_POSITION } from './job-index.ts';
 import { byId, type JobTable } from './job-table.ts';
 import { HAS_SLOT, IN_LINE } from './transitions.ts';
 
-export const CLAIMED = 'id, data, options, job_key, attempt, crashes';
+export const claimedColumns = (data: string): string => `id, ${data} as data, options, job_key, attempt, crashes`;
+export const CLAIMED: string = claimedColumns('data');
 /** The server knows the length of a value without reading it. */
 const exceeds = (valueMaxBytes: number | undefined): string =>
   valueMaxBytes === undefined ? 'false' : `(greatest(size, ifnull(length(result), 0)) > ${valueMaxBytes})`;

@@ -1,0 +1,67 @@
+/**
+ * A claim reads its candidates, changes them, and reads the jobs that it has got. If a poll finds that a queue has just
+ * one claimable job, it reads that job too. The claim that follows then only has to change it, if it is as it was read.
+ */
+import { LruMap } from '@quorate/patterns/resilience';
+import type { ClaimedQueueJob, QueueClaimRequest } from '../../../ports/queue-store.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import type { Row } from '../client.ts';
+import type { Tables } from '../schema.ts';
+import { listColumns, listsIn } from './claimed-lists.ts';
+import { claimedColumns, claimedOf } from './reading.ts';
+
+/** A larger payload is left out, because all idle workers read it, and only one gets the job. */
+const PAYLOAD_MAX_BYTES = 16_384;
+/** After this time, a more urgent job may have been added. */
+const AGE_MAX_MS = 20;
+const QUEUES_MAX = 100;
+
+/** Every change of a job's payload, options or lists also changes one of these columns. */
+export const STAMP = `concat_ws(' ', due_at, duplicates, attempt, crashes, inbox, last_claim, settled_by)`;
+
+export interface Preview {
+  readonly seq: number;
+  readonly stamp: string;
+  /** The job as its claim will return it. */
+  readonly job: ClaimedQueueJob;
+  /** As in a `QueueExchange`, without this job. */
+  readonly dueInMs: number | undefined;
+}
+
+interface Kept extends Preview {
+  readonly version: number;
+  readonly keyQueue: string | undefined;
+  readonly readAt: number;
+}
+
+/** The columns that a poll selects for the current job. `keyQueue` is an expression. */
+export const previewColumns = (tables: Tables, keyQueue: string | undefined): string =>
+  `seq, version, ${STAMP} as stamp, ${claimedColumns(`if(size <= ${PAYLOAD_MAX_BYTES}, data, null)`)}
+${keyQueue === undefined ? '' : `, ${listColumns(tables, keyQueue)}`}`;
+
+export class Previews {
+  readonly #clock: EngineEnv['clock'];
+  readonly #byQueue = new LruMap<Kept>(QUEUES_MAX);
+
+  constructor({ clock }: EngineEnv) {
+    this.#clock = clock;
+  }
+
+  /** Keeps a row with `previewColumns`. */
+  add(queue: string, keyQueue: string | undefined, row: Row, dueInMs: number | undefined): void {
+    if (row['data'] === null) return;
+    const job = { ...claimedOf(row), attempt: Number(row['attempt']) + 1, ...(keyQueue !== undefined && listsIn(row)) };
+    const [seq, stamp, version] = [Number(row['seq']), String(row['stamp']), Number(row['version'])];
+    this.#byQueue.set(queue, { seq, stamp, job, dueInMs, version, keyQueue, readAt: this.#clock.monotonic() });
+  }
+
+  /** Removes the preview of a queue, and returns it if it suits the claim. */
+  take(queue: string, claim: QueueClaimRequest | undefined): Preview | undefined {
+    const kept = this.#byQueue.peek(queue);
+    if (kept === undefined) return undefined;
+    this.#byQueue.delete(queue);
+    if (claim === undefined || claim.keyQueue !== kept.keyQueue) return undefined;
+    const hasVersion = kept.version === 0 || claim.versions?.includes(kept.version) === true;
+    return hasVersion && this.#clock.monotonic() - kept.readAt <= AGE_MAX_MS ? kept : undefined;
+  }
+}
