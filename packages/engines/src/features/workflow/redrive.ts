@@ -10,7 +10,7 @@ import { deadlineOf } from './deadline.ts';
 import type { WorkflowRedriveOptions } from './options.ts';
 import { outlineOf, type Proposal, proposeRedrive, proposeResumption } from './redrive-plan.ts';
 import { JOB_STATES, stateOf } from './run-info.ts';
-import type { Redrive, RunData } from './storage/format.ts';
+import { isFinished, type Redrive, type RunData } from './storage/format.ts';
 import { listStartsOf, nextEpochOf } from './storage/generations.ts';
 import type { RunStore } from './storage/run-store.ts';
 
@@ -32,7 +32,8 @@ export async function proposalFor(
   checkRedrive(options);
   const job = await store.job(jobId);
   const state = job && stateOf(job);
-  if (job === undefined || !hasStopped(job) || state !== (options.state ?? state)) return undefined;
+  if (job === undefined || !(isFinished(job) || state === 'stuck') || state !== (options.state ?? state))
+    return undefined;
   if (options.fromStep === undefined && state !== 'failed' && state !== 'stuck') return undefined;
   const entries = await outlineOf(store, job);
   if (options.fromStep !== undefined || state === 'failed') return proposeRedrive(store, job, entries, options);
@@ -68,9 +69,6 @@ export function redriveChild(
   const hasRestarted = listStartsOf(job).journal > 0;
   return reopen(store, job, { afterUndone, calls, epoch }, hasRestarted ? { parent } : { parent, input, $input });
 }
-
-const hasStopped = ({ state }: StoredQueueJob): boolean =>
-  state === 'completed' || state === 'cancelled' || state === 'dead';
 
 /** Whether the inbox has a cancellation that is in force. */
 export async function isCancelled(store: RunStore, job: Pick<StoredQueueJob, 'id' | 'data'>): Promise<boolean> {

@@ -11,7 +11,7 @@ import type { Definition, WorkflowSignalOptions } from './options.ts';
 import { stateOf } from './run-info.ts';
 import { schemaOf } from './schemas.ts';
 import { checkRepeatedSignal } from './storage/first-signals.ts';
-import { jobIdOf, type Signal, storable, storableInput } from './storage/format.ts';
+import { isFinished, jobIdOf, type Signal, storable, storableInput } from './storage/format.ts';
 import { isKeyed, withFingerprint } from './storage/generations.ts';
 import type { RelayedSignal, RunStore } from './storage/run-store.ts';
 import { committedTwinsOf } from './storage/signal-relay.ts';
@@ -93,8 +93,7 @@ export class SignalSender {
     if (options.ifRunning) return false;
     const run = `run ${id} of workflow ${store.workflow}`;
     if (job === undefined) throw new EngineError('refused', `${run} does not exist`, { reason: 'not-found' });
-    const why =
-      job.state === 'completed' || job.state === 'cancelled' ? `it is ${stateOf(job)}` : 'its function has ended';
+    const why = isFinished(job) ? `it is ${stateOf(job)}` : 'its function has ended';
     throw new EngineError('refused', `${run} cannot receive a signal, because ${why}`, { reason: 'run-finished' });
   }
 

@@ -6,7 +6,7 @@ import { NO_CALLER } from '../../runtime/handlers/caller.ts';
 import { EventMarks } from './events/marks.ts';
 import { unregister } from './events/registry.ts';
 import { stateOf } from './run-info.ts';
-import { type ChildRun, childKey, isNote, jobIdOf, keyOf, type RunData, runJob } from './storage/format.ts';
+import { type ChildRun, childKey, isFinished, isNote, jobIdOf, keyOf, type RunData, runJob } from './storage/format.ts';
 import { listStartsOf } from './storage/generations.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
 import { UnreadSignals } from './storage/unread-signals.ts';
@@ -16,7 +16,6 @@ const TERMINATIONS_AT_ONCE = 50;
 const PLACEHOLDER_DELAY_MS = 365 * 86_400_000;
 
 const nowMs = ({ context }: RunStore): number => Math.round(context.serverClock.now());
-const isOver = ({ state }: StoredQueueJob): boolean => state === 'completed' || state === 'cancelled';
 
 /** Returns false if the run has finished or does not exist. */
 export async function terminate(store: RunStore, id: string): Promise<boolean> {
@@ -25,7 +24,7 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
   const tell = (): Promise<boolean> => store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: nowMs(store) });
   let isChanged = false;
   let job = await store.job(jobId);
-  for (; job !== undefined && !isOver(job) && !isChanged; job = await store.job(jobId)) {
+  for (; job !== undefined && !isFinished(job) && !isChanged; job = await store.job(jobId)) {
     if (job.state === 'dead') {
       // A dead letter cannot be cancelled. The message keeps a worker from running steps in the moment between.
       await tell();

@@ -93,7 +93,7 @@ export class Children {
     const repeated = wanted.filter((child) => this.#mayExist(child));
     await journal.announce(wanted.map(({ call, workflow }) => ({ workflow, id: this.#idOf(call) })));
     const proof = await journal.proof();
-    for (const [workflow, group] of groupByWorkflow(wanted)) {
+    for (const [workflow, group] of Map.groupBy(wanted, (child) => child.workflow)) {
       for (let next = 0; next < group.length;) {
         const first = next;
         const jobs: NewQueueJob[] = [];
@@ -209,7 +209,7 @@ export class Children {
   }
 
   async #checkAll(children: readonly Child[]): Promise<void> {
-    for (const [workflow, group] of groupByWorkflow(children))
+    for (const [workflow, group] of Map.groupBy(children, (child) => child.workflow))
       for (let start = 0; start < group.length; start += CHECKED_AT_ONCE)
         await this.#check(workflow, group.slice(start, start + CHECKED_AT_ONCE));
   }
@@ -300,13 +300,4 @@ export class Children {
     const proof = own && { ...own, ...(keptUntilMs !== undefined && { keptUntilMs }) };
     await post(this.#run, this.#storeOf(workflow), jobIdOf(workflow, id), { ...message, proof }, first);
   }
-}
-
-function groupByWorkflow<T extends Child>(children: readonly T[]): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const child of children) {
-    if (!groups.has(child.workflow)) groups.set(child.workflow, []);
-    groups.get(child.workflow)!.push(child);
-  }
-  return groups;
 }

@@ -12,6 +12,7 @@ import {
   abortError,
   cancelMessage,
   failureText,
+  isFinished,
   type Message,
   type Proof,
   type RunData,
@@ -97,7 +98,7 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
       const checkOne = async (job: NewQueueJob, index: number): Promise<void> => {
         const stored = found.get(job.id);
         if (!(await confirm(job, stored))) return;
-        const isRunning = stored !== undefined && isOwn(run, stored, job) && !hasEnded(stored);
+        const isRunning = stored !== undefined && isOwn(run, stored, job) && !isFinished(stored);
         added.set(job, { mismatch: starts[first + index]!.mismatch, isRunning });
       };
       await Promise.all(some.map(checkOne));
@@ -161,8 +162,6 @@ export async function revive({ journal }: Run, store: RunStore, job: StoredQueue
   return true;
 }
 
-const hasEnded = ({ state }: StoredQueueJob): boolean => state === 'completed' || state === 'cancelled';
-
 function isOwn(run: Run, stored: StoredQueueJob, job: NewQueueJob): boolean {
   if (stored.data === job.data) return true;
   const { token, parent } = JSON.parse(stored.data) as RunData;
@@ -184,7 +183,7 @@ async function retry(
   // A child reports its end before its job finishes.
   await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
   const ended = await store.job(job.id);
-  if (ended === undefined || !hasEnded(ended)) return false;
+  if (ended === undefined || !isFinished(ended)) return false;
   await retry(run, store, ended, job);
   return true;
 }
@@ -198,12 +197,12 @@ const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: str
 /** Such a child records nothing. It ends here, or else when a worker claims it. Returns false until then. */
 async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<boolean> {
   const { id, redrive } = JSON.parse(stored.data) as RunData;
-  if (!hasEnded(stored)) {
+  if (!isFinished(stored)) {
     // With the lost proof, this cannot cancel a replacement that another worker has made meanwhile.
     await store.cancel(job.id, { ...cancelMessage(store.workflow, id, stored.addedAtMs), proof: lost });
     await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
     const now = await store.job(job.id);
-    if (now?.data === stored.data && !hasEnded(now)) return false;
+    if (now?.data === stored.data && !isFinished(now)) return false;
   }
   // One that the lost history has continued has a journal from before. Its epoch stays, because its steps may have
   // run under those keys in another lost history.

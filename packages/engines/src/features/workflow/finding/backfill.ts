@@ -42,12 +42,9 @@ export class Backfills {
   async ensure(store: RunStore): Promise<void> {
     const { workflow } = store;
     if (this.#complete.has(workflow)) return;
-    if (!this.#running.has(workflow))
-      this.#running.set(
-        workflow,
-        this.#fill(store).finally(() => this.#running.delete(workflow)),
-      );
-    await this.#running.get(workflow);
+    await this.#running.getOrInsertComputed(workflow, () =>
+      this.#fill(store).finally(() => this.#running.delete(workflow)),
+    );
   }
 
   /** Like `ensure` for each workflow, but reads their records together. */
@@ -82,15 +79,12 @@ export class Backfills {
 
   async #fillState(store: RunStore, state: QueueJobState): Promise<void> {
     const { port, queue } = store;
-    let cursor: string | undefined;
-    do {
+    for await (const page of store.pages(state, PAGE, 4096)) {
       this.#context.shutdown.closing.throwIfAborted();
-      const page = await store.call(() => port.list(queue, state, PAGE, cursor, 4096));
-      const missing = page.jobs.filter(({ index }) => index === undefined);
+      const missing = page.filter(({ index }) => index === undefined);
       const jobs: UnindexedJob[] = [];
       for await (const job of withValues(store, missing)) jobs.push(unindexed(job, phaseOf(stateOf(job))));
       if (jobs.length > 0) await store.call(() => port.addToIndex(queue, jobs));
-      cursor = page.next;
-    } while (cursor !== undefined);
+    }
   }
 }

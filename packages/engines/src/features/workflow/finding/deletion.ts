@@ -2,7 +2,7 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { stateOf } from '../run-info.ts';
-import { QUEUE_PREFIX } from '../storage/format.ts';
+import { isFinished, QUEUE_PREFIX } from '../storage/format.ts';
 import { listStartsOf } from '../storage/generations.ts';
 import { Replies } from '../storage/replies.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
@@ -12,7 +12,7 @@ import { parentTerm } from './terms.ts';
 const STATES = ['completed', 'cancelled'] as const;
 
 function checkFinished({ workflow }: RunStore, job: StoredQueueJob): void {
-  if (job.state === 'completed' || job.state === 'cancelled') return;
+  if (isFinished(job)) return;
   const message = `run ${runIdOf(job)} of workflow ${workflow} cannot be deleted, because it is ${stateOf(job)}: cancel or terminate it first`;
   throw new EngineError('refused', message, { reason: 'run-unfinished' });
 }

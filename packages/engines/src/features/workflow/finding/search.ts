@@ -60,12 +60,8 @@ async function readUnordered(store: RunStore, query: RunQuery, size: number): Pr
     store.call(() => port.search(queue, { prefix: idTerm(idPrefix!) }, limit));
   const inState = async (limit: number): Promise<string[]> => {
     const positions: string[] = [];
-    let cursor: string | undefined;
-    do {
-      const page = await store.call(() => port.list(queue, state!, Math.min(limit, PAGE_MAX), cursor, 0));
-      for (const { index } of page.jobs) positions.push(index?.position ?? '');
-      cursor = page.next;
-    } while (cursor !== undefined && positions.length < limit);
+    for await (const jobs of store.pages(state!, Math.min(limit, PAGE_MAX), 0))
+      if (positions.push(...jobs.map(({ index }) => index?.position ?? '')) >= limit) break;
     return positions;
   };
   const lists = await Promise.all([

@@ -71,15 +71,8 @@ export class FirstSignals {
   constructor(source: InboxSource) {
     this.#source = source;
     const send = async (searches: readonly Search[]): Promise<Promise<FirstSignal | undefined>[]> => {
-      const scans = new Map<string, Promise<Map<string, FirstSignal>>>();
-      for (const [id, own] of Map.groupBy(searches, (search) => search.id))
-        scans.set(
-          id,
-          this.#scan(
-            id,
-            own.map(({ signal }) => signal),
-          ),
-        );
+      const byRun = Map.groupBy(searches, (search) => search.id).entries();
+      const scans = new Map(byRun.map(([id, own]) => [id, this.#scan(id, own)]));
       await Promise.allSettled(scans.values());
       return searches.map(async ({ id, signal }) => (await scans.get(id)!).get(messageKey(signal)));
     };
@@ -92,7 +85,8 @@ export class FirstSignals {
   }
 
   /** Returns the first signals by their keys. */
-  async #scan(id: string, wanted: readonly Signal[]): Promise<Map<string, FirstSignal>> {
+  async #scan(id: string, searches: readonly Search[]): Promise<Map<string, FirstSignal>> {
+    const wanted = searches.map(({ signal }) => signal);
     const { values, page, dataOf } = this.#source;
     const keys = new Set(wanted.map(messageKey));
     const found = new Map<string, FirstSignal>();

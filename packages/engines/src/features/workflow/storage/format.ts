@@ -330,6 +330,9 @@ export const resultMessage = (
   ...(epoch && { epoch }),
 });
 
+export const isFinished = ({ state }: Pick<StoredQueueJob, 'state'>): boolean =>
+  state === 'completed' || state === 'cancelled';
+
 /** Returns how a run has ended, or undefined if it has not. */
 export function outcomeOf(
   values: Values,

@@ -334,10 +334,14 @@ export class RunStore {
     return this.#write(id, signal, { limits, isLate, behind });
   }
 
-  async *pages(state: QueueJobState): AsyncGenerator<readonly StoredQueueJob[]> {
+  async *pages(
+    state: QueueJobState,
+    limit: number = JOBS_PER_READ,
+    valueMaxBytes?: number,
+  ): AsyncGenerator<readonly StoredQueueJob[]> {
     let cursor: string | undefined;
     do {
-      const page = await this.request(() => this.port.list(this.queue, state, JOBS_PER_READ, cursor));
+      const page = await this.call(() => this.port.list(this.queue, state, limit, cursor, valueMaxBytes));
       yield page.jobs;
       cursor = page.next;
     } while (cursor !== undefined);
