@@ -8,6 +8,7 @@ interface Single {
   readonly status?: string;
   readonly isReady?: boolean;
   readonly isOpen?: boolean;
+  readonly stream?: { cork(): void; uncork(): void };
   readonly options?: { readonly host?: string; readonly port?: number; readonly socket?: object };
   duplicate(overrides: object): Single & RedisClient;
   connect(): Promise<unknown>;
@@ -115,7 +116,12 @@ export class OwnConnection implements Disposable {
   /** Resolves when one of the lists has had an element, or after `seconds`. Later commands wait in the server. */
   pop(keys: string[], seconds: number): Promise<unknown> {
     const copy = this.#copy as Single & (IoredisClient | NodeRedisClient);
-    return 'call' in copy ? copy.call('blpop', ...keys, seconds) : copy.blPop(keys, seconds);
+    if (!('call' in copy)) return copy.blPop(keys, seconds);
+    // Unlike `redis`, ioredis would send the next command with a system call of its own.
+    const { stream } = copy;
+    stream?.cork();
+    queueMicrotask(() => stream?.uncork());
+    return copy.call('blpop', ...keys, seconds);
   }
 
   /** Returns the server's time in milliseconds. */
