@@ -13,6 +13,7 @@ import type { Route } from '../../sql/reserved-connection.ts';
 import { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { PgClient, PostgresClient } from '../client.ts';
 import { leadsToServer, PgSession } from '../driver/pg-pool-adapter.ts';
+import { messageIn } from '../notifications.ts';
 import type { Listener } from './subscriber.ts';
 
 type OnNotification = (message: { channel: string; payload?: string | undefined }) => void;
@@ -47,7 +48,8 @@ export class PoolListener implements Listener {
     this.isBehindPooler ||= !isDirect;
     if (!isDirect) return false;
     const { channel } = this;
-    const onNotification: OnNotification = (message) => message.channel === channel && notify(message.payload ?? '');
+    const onNotification: OnNotification = (message) =>
+      message.channel === channel && notify(messageIn(message.payload ?? ''));
     connection.on('notification', onNotification);
     stateOf(connection, PgSession).listening = {
       stop() {
