@@ -32,7 +32,7 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
     { address: () => ({ path: server.socketPath }), open: openPostgres },
     {
       add: 2,
-      append: 4,
+      append: 2,
       signal: 3,
       run: 14,
     },

@@ -130,6 +130,49 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
     await stream.append(entries('again'), { expectedVersion: 0 });
   });
 
+  test('an announced event is not numbered before one whose notification was lost, or in another schema', async () => {
+    await pool.query('create schema twin');
+    const subscriber = await pool.connect();
+    onTestFinished(() => subscriber.release(true));
+    await using own = postgres(pool, { subscriber });
+    await using twin = postgres(pool, { subscriber, schema: 'twin' });
+    await twin.prepare();
+    const store = own.backend.streams!;
+    const append = (to: typeof store, hash: number) => {
+      const events = [{ id: `${hash}`, key: `${hash}`, hash, headers: '', body: '1' }];
+      return to.append('announced', { id: '0'.repeat(24), mayRepeat: false, partitions: 2, events });
+    };
+    for (const { backend } of [own, twin]) await backend.streams!.create('announced', 2);
+    const stop = new AbortController();
+    onTestFinished(() => stop.abort());
+    const announced: unknown[] = [];
+    let wakeups = 0;
+    void Array.fromAsync(store.wakeups!('announced', stop.signal), (news) => (news ? announced.push(news) : wakeups++));
+    // The schemas share the subscriber's channel, so this makes the notifications of both arrive.
+    await twin.backend.streams!.wakeups!('announced', stop.signal)[Symbol.asyncIterator]().next();
+    await expect.poll(() => wakeups, WAIT).toBeGreaterThan(0);
+    const headAfter = async (numbering: unknown): Promise<number> => {
+      const exchange = { numbering: numbering as never, headerVersion: 0, writes: [], wakes: false, selections: [] };
+      return (await store.exchange!('announced', exchange)).state.head;
+    };
+
+    // Both schemas give their events the same sequence number, but in different partitions.
+    await pool.query("select setval('quorate_stream_event_seq_seq', 1000000)");
+    const late = await begin();
+    await late.query(`select quorate_stream_insert('announced', 'late', null, '{a}', '{0}', '', '1')`);
+    await pool.query("select setval('twin.quorate_stream_event_seq_seq', 1000001)");
+    await append(twin.backend.streams!, 0);
+    await expect.poll(() => announced.length, WAIT).toBe(1);
+    await append(store, 1);
+    await expect.poll(() => announced.length, WAIT).toBe(2);
+    expect(await headAfter(announced[0])).toBe(0);
+
+    await late.query('commit');
+    expect(await headAfter(announced[1])).toBe(0);
+    await store.sequence!('announced');
+    expect((await store.read('announced', [{ after: 0, limit: 9 }], 0)).map(({ id }) => id)).toEqual(['late', '1']);
+  });
+
   test('a gap in the sequence, as after maintenance, does not stop a consumer', async () => {
     const [stream, positions] = [open('gap'), [] as number[]];
     stream.consume('mail', ({ position }) => positions.push(position), QUICK);

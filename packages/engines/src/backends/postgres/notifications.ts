@@ -10,6 +10,10 @@ const MARKER = '\u0002';
 export const notificationOf = (name: string, detail: string | undefined): string =>
   detail === undefined ? name : MARKER + detail + MARKER + name;
 
+/** The same in SQL. `detail` may be null. */
+export const notificationSql = (name: string, detail: string): string =>
+  `coalesce(chr(2) || ${detail} || chr(2), '') || ${name}`;
+
 /** Returns the message that a `ReleaseSubscription` expects. */
 export function messageIn(payload: string): string {
   const end = payload.startsWith(MARKER) ? payload.indexOf(MARKER, 1) : -1;

@@ -47,6 +47,7 @@ export interface Tables {
   readonly streamReminder: string;
   /** The functions of event streams. See `streams/functions.ts`. */
   readonly streamAppend: string;
+  readonly streamAnnounce: string;
   readonly streamUnnumbered: string;
   readonly streamNumber: string;
   readonly streamLoad: string;
@@ -109,6 +110,7 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     streamId: named('stream_id'),
     streamReminder: named('stream_reminder'),
     streamAppend: named('stream_insert'),
+    streamAnnounce: named('stream_announce'),
     streamUnnumbered: named('stream_unnumbered'),
     streamNumber: named('stream_sequence'),
     streamLoad: named('stream_state'),

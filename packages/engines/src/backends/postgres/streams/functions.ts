@@ -1,8 +1,10 @@
 /** The functions of event streams. Unlike statements, they keep their plans, also behind a pooler. */
 import { STREAM_HEADER, STREAM_PAGE_MAX, STREAM_READ_MAX_BYTES } from '../../../ports/stream-store.ts';
 import type { MigrationStep } from '../../sql/migrations.ts';
+import { ENDINGS_MAX_LENGTH } from '../../support/ending-lines.ts';
 import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import { internalFunction } from '../migrations/functions.ts';
+import { notificationSql, notifiedColumn } from '../notifications.ts';
 import { type Tables, tablesIn } from '../schema.ts';
 import { eventsIn, NOW_MS, runsIn } from './statements.ts';
 
@@ -22,6 +24,7 @@ const define = (name: string, signature: string, body: string): MigrationStep =>
 
 export const streamFunctions = (tables: Tables): MigrationStep[] => [
   define(tables.streamAppend, APPEND_SIGNATURE, APPEND),
+  define(tables.streamAnnounce, ANNOUNCE_SIGNATURE, ANNOUNCE),
   define(tables.streamUnnumbered, '(stream_name text, events_max int) returns text stable', UNNUMBERED),
   define(tables.streamNumber, `(stream_name text, ${NUMBER_PARAMETERS}) returns boolean`, NUMBER),
   define(tables.streamLoad, '(stream_name text, selections json, events_max int) returns text stable', LOAD),
@@ -135,12 +138,31 @@ const APPEND = `  declare
   end`;
 
 const PENDING_JSON = 'json_build_array(seq, time_ms, partitions, seqs::text, hashes::text)';
+const TAIL_JSON = `(select json_build_object('head', head, 'timeMs', time_ms, 'offsets', offsets) from quorate_stream where name = stream_name)`;
+
+/** `own_channel` and `payload` come from `Wakeups.parametersFor`, and `refusal` is the result of `APPEND`. */
+const ANNOUNCE_SIGNATURE = `(stream_name text, own_channel text, payload text, topic text, inout refusal text,
+    out notified boolean, out news text)`;
+
+/**
+ * Notifies the consumers at the commit of an append. `news` is like the result of `UNNUMBERED` for the oldest pending
+ * row, so that a consumer can number and claim its events with its first request.
+ */
+const ANNOUNCE = `  begin
+    if refusal is not null then return; end if;
+    notified := false;
+    if own_channel is null then return; end if;
+    select json_build_object('tail', ${TAIL_JSON}, 'pending', json_build_array(${PENDING_JSON}), 'hasMore', false) into news
+      from quorate_stream_pending where stream = stream_name order by seq limit 1;
+    if length(news) > ${ENDINGS_MAX_LENGTH} then news := null; end if;
+    select ${notifiedColumn(tablesIn(undefined), { topic: 'topic', at: 2, payload: notificationSql('payload', 'news') })} into notified;
+  end`;
 
 /** Returns the counters, and the oldest pending rows with up to `events_max` events, from one snapshot. */
 const UNNUMBERED = `  begin
     return (
       select json_build_object(
-        'tail', (select json_build_object('head', head, 'timeMs', time_ms, 'offsets', offsets) from quorate_stream where name = stream_name),
+        'tail', ${TAIL_JSON},
         'pending', json_agg(${PENDING_JSON} order by seq) filter (where fits),
         'hasMore', count(*) = ${STREAM_PAGE_MAX} or not bool_and(fits))
       from (

@@ -33,6 +33,20 @@ export function planOf({ tail, pending, hasMore }: Unnumbered): PostgresPlan | u
   return { ...planned(tail, events, hasMore === true), pending };
 }
 
+/**
+ * Returns the numbering in the detail of a notification, which has a line for each append that it has merged. Any user
+ * of the database can notify, so the text may be anything.
+ */
+export function announcedIn(detail: string | undefined): PostgresPlan | undefined {
+  if (detail === undefined) return undefined;
+  try {
+    const plan = planOf(JSON.parse(detail.slice(detail.lastIndexOf('\n') + 1)));
+    return plan?.pending.length === 1 ? { ...plan, isAnnounced: true } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** The parameters of an exchange that numbers nothing. */
 export const NO_NUMBERING: readonly null[] = Array(10).fill(null);
 

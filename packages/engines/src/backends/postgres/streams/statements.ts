@@ -43,6 +43,9 @@ export const eventsIn = ({ stream, streamEvent }: Tables): string => `lateral (
  */
 export class StreamStatements {
   readonly create: string;
+  /** For the application's transaction. */
+  readonly appendWithin: string;
+  /** It also notifies the consumers, if it may. */
   readonly append: string;
   readonly unnumbered: string;
   readonly number: string;
@@ -74,7 +77,9 @@ export class StreamStatements {
     this.create = `insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[$2::int])
 where not exists (select from ${stream} where name = $1) on conflict do nothing`;
     // It has no casts, because planning them for every call would cost a large part of a single append.
-    this.append = `select ${tables.streamAppend}($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12) as refusal`;
+    const append = `${tables.streamAppend}($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)`;
+    this.appendWithin = `select ${append} as refusal`;
+    this.append = `select * from ${tables.streamAnnounce}($1, $13, $14, $15, ${append})`;
     this.unnumbered = `select ${tables.streamUnnumbered}($1, ${NUMBERED_MAX}) as found`;
     this.number = `select ${tables.streamNumber}($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11) as done`;
     this.load = `select ${tables.streamLoad}($1::text, $2::text::json, $3) as state`;

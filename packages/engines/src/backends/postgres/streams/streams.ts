@@ -5,6 +5,7 @@ import type {
   StreamAppend,
   StreamExchange,
   StreamKeySearch,
+  StreamNews,
   StreamRange,
   StreamRefusal,
   StreamReminder,
@@ -14,13 +15,21 @@ import type {
   StreamWrite,
   StreamWriteResult,
 } from '../../../ports/stream-store.ts';
-import type { PostgresClient, Query } from '../client.ts';
+import type { PostgresClient, Query, Row } from '../client.ts';
 import type { QueryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import { isConcurrentUpdate } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
-import { arrayOf, NO_NUMBERING, type PostgresPlan, parametersOf, planOf, type Unnumbered } from './numbering.ts';
+import {
+  announcedIn,
+  arrayOf,
+  NO_NUMBERING,
+  type PostgresPlan,
+  parametersOf,
+  planOf,
+  type Unnumbered,
+} from './numbering.ts';
 import { eventsOf, SEPARATOR } from './page.ts';
 import { NUMBERED_MAX, StreamStatements } from './statements.ts';
 
@@ -93,20 +102,24 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
         ? events.map(({ fingerprint }) => fingerprint).join(SEPARATOR)
         : null,
     ];
-    let refusal: unknown;
+    const topic = streamTopic(stream);
+    let row: Row | undefined;
     try {
-      refusal = (await (tx === undefined ? query : within(tx))(this.#sql.append, parameters))[0]?.['refusal'];
+      [row] = await (tx === undefined
+        ? query(this.#sql.append, [...parameters, ...wakeups.parametersFor(topic), topic])
+        : within(tx)(this.#sql.appendWithin, parameters));
     } catch (error) {
       // Above `read committed`, this is how the server reports that the key has changed since the snapshot.
       if (expectedVersion !== undefined && isConcurrentUpdate(error)) return { kind: 'version', version: undefined };
       throw error;
     }
+    const refusal = row?.['refusal'];
     if (typeof refusal === 'string' && refusal.startsWith('['))
       return { kind: 'used', used: new Map(JSON.parse(refusal)) };
     if (!isNull(refusal))
       return refusal === '-1' ? { kind: 'unversioned' } : { kind: 'version', version: Number(refusal) };
-    if (tx === undefined) wakeups.notify(streamTopic(stream));
-    else wakeups.notifyAfterTransaction(streamTopic(stream), AFTER_TRANSACTION_MS);
+    if (tx === undefined) wakeups.wrote(topic, row, isNull(row!['news']) ? undefined : (row!['news'] as string));
+    else wakeups.notifyAfterTransaction(topic, AFTER_TRANSACTION_MS);
     return undefined;
   }
 
@@ -228,7 +241,7 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     return (await this.#options.query(this.#sql.names)).map((row) => row['name'] as string);
   }
 
-  wakeups(stream: string, signal: AbortSignal): AsyncIterable<void> {
-    return this.#options.wakeups.listen(streamTopic(stream), signal);
+  async *wakeups(stream: string, signal: AbortSignal): AsyncGenerator<StreamNews | undefined, void> {
+    for await (const detail of this.#options.wakeups.detailsOf(streamTopic(stream), signal)) yield announcedIn(detail);
   }
 }
