@@ -50,6 +50,8 @@ export const TRIGGER_OPTIONS: Names<TriggerOptions> = {
 export interface Cause {
   readonly stream: string;
   readonly event: StreamEvent;
+  /** Whether an earlier attempt at its batch has failed or crashed. */
+  readonly isRetry: boolean;
   /** Returns an id of the action, which is the same whenever the event is delivered. */
   id(): string;
 }
@@ -81,14 +83,14 @@ export function startTrigger<E, Action, Effect>(
   checkFunction('the function of a trigger', decide);
   const { kind, name } = target;
   const { group = name } = options;
-  const prepare = async (event: StreamEvent, effects: Effect[]): Promise<void> => {
+  const prepare = async (event: StreamEvent, isRetry: boolean, effects: Effect[]): Promise<void> => {
     const result = await decide(event as StreamEvent<E>);
     const actions: readonly Action[] = result === undefined ? [] : Array.isArray(result) ? result : [result as Action];
     for (const [index, action] of actions.entries()) {
       if (typeof action !== 'object' || action === null)
         throw invalid(`the function of a trigger must return objects or undefined, not ${shown(action)}`);
       const id = (): string => fingerprintOf([stream.name, group, event.uniqueId ?? event.id, `${index}`]).slice(0, 32);
-      effects.push(await target.prepare(action, { stream: stream.name, event, id }));
+      effects.push(await target.prepare(action, { stream: stream.name, event, isRetry, id }));
     }
   };
   return source.consume({
@@ -96,9 +98,9 @@ export function startTrigger<E, Action, Effect>(
     owner: { kind, name, role: 'trigger' },
     identity: [decide, kind, name],
     options,
-    async handle(events, { signal }) {
+    async handle(events, { signal, attempt }) {
       const effects: Effect[] = [];
-      for (const event of events) await prepare(event, effects);
+      for (const event of events) await prepare(event, attempt > 1, effects);
       if (effects.length > 0) await target.apply(effects, signal);
     },
   });

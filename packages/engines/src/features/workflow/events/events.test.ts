@@ -209,3 +209,17 @@ test('a repeated cancellation of a trigger does not reach a run that has been re
     await setting.pass(HOUR);
     expect((await runs.get('1'))!.state).toBe('waiting');
   }));
+
+test('a retried cancellation does not reach a run that has begun after its event', () =>
+  simulated(async (setting) => {
+    const { runs, events, append } = declare(setting, (_, wf) => wf.sleep('pause', DAY));
+    const others = setting.shared.stream('others');
+    let attempts = 0;
+    runs.on(others, ({ key }) => ({ start: key }));
+    runs.on(events, ({ key }) => (attempts++ === 0 ? Promise.reject(new Error('down')) : { cancel: key }));
+    await append('1', 'cancel');
+    await setting.pass(10);
+    await others.append([{ key: '1', body: 'start' }]);
+    await setting.pass(HOUR);
+    expect([attempts, (await runs.get('1'))?.state]).toEqual([2, 'queued']);
+  }));

@@ -129,10 +129,12 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
     return isAfterOrigin(run.origin, stream, event.position, event.time.getTime()) ? run : undefined;
   }
 
-  async #cancel({ id, redrive, restart }: Omit<RunData, 'input'>, cause: Cause): Promise<void> {
+  async #cancel({ id, origin, redrive, restart }: Omit<RunData, 'input'>, cause: Cause): Promise<void> {
     const { store } = this.#runs;
     const { serverClock } = store.context;
     const [jobId, actionId] = [jobIdOf(this.name, id), cause.id()];
+    // The earlier attempt may have cancelled a run that a signal with `startWith` has replaced since.
+    if (cause.isRetry && cause.event.time.getTime() < (origin?.atMs ?? 0)) return;
     if (redrive !== undefined)
       for await (const message of store.items(jobId, 'inbox', restart?.inbox))
         if (message.kind === 'cancel' && message.actionId === actionId) return;
