@@ -360,7 +360,7 @@ describe('long histories', () => {
       expect([await limited.terminate('1'), (await limited.get('1'))?.state]).toEqual([true, 'terminated']);
     }));
 
-  test('a step writes one small record however long the history is, and a resumption reads it once', () =>
+  test('a step writes one small record however long the history is, and a cached run wakes without a read', () =>
     simulated(async ({ shared, backend }) => {
       const [append, load] = [vi.spyOn(backend.queues, 'append'), vi.spyOn(backend.queues, 'load')];
       const long = shared.workflow('long', async (wf) => {
@@ -373,9 +373,9 @@ describe('long histories', () => {
       const sizes = append.mock.calls.flatMap(([, writes]) => writes.map(({ record }) => record.length));
       const journalReads = load.mock.calls.flatMap(([, reads]) => reads).filter(({ list }) => list === 'journal');
       expect({ writes: sizes.length, isSmall: Math.max(...sizes) < 250, reads: journalReads.length }).toEqual({
-        writes: 302,
+        writes: 301,
         isSmall: true,
-        reads: 2,
+        reads: 0,
       });
     }));
 
