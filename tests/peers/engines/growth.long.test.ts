@@ -16,6 +16,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { realEnv } from '../../contract/trial.fixture.ts';
 import { freePorts } from '../../free-ports.ts';
 import { type Cost, excessiveGrowth, type GrowthSubject, observed, type Site } from '../../growth/growth.fixture.ts';
+import { SCENES } from '../../growth/scenes.fixture.ts';
 import { EtcdProcess } from '../etcd-process.fixture.ts';
 import { type OwnServer, program } from '../own-server.fixture.ts';
 import { ConsulServer, consulProgram } from './consul-server.fixture.ts';
@@ -53,7 +54,7 @@ describe('no operation costs more than its work', () => {
   test.skipIf(postgresPrograms() === undefined)('on PostgreSQL', async () => {
     const settings = ['shared_preload_libraries=pg_stat_statements', 'autovacuum=off'];
     const { host, port } = await started(PostgresServer.start(postgresPrograms()!, settings));
-    const pool = new pg.Pool({ host, port, user: 'postgres' }).on('error', () => {});
+    const pool = new pg.Pool({ host, port, user: 'postgres', idleTimeoutMillis: 0 }).on('error', () => {});
     const observer = new pg.Pool({ host, port, user: 'postgres', max: 1 }).on('error', () => {});
     let received = 0;
     pool.on('connect', (client) => {
@@ -69,12 +70,19 @@ describe('no operation costs more than its work', () => {
       return { ...rows[0], received };
     }
     const settle = () => observer.query('vacuum analyze');
-    await expectNoExcess({
+    const subject = (round: number): GrowthSubject => ({
       // With fewer rows, a sequential scan reads no more pages than an index.
       many: 500,
-      withSite: async (schema, use) =>
-        use(await siteOf(() => postgres(pool, { schema, ...QUIET }), { totals, settle })),
+      withSite: async (name, use) =>
+        use(await siteOf(() => postgres(pool, { schema: `${name}_${round}`, ...QUIET }), { totals, settle })),
     });
+    // A connection reads up to 300 pages of the catalog when it first calls a function, and the pool decides which
+    // operation pays for that. Real growth shows in a second measurement too.
+    const operationOf = (line: string): string => line.split(' is not ')[0]!;
+    const suspects = (await excessiveGrowth(subject(1))).map(operationOf);
+    const scenes = SCENES.filter(({ operations }) => suspects.some((name) => name in operations));
+    const repeated = await excessiveGrowth(subject(2), scenes);
+    expect(repeated.filter((line) => suspects.includes(operationOf(line)))).toEqual([]);
   });
 
   test.each(mysqlPrograms().slice(0, 1))('on $name', async (mysqlProgram) => {
