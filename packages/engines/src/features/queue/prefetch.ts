@@ -10,6 +10,8 @@ const LENGTH_MAX = 8 * 2 ** 20;
 const JOB_BYTES = 1000;
 /** The weight of the latest job in the moving averages. */
 const WEIGHT = 0.1;
+/** The weight of a duration within the horizon. A brief pause of the process lengthens all running jobs at once. */
+const SHORT_WEIGHT = 0.01;
 
 /**
  * Decides how many jobs a worker claims beyond its free slots. Fast handlers get large batches. Slow ones get none, so
@@ -27,9 +29,10 @@ export class Prefetch {
   }
 
   finished(durationMs: number, payloadLength: number): void {
-    const weight = Math.max(WEIGHT, 1 / ++this.#evidence);
-    this.#durationMs += weight * (durationMs - this.#durationMs);
-    this.#length += weight * (payloadLength - this.#length);
+    const share = 1 / ++this.#evidence;
+    const weight = durationMs > HORIZON_MS ? WEIGHT : SHORT_WEIGHT;
+    this.#durationMs += Math.max(weight, share) * (durationMs - this.#durationMs);
+    this.#length += Math.max(WEIGHT, share) * (payloadLength - this.#length);
   }
 
   /** Starts over, because prefetched jobs had to be returned. */
