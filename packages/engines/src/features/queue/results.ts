@@ -66,6 +66,8 @@ interface Waiter {
   /** The latest result that has been announced for its id, and the digest of the payload that it has read. */
   announced?: Exclude<Ending, string>;
   payloadDigest?: number | undefined;
+  /** Stops waiting for the read that is in flight. */
+  skipRead?: (status: 'unknown') => void;
 }
 
 const hasAnnouncedResult = ({ announced, payloadDigest }: Waiter): boolean =>
@@ -112,7 +114,11 @@ export class Results {
     using _ = this.#register(storedIds, waiter);
     for (;;) {
       let status: Status | 'unknown' | undefined = waiter.status?.state === 'completed' ? waiter.status : undefined;
-      for (const storedId of storedIds) status ??= await this.#read(request, storedId, waitMaxMs - pacer.waitedMs);
+      for (const storedId of storedIds)
+        status ??= await new Promise<typeof status>((resolve, reject) => {
+          waiter.skipRead = resolve;
+          this.#read(request, storedId, waitMaxMs - pacer.waitedMs).then(resolve, reject);
+        });
       status ??= waiter.status;
       if (status === undefined) throw new EngineError('refused', `${job} does not exist`, { reason: 'not-found' });
       if (status !== 'unknown') {
@@ -150,6 +156,7 @@ export class Results {
           for (const ending of named)
             for (const waiter of this.#byJob.get(typeof ending === 'string' ? ending : ending.id) ?? []) {
               if (typeof ending !== 'string') waiter.announced = ending;
+              if (hasAnnouncedResult(waiter)) waiter.skipRead?.('unknown');
               waiter.pacer.wake();
             }
         },
