@@ -25,7 +25,8 @@ export function messageIn(payload: string): string {
  * sync. An advisory lock therefore lets only one write at a time notify, and the others do not wait for it. A listener
  * that has stopped reading fills the server's queue of notifications, which must not fail a write.
  */
-export const MAY_NOTIFY = `pg_notification_queue_usage() < 0.5 and pg_try_advisory_xact_lock(hashtextextended('quorate notify', 0))`;
+export const mayNotify = (lock: string): string =>
+  `pg_notification_queue_usage() < 0.5 and pg_try_advisory_xact_lock(hashtextextended('${lock}', 0))`;
 
 /** Each field but `at` is an SQL expression. */
 export interface CommitNotification {
@@ -48,7 +49,7 @@ export function notifiedColumn(tables: Tables, notification: CommitNotification)
   const { topic, at, when = 'true', isReady = 'true', payload = `$${at + 1}::text` } = notification;
   return `case when ${when} then (
     select bool_and(case when $${at}::text is null or not (${isReady}) then false
-      when ${MAY_NOTIFY} then pg_notify(listener.channel, ${payload})::text = '' else false end)
+      when ${mayNotify('quorate notify write')} then pg_notify(listener.channel, ${payload})::text = '' else false end)
     from ${tables.queueListener} listener
     where listener.queue = ${topic} and listener.until > now() and listener.channel is distinct from $${at}::text
   ) is not false end as notified`;

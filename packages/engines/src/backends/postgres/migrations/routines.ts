@@ -1,5 +1,6 @@
 /** The migration step for a function that other programs call. It runs with its owner's rights, so few may call it. */
 import { reservedPatternOf } from '../../../runtime/validation/reserved-names.ts';
+import { mayNotify } from '../notifications.ts';
 import { quoteLiteral, type Tables, tablesIn } from '../schema.ts';
 import { type FunctionStep, functionsNamed, homeOf, withoutSpace } from './functions.ts';
 import { WEB_ROLES } from './web-roles.ts';
@@ -70,11 +71,11 @@ export const checkWhenUsed: string = check(
 export const RANDOM_ID: string = `left(encode(sha256(${utf8(`concat_ws(' ', random(), random(), clock_timestamp(), pg_backend_pid())`)}), 'hex'), 24)`;
 
 /**
- * Wakes the listeners of a topic at the commit. A transaction that notifies holds a server-wide lock while it commits,
- * so only one at a time does, and the others rely on polling. A prepared transaction must not notify.
+ * Wakes the listeners of a topic at the commit of the application's transaction. If it may not notify, they rely on
+ * polling. A prepared transaction must not notify.
  */
 export const notify = (topic: string): string => `if current_setting('max_prepared_transactions') = '0'
-  and pg_try_advisory_xact_lock(hashtextextended('quorate notify', 0)) then
+  and ${mayNotify('quorate notify')} then
   perform pg_notify(l.channel, 'queue/' || ${topic}) from ${ROUTINE_TABLES.queueListener} l where l.queue = ${topic} and l.until > now();
 end if;`;
 
