@@ -115,7 +115,7 @@ export class Results {
     for (;;) {
       let status: Status | 'unknown' | undefined = waiter.status?.state === 'completed' ? waiter.status : undefined;
       for (const storedId of storedIds)
-        status ??= await new Promise<typeof status>((resolve, reject) => {
+        status ??= await new Promise<Status | 'unknown' | undefined>((resolve, reject) => {
           waiter.skipRead = resolve;
           this.#read(request, storedId, waitMaxMs - pacer.waitedMs).then(resolve, reject);
         });
