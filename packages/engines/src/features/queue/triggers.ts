@@ -1,6 +1,7 @@
 /** What the triggers of queues and workflows share. See docs/decisions/0071-triggers-and-event-waits.md. */
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { CALLER, onBehalfOf } from '../../runtime/handlers/caller.ts';
 import { checkFunction, type Names } from '../../runtime/validation/arguments.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import type { StreamEvent } from '../stream/events.ts';
@@ -83,8 +84,17 @@ export function startTrigger<E, Action, Effect>(
   checkFunction('the function of a trigger', decide);
   const { kind, name } = target;
   const { group = name } = options;
-  const prepare = async (event: StreamEvent, isRetry: boolean, effects: Effect[]): Promise<void> => {
-    const result = await decide(event as StreamEvent<E>);
+  const { hooks } = source.log.context;
+  // The events of a batch can belong to different tenants, so the option `around` wraps each call.
+  const decideOn = (event: StreamEvent<E>, attempt: number): ReturnType<typeof decide> => {
+    if (!hooks.hasAround) return decide(event);
+    const { context } = onBehalfOf(event)[CALLER]!;
+    const work = { kind: 'stream', name: stream.name, id: event.id, group, attempt, context } as const;
+    return hooks.around(work, () => decide(event));
+  };
+  const prepare = async (event: StreamEvent, attempt: number, effects: Effect[]): Promise<void> => {
+    const isRetry = attempt > 1;
+    const result = await decideOn(event as StreamEvent<E>, attempt);
     const actions: readonly Action[] = result === undefined ? [] : Array.isArray(result) ? result : [result as Action];
     for (const [index, action] of actions.entries()) {
       if (typeof action !== 'object' || action === null)
@@ -100,7 +110,7 @@ export function startTrigger<E, Action, Effect>(
     options,
     async handle(events, { signal, attempt }) {
       const effects: Effect[] = [];
-      for (const event of events) await prepare(event, attempt > 1, effects);
+      for (const event of events) await prepare(event, attempt, effects);
       if (effects.length > 0) await target.apply(effects, signal);
     },
   });

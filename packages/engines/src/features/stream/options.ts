@@ -188,6 +188,8 @@ export interface ConsumeSettings {
   readonly isBatched: boolean;
   /** Whether the handler is Quorate's own, and needs only the keys of the events. */
   readonly isInternal: boolean;
+  /** Whether the option `around` wraps the handler. A trigger applies it to its own function instead. */
+  readonly isWrapped: boolean;
   readonly from: StreamStart | OwnedStart | undefined;
   readonly concurrentMax: number;
   readonly sizeMax: number;
@@ -218,6 +220,7 @@ export function consumeSettings(
   return {
     isBatched: call === 'consumeBatches',
     isInternal: owner?.role === 'waits',
+    isWrapped: owner === undefined,
     from: owner === undefined ? from : { owner, from, declaredAt: env.clock.monotonic() },
     concurrentMax: checkInteger('concurrentMax', concurrentMax, 1),
     sizeMax: checkInteger('sizeMax', options.sizeMax ?? 100, 1, STREAM_PAGE_MAX),

@@ -105,6 +105,23 @@ describe('context', () => {
       ]);
   });
 
+  test("of each event reaches a trigger's function, which is wrapped once", async () => {
+    await using own = scene();
+    const [wrapped, seen] = [[] as unknown[], [] as unknown[]];
+    const shared = own.open({
+      around({ kind, id, group, context }, next) {
+        wrapped.push(`${kind} ${id} ${group}`);
+        return store.run(context, next);
+      },
+    });
+    const events = shared.stream('events');
+    for (const id of ['ann', 'bob']) await as(id, () => events.append([{ id, key: 'k', body: 1 }]));
+    shared.queue('receipts').on(events, () => void seen.push(tenant()), { from: 'earliest' });
+    await own.box.advance(5000);
+    expect(seen).toEqual(['ann', 'bob']);
+    expect(wrapped).toEqual(['stream ann receipts', 'stream bob receipts']);
+  });
+
   test('reaches the steps of a saga that another process has taken over', async () => {
     await using own = scene();
     const [first, second] = [own.open(), own.open()];

@@ -317,7 +317,7 @@ export class Batch<Tx> implements HandlerRun {
       if (!this.#mayCall) return undefined;
       const run = async (): Promise<void> => {
         await invoke(
-          settings.isInternal ? undefined : () => describeEvents(this.#config, events, this.#attempt, isBatch),
+          settings.isWrapped ? () => describeEvents(this.#config, events, this.#attempt, isBatch) : undefined,
           async () =>
             awaitOutcome(context.env, 'the handler', await (current === undefined ? call() : current.run(this, call))),
         );
