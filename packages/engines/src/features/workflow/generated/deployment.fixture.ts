@@ -223,6 +223,8 @@ export class Deployment {
     if (latencyMaxMs > 0) await sleep(this.server.env, this.dice.between(1, latencyMaxMs));
     const writes = this.store.writes;
     const response = call();
+    // A refusal reaches the sender only after the latency.
+    response.catch(() => {});
     if (this.store.writes > writes) this.#written(request);
     if (latencyMaxMs > 0 && !isDead()) await sleep(env, this.dice.between(1, latencyMaxMs));
     const value = await response;

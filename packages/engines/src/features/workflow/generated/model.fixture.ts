@@ -131,10 +131,8 @@ const isRefusedRace = (program: Program, { outcome, unreceived }: ObservedRun): 
 /** "Calls that were made because of the failure are never taken for calls of the new path." */
 function isRefusedResult(program: Program, { outcome }: ObservedRun): boolean {
   const name = /the fromStep "(\w+)#/.exec(outcome ?? '')?.[1];
-  return someNode(program, (node) => {
-    const first = (node as Try).handler?.[0];
-    return first?.kind === 'step' && first.name === name;
-  });
+  const isNamed = (node: object): boolean => name !== undefined && 'name' in node && node.name === name;
+  return someNode(program, (node) => someNode([(node as Try).handler, (node as Try).finalizer], isNamed));
 }
 
 const someNode = (node: unknown, test: (node: object) => boolean): boolean =>

@@ -43,6 +43,8 @@ test.each<[string, number, WayName]>([
   ['a step that a stopping worker has not begun is cancelled without delay', 8717, 'interrupted'],
   ['a lost claim that replays after the end of its run changes nothing', 18_417, 'failover'],
   ['a step is woken although a lost history has left its ticket in the line', 822, 'failover'],
+  ['a redriven run is stuck before it takes the timeout of a receive in a finally block', 1848, 'uninterrupted'],
+  ['a step waits if the ticket that it replaces is still being checked', 2131, 'interrupted'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });
