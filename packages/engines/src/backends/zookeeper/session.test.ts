@@ -6,7 +6,7 @@ import { nextXid, Op } from './wire.ts';
 
 test('a server that lags behind what another session has seen is confirmed through a quorum', async () => {
   using open = vi.spyOn(Connection, 'open');
-  const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n } };
+  const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n }, async check() {} };
   const confirmationsAt = async (zxid: bigint): Promise<number> => {
     const ask = async (_type: number, _write: unknown, read: (reader: null, at: bigint) => unknown) => read(null, zxid);
     open.mockResolvedValue({ connection: { isClosed: false, ask }, credentials: { id: 1n, timeoutMs: 1000 } } as never);
@@ -31,7 +31,7 @@ test('a read after a slow sync uses the same connection', async () => {
   };
   const connection = { isClosed: false, isIdle: true, close() {}, ask };
   open.mockResolvedValue({ connection, credentials: { id: 1n, timeoutMs: 1000 } } as never);
-  const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n } };
+  const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n }, async check() {} };
   const session = new Session(access as never, 1000, {
     clock: { monotonic: () => now },
     reportMs: 100,
@@ -47,7 +47,7 @@ test('a session that has moved reads nothing before its new server has caught up
   const asked: number[] = [];
   const connection = { isClosed: true, ask: async (type: number) => asked.push(type) };
   open.mockResolvedValue({ connection, credentials: { id: 1n, timeoutMs: 1000 } } as never);
-  const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
+  const access = { async check() {}, addresses: [{ host: '127.0.0.1', port: 0 }] };
   const session = new Session(access as never, 1000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
   await session.stat('/q');
   await session.children('/q');
@@ -68,7 +68,7 @@ test.each([
     const connection = { isClosed: true, ask: async () => {} };
     open.mockResolvedValueOnce({ connection, credentials: { id: 1n, timeoutMs: 4000 } } as never);
     open.mockRejectedValue(new EngineError('unavailable', 'cannot connect', { reason }));
-    const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
+    const access = { async check() {}, addresses: [{ host: '127.0.0.1', port: 0 }] };
     const session = new Session(access as never, 4000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
     await session.stat('/q');
     for (let i = 0; i < 5; i++) await expect(session.stat('/q')).rejects.toMatchObject({ code: 'unavailable' });

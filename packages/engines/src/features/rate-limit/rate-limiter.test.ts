@@ -286,11 +286,13 @@ describe('a limit', () => {
       expect((await limit.tryAcquire()).taken).toBe(true);
     }));
 
-  test('applies new parameters immediately, and keeps the earlier usage', () =>
+  test('counts new parameters separately, and keeps the usage of the earlier ones', () =>
     simulated(async (shared, env, backend) => {
       await shared.limit('x', { perSecond: 1, burst: 10 }).acquire({ amount: 10 });
       const faster = new Coordinator(backend, env).limit('x', { perSecond: 100, burst: 10 });
-      expect(await faster.tryAcquire()).toMatchObject({ taken: false, retryAfterMs: 10 });
+      expect(await faster.tryAcquire({ amount: 10 })).toMatchObject({ taken: true });
+      const slower = new Coordinator(backend, env).limit('x', { perSecond: 1, burst: 10 });
+      expect(await slower.tryAcquire()).toMatchObject({ taken: false, retryAfterMs: 1000 });
     }));
 
   test.each([
