@@ -110,6 +110,20 @@ export const CARRIERS: readonly Carrier[] = [
     },
   },
   {
+    name: 'inputs of startWith',
+    capability: 'workflows',
+    async store(shared, name, value) {
+      const workflow = shared.workflow(name, async (_wf, _input: unknown) => {});
+      await workflow.signal('run', 'next', 1, { startWith: 'first' });
+      await workflow.signal('run', 'next', 2, { startWith: [value] });
+    },
+    async load(shared, name) {
+      const workflow = shared.workflow(name, (wf, input: unknown[]) => wf.receive('next').then(() => input));
+      workflow.work();
+      return (await workflow.result('run'))[0];
+    },
+  },
+  {
     name: 'events',
     capability: 'streams',
     store: (shared, name, body) => shared.stream(name).append([{ key: 'k', body }]),

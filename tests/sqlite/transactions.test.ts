@@ -243,3 +243,30 @@ describe('SQLite transactions', () => {
     for (const each of [other, inMemory]) each.close();
   });
 });
+
+test('signals with startWith are received once, however many runs take them before they are relayed', async () => {
+  const { db, shared } = await openApplication();
+  const received: number[] = [];
+  const digests = shared.workflow('digests', async (wf) => {
+    const items: number[] = [];
+    while (items.length < 250) {
+      const item = await wf.receive<number>('item', { timeoutMs: 0 });
+      if (item === undefined) break;
+      items.push(item);
+    }
+    await wf.step('send', () => void received.push(...items));
+  });
+  const relays = shared.queue('workflow-signals/digests');
+  const items = Array.from({ length: 260 }, (_, item) => item);
+  await relays.pause();
+  await digests.start('d');
+  inTransaction(db, () => {
+    for (const item of items) shared.within(db).signal(digests, 'd', 'item', item, { startWith: null });
+  });
+  digests.work({ pollMs: 20 });
+  await digests.result('d');
+  await relays.resume();
+  await vi.waitFor(async () => expect(await relays.counts()).toMatchObject({ waiting: 0, running: 0, dead: 0 }), WAIT);
+  await digests.result('d');
+  expect(received).toEqual(items);
+});

@@ -343,7 +343,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await emails.add({ to: 'ann@example.com' });
    * emails.work((job) => send(job.data));
    */
-  queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Tx, In> {
+  queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D, R>): Queue<D, R, Tx, Tx, In> {
     return QUEUE.expose(new Queue(this.#context, name, options));
   }
 

@@ -25,6 +25,21 @@ const unlessTimedOut = (error: { code: string; message: string }): void => {
   if (error.code !== 'timed-out' || !/reply|replied/.test(error.message)) throw error;
 };
 
+const STARTS_WITH = carriedBy('inputs of startWith');
+
+/** The row of a method that stores values in two ways. */
+function combined(first: Row, second: Row): Row {
+  const both = (rule: 'namespaces' | 'outcomes' | 'values' | 'callbacks') =>
+    [first[rule], second[rule]].flat() as Check[];
+  return {
+    ...first,
+    namespaces: both('namespaces'),
+    outcomes: both('outcomes'),
+    values: both('values'),
+    callbacks: both('callbacks'),
+  };
+}
+
 const RUNS: Rows = {
   'Workflow.start': {
     ...stores(WORKFLOW, INPUTS, (workflow, input) => workflow.start('new', input)),
@@ -57,7 +72,10 @@ const RUNS: Rows = {
   'Workflow.history': reads(WORKFLOW, (workflow) => workflow.history('done')),
   'Workflow.replay': reads(WORKFLOW, (workflow) => workflow.replay()),
   'WorkflowRuns.signal': {
-    ...stores(WORKFLOW, carriedBy('signals'), (workflow, value) => workflow.signal('open', 'note', value)),
+    ...combined(
+      stores(WORKFLOW, carriedBy('signals'), (workflow, value) => workflow.signal('open', 'note', value)),
+      stores(WORKFLOW, STARTS_WITH, (workflow, startWith) => workflow.signal('done', 'note', true, { startWith })),
+    ),
     identity: promisesOnce(WORKFLOW, (workflow, value, options) =>
       workflow.signal('open', 'note', value, { dedupeKey: 'k', ...options }),
     ),

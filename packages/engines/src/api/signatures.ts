@@ -53,7 +53,7 @@ const CACHE: Names<CacheOptions> = {
 };
 const IDS: Names<IdsOptions> = { processesMax: true, ttlMs: true, signal: true };
 const REGISTER: Names<RegisterOptions> = { id: true, ttlMs: true, signal: true };
-const QUEUE: Names<QueueOptions> = { schema: true, shards: true, timeoutMs: true };
+const QUEUE: Names<QueueOptions> = { schema: true, result: true, shards: true, timeoutMs: true };
 const STREAM: Names<StreamOptions> = {
   partitions: true,
   keepMs: true,

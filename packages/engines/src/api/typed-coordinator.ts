@@ -24,7 +24,7 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   /** See {@link Coordinator.transaction}. */
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /** See {@link Coordinator.queue}. */
-  queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Own, In>;
+  queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D, R>): Queue<D, R, Tx, Own, In>;
   /** See {@link Coordinator.stream}. */
   stream<E = unknown, In = E>(name: string, options?: StreamOptions<In, E>): Stream<E, Tx, Own, In>;
   /** See {@link Coordinator.workflow}. */

@@ -1,5 +1,6 @@
 /** Cases for the order of a key's jobs when one of them fails. */
-import { expectEqual } from './expect.ts';
+import { sleep } from '../runtime/async/time.ts';
+import { expectEqual, expectThat } from './expect.ts';
 import { queueCase } from './queue-case.ts';
 import { HOUR_MS, keyed } from './queue-worker.ts';
 import type { EngineCase } from './subject.ts';
@@ -77,6 +78,34 @@ export const queueOrderCases: readonly EngineCase[] = [
       await queue.result(held);
     },
   ),
+
+  queueCase('a job that keeps being replaced runs after its waitMaxMs', async ({ queue, client, subject, until }) => {
+    const waitMaxMs = 400;
+    const limited = { dedupeKey: 'limited', delayMs: HOUR_MS, debounce: { waitMaxMs } };
+    const { transaction, shared } = client;
+    const done: string[] = [];
+    await queue.add('first', { ...limited, debounce: true });
+    const other = await queue.add('unlimited', { ...limited, dedupeKey: 'other', debounce: true });
+    const [id] = await queue.addMany([
+      { data: 'second', ...limited },
+      { data: 'still unlimited', ...limited, dedupeKey: 'other', debounce: true },
+    ]);
+    const { addedAt, runAt = addedAt } = (await queue.get(id!))!;
+    expectThat(runAt.getTime() - addedAt.getTime() < HOUR_MS / 2, 'the job was put off beyond its waitMaxMs');
+    await sleep(subject.env, waitMaxMs + 50);
+    if (transaction !== undefined && shared.backend.queues!.completeWithin !== undefined)
+      await transaction(async (tx) => void (await queue.add('third', { ...limited, tx })));
+    expectEqual(await queue.add('last', limited), id, 'the id of an overdue job');
+    // The first payload of the next job begins a new wait.
+    queue.work(({ data }) => void done.push(data), { pollMs: 50 });
+    await queue.result(id!);
+    await until('a job that is replaced all the time', async () => {
+      if (done.length === 1) await queue.add('again', { ...limited, delayMs: waitMaxMs });
+      return done.length > 1;
+    });
+    expectEqual(done.slice(0, 2), ['last', 'again'], 'the payloads');
+    expectEqual((await queue.get(other))?.state, 'delayed', 'the job without a waitMaxMs');
+  }),
 
   queueCase('the latest payload of a debounce is handled last, also after a retry', async ({ queue, until }) => {
     const debounced = { dedupeKey: 'product', debounce: true };

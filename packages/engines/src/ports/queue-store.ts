@@ -84,6 +84,11 @@ export interface NewQueueJob {
   readonly dedupeKey: string | undefined;
   /** Whether that existing job takes over the `data`, the `options` and the delay of this one. */
   readonly replaces: boolean;
+  /**
+   * With `replaces`: the existing job is not put off beyond this many milliseconds after it was added. After that, it
+   * keeps its place if it is due.
+   */
+  readonly waitMaxMs?: number | undefined;
   /** Puts the job into the index, with at least one term. Set only for a {@link JournalStore}. */
   readonly terms?: JobIndexEntry['terms'] | undefined;
 }

@@ -29,6 +29,7 @@ export interface ListingFlags {
   readonly calls?: 'failed';
   readonly dryRun?: boolean;
   readonly dedupeKey?: string;
+  readonly startWith?: string;
   readonly whenUsed?: 'refuse' | 'ignore';
   readonly id?: string;
   readonly idPrefix?: string;

@@ -244,11 +244,12 @@ const actions: readonly Action[] = [
     name: 'signal',
     arguments: ['<name>', '<id>', '<signal>', '<json>'],
     description: 'send a value to a run',
-    flags: ['unencoded', 'dedupeKey', 'whenUsed'],
+    flags: ['unencoded', 'dedupeKey', 'whenUsed', 'startWith'],
     run: onWorkflow(async (workflow, [id, signal, json], flags) => {
       await workflow.signal(id!, signal!, await jsonOf(json!), {
         dedupeKey: flags.dedupeKey,
         whenUsed: flags.whenUsed,
+        startWith: flags.startWith === undefined ? undefined : await jsonOf(flags.startWith),
       });
       return { message: `run ${id} of workflow ${workflow.name}: sent ${signal}`, object: { id, signal } };
     }),
@@ -303,6 +304,7 @@ export const workflows: Listing = {
     new Option('-f, --follow', 'make output wait for new chunks'),
     new Option('--after <position>', 'make output begin behind this chunk'),
     ...redriveOptions(),
+    new Option('--start-with <json>', 'the input of a run that a signal starts if there is no unfinished one'),
     new Option('--dedupe-key <key>', 'a run receives only the first signal or request with this key'),
     whenUsedOption(),
     new Option('--unencoded', 'store the value in plain text, although the application uses a codec'),

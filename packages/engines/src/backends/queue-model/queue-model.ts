@@ -51,7 +51,8 @@ export class QueueModel extends QueueReader {
       const job = transitions.created(spec, at);
       const twin = this.#twin(spec.dedupeKey);
       if (twin === undefined) this.save(undefined, job, { data: spec.data });
-      else if (spec.replaces) this.save(twin, transitions.debounced(twin, job, at), { data: spec.data });
+      else if (spec.replaces)
+        this.save(twin, transitions.debounced(twin, job, at, spec.waitMaxMs), { data: spec.data });
       return (twin ?? job).id;
     });
     this.assignSlots();

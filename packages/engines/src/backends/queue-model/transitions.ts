@@ -71,6 +71,7 @@ type StoredJob = EveryField<
   | 'keyConcurrentMax'
   | 'dedupeKey'
   | 'replaces'
+  | 'waitMaxMs'
   | 'terms'
 >;
 
@@ -258,7 +259,10 @@ export function reopened(job: Job, { data, version = job.version }: JobReopening
 }
 
 /** Gives a job that has not started the delay and size of its duplicate. */
-export const debounced = (twin: Job, duplicate: Job, at: Moment): Job | undefined =>
-  twin.dedupe === duplicate.dedupe
-    ? scheduled({ ...twin, size: duplicate.size, options: duplicate.options }, duplicate.due, at)
-    : undefined;
+export function debounced(twin: Job, duplicate: Job, at: Moment, waitMaxMs: number = Infinity): Job | undefined {
+  if (twin.dedupe !== duplicate.dedupe) return undefined;
+  const job = { ...twin, size: duplicate.size, options: duplicate.options };
+  const leftMs = Math.ceil(twin.added + waitMaxMs - (at.wallMs ?? at.now));
+  if (leftMs <= 0 && twin.due <= at.now) return job;
+  return scheduled(job, Math.min(duplicate.due, at.now + Math.max(0, leftMs)), at);
+}

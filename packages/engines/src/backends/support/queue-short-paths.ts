@@ -23,6 +23,7 @@ const IS_UNUSED: Record<keyof NewQueueJob, ((job: NewQueueJob) => boolean) | typ
   keyConcurrentMax: (job) => job.key === undefined,
   dedupeKey: (job) => job.dedupeKey === undefined,
   replaces: (job) => job.dedupeKey === undefined,
+  waitMaxMs: (job) => job.dedupeKey === undefined,
   terms: (job) => job.terms === undefined,
 };
 const TESTS = Object.values(IS_UNUSED).filter((test) => test !== STORED);

@@ -16,7 +16,7 @@ const QUEUE: Writers<Queue> = {
 };
 const WORKFLOW: Writers<AdminWorkflow> = {
   start: (_id, input) => [input],
-  signal: (_id, _name, value) => [value],
+  signal: (_id, _name, value, options) => [value, Object(options).startWith],
   request: (_id, _name, value) => [value],
 };
 const SCHEDULES: Writers<Schedules> = { put: (_id, definition) => [Object(definition).input] };

@@ -31,7 +31,7 @@ import { type JobOwner, jobViewOf } from './job-view.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueDelay, WorkSettings } from './options.ts';
 import type { RateLimits } from './rate-limits.ts';
-import { type QueueSchema, validated } from './schema.ts';
+import { type QueueSchema, validated, validateSynchronously } from './schema.ts';
 import { noTransactions } from './store.ts';
 
 const RUN = new Operation('queue.run');
@@ -66,6 +66,7 @@ export interface WorkerConfig<Tx> {
   readonly name: string;
   readonly store: QueueStore<Tx>;
   readonly schema: QueueSchema | undefined;
+  readonly resultSchema?: QueueSchema | undefined;
   readonly handler:
     | { readonly kind: 'single'; readonly run: QueueHandler<unknown, unknown, Tx> }
     | { readonly kind: 'batch'; readonly run: QueueBatchHandler<unknown, unknown, Tx> }
@@ -247,7 +248,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   /** Never rejects. Resolves with undefined if the claim should be left to expire, which counts as a crash. */
   async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
-    const { context } = this.#config;
+    const { context, resultSchema } = this.#config;
     const { rateLimits, pins } = this.#shared;
     if (rateLimits.appliesTo(this.key)) {
       const delayMs = await rateLimits.refusal(this.key);
@@ -258,7 +259,9 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
       const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
       if (this.mayBeCompleted && !this.#isCommitted && this.#postponement === undefined) await this.#checkCommitted();
       if (this.#postponement !== undefined) return this.#postponement;
-      const text = awaitCodec(context, () => this.#resultText(result));
+      const output =
+        resultSchema && !this.mayBeCompleted ? await validated(resultSchema, result, 'the result') : result;
+      const text = awaitCodec(context, () => this.#resultText(output));
       if (!(text instanceof Promise)) return { kind: 'complete', result: text };
       return { kind: 'complete', result: await text.catch((error) => context.values.encodeRefusal(error)) };
     } catch (error) {
@@ -449,11 +452,12 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   async completeWithin(tx: Tx, result: unknown, idleMaxMs?: number): Promise<void> {
-    const { context, name, store } = this.#config;
+    const { context, name, store, resultSchema } = this.#config;
     if (store.completeWithin === undefined) throw noTransactions(context);
+    const output = resultSchema ? await validated(resultSchema, result, 'the result') : result;
     this.mayBeCompleted = true;
     try {
-      if (await store.completeWithin(tx, name, this.claim, this.#resultText(result), idleMaxMs)) return;
+      if (await store.completeWithin(tx, name, this.claim, this.#resultText(output), idleMaxMs)) return;
     } catch (error) {
       if (error instanceof EngineError && error.reason === 'serialization-failure' && this.#shared.pins !== 'handlers')
         this.#shared.pins = idleMaxMs === undefined ? 'handlers' : 'transactions';
@@ -463,9 +467,10 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   completeSynchronously(tx: Tx, result: unknown): void {
-    const { context, name } = this.#config;
+    const { context, name, resultSchema } = this.#config;
+    const output = resultSchema ? validateSynchronously(resultSchema, result, 'the result') : result;
     this.mayBeCompleted = true;
-    if (!syncStoresOf(context, tx).queues.complete(name, this.claim, this.#resultText(result))) throw this.#claimLost();
+    if (!syncStoresOf(context, tx).queues.complete(name, this.claim, this.#resultText(output))) throw this.#claimLost();
   }
 
   #claimLost(): EngineError {

@@ -39,7 +39,7 @@ export async function runWithCrashes(seed: bigint): Promise<number> {
   const work = (node: SimNode, env: Env): void => {
     const isLost = (): boolean => world.nowMs < FAULTS_UNTIL_MS && dice.below(15) === 0;
     const link = new LossyLink(env, server, isLost, () => 1 + dice.below(20));
-    const handler = async ({ data, attempt }: QueueJob<number, number>): Promise<number> => {
+    const handler = async ({ data, attempt }: Pick<QueueJob<number, number>, 'data' | 'attempt'>): Promise<number> => {
       if (data === KILLER) world.at(world.nowMs, 'killer', () => restart(node));
       await sleep(env, 1 + dice.below(400));
       if (dice.below(6) === 0) throw new Error('failed');

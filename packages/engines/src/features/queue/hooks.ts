@@ -58,6 +58,9 @@ export class Hooks<Tx> {
 
   async #call(attempt: Attempt<Tx>, outcome: QueueOutcome, isApplied: boolean): Promise<void> {
     const { context, name, settings, asyncContext } = this.#config;
+    // A run that has failed is released if the next run with its id begins immediately.
+    if (outcome.kind === 'release' && FINAL_ERROR in outcome)
+      return void (isApplied && context.hooks.failed(attempt.describe(), 'failed', outcome[FINAL_ERROR]));
     const ending = await this.#endingOf(attempt, outcome, isApplied);
     this.#reportFailure(attempt, outcome, ending?.state);
     const step = ending?.state === 'completed' ? 'onCompleted' : ending?.state === 'dead' ? 'onDeadLetter' : undefined;

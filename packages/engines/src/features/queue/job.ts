@@ -34,9 +34,9 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
    * catches the error. An ordered key stays held back meanwhile.
    *
    * @example
-   * if (!(await isReady(job.data))) job.postpone({ delayMs: 60_000 });
+   * if (!(await isReady(job.data))) return job.postpone({ delayMs: 60_000 });
    */
-  postpone(until: QueueDelay): void;
+  postpone(until: QueueDelay): never;
   /**
    * Runs `work` in a transaction that also completes the job, so that its writes take effect exactly once. What `work`
    * returns is the job's result. Rolls back and rejects with `lease-lost` if the worker has lost its claim. Rejects
@@ -59,7 +59,7 @@ export type QueueHandler<D = unknown, R = unknown, Tx = never, Own extends Tx = 
 
 /** A job in a batch. Only its first outcome counts. */
 export interface QueueBatchJob<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx>
-  extends QueueJob<D, R, Tx, Own> {
+  extends Omit<QueueJob<D, R, Tx, Own>, 'postpone'> {
   /** Runs this job again later, without counting the attempt. Unlike that of a single job, it returns. */
   postpone(until: QueueDelay): void;
   /** Completes this job now, without waiting for the rest of the batch. */

@@ -6,7 +6,7 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { type Caller, isStorableTrace, NO_CALLER, type TraceContext } from '../../runtime/handlers/caller.ts';
 import { comparesContent } from '../../runtime/identity.ts';
-import { checkAbove, checkFrom, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFrom, checkKnown, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import type { IsolationNote } from './crashes.ts';
 import { debounceKeyOf, storedDedupeKeyOf } from './debounce-keys.ts';
@@ -79,10 +79,10 @@ export function newJob(
   queue: string = '',
   { context, trace }: Caller = NO_CALLER,
 ): NewQueueJob {
-  const { id, key, keyConcurrentMax, debounce = false, attemptsMax, runMaxMs } = options;
+  const { id, key, keyConcurrentMax, attemptsMax, runMaxMs } = options;
+  const { debounce, waitMaxMs } = debounceOf(options);
   let { dedupeKey } = options;
   if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
-  if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
   if (debounce && dedupeKey === undefined) throw invalid('debounce needs a dedupeKey');
   if (debounce && (keyConcurrentMax ?? 1) > 1)
     throw invalid('debounce handles the latest payload last, which needs an ordered key: remove keyConcurrentMax');
@@ -117,6 +117,22 @@ export function newJob(
     keyConcurrentMax: checkInteger('keyConcurrentMax', keyConcurrentMax ?? 1, 1, 1000),
     dedupeKey,
     replaces: debounce,
+    ...(waitMaxMs !== undefined && { waitMaxMs, delayMs: Math.min(dueOf(options).delayMs, waitMaxMs) }),
+  };
+}
+
+const [PLAIN, DEBOUNCED] = [{ debounce: false }, { debounce: true }];
+
+function debounceOf({ debounce = false, runAt }: QueueJobOptions): { debounce: boolean; waitMaxMs?: number } {
+  if (typeof debounce === 'boolean') return debounce ? DEBOUNCED : PLAIN;
+  if (typeof debounce !== 'object' || debounce === null)
+    throw invalid(`debounce must be true, false or { waitMaxMs }, not ${shown(debounce)}`);
+  checkKnown('debounce', debounce, { waitMaxMs: true });
+  if (debounce.waitMaxMs === undefined) return DEBOUNCED;
+  if (runAt !== undefined) throw invalid('debounce.waitMaxMs limits a delayMs: set that instead of runAt');
+  return {
+    debounce: true,
+    waitMaxMs: Math.ceil(clampDuration(checkFrom('debounce.waitMaxMs', debounce.waitMaxMs, 0))),
   };
 }
 
@@ -157,12 +173,12 @@ export function toBatch(
   const distinct: RequestedJob[] = [];
   const byIdentity = new Map<string, number>();
   const positions = jobs.map((job) => {
-    const { dedupeKey, data, options, delayMs, runAtMs, replaces } = job;
+    const { dedupeKey, data, options, delayMs, runAtMs, replaces, waitMaxMs } = job;
     const identity = job.isNamed ? `id ${job.id}` : dedupeKey === undefined ? undefined : `dedupe ${dedupeKey}`;
     const twin = identity === undefined ? undefined : byIdentity.get(identity);
     if (twin !== undefined) {
       if (job.isNamed) distinct[twin] = usedIds.merge(distinct[twin]!, job);
-      else if (replaces) distinct[twin] = { ...distinct[twin]!, data, options, delayMs, runAtMs, replaces };
+      else if (replaces) distinct[twin] = { ...distinct[twin]!, data, options, delayMs, runAtMs, replaces, waitMaxMs };
       return twin;
     }
     if (identity !== undefined) byIdentity.set(identity, distinct.length);

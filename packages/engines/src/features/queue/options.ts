@@ -19,13 +19,21 @@ import {
 } from '../../runtime/validation/arguments.ts';
 import type { QueueSchema } from './schema.ts';
 
+/** What a schema with the output `T` accepts if it has defaults. */
+type WithDefaults<T> = T extends object ? { [Key in keyof T]?: WithDefaults<T[Key]> | undefined } : T | undefined;
+
 /** Options of {@link Coordinator.queue}. `In` is the type that `add()` accepts, and `D` the one that handlers get. */
-export interface QueueOptions<In = unknown, D = In> {
+export interface QueueOptions<In = unknown, D = In, R = unknown> {
   /**
    * Any Standard Schema, such as one of Zod or Valibot. `add()` refuses a payload that does not match. Workers check it
    * again, pass the schema's output to the handler, and dead-letter a job that does not match.
    */
-  readonly schema?: QueueSchema<In, D> | undefined;
+  readonly schema?: QueueSchema<In | NoInfer<WithDefaults<In>>, D> | undefined;
+  /**
+   * A Standard Schema for what handlers return, which gives `result()` its type. Its output is stored. A job whose
+   * result does not match is dead-lettered.
+   */
+  readonly result?: QueueSchema<NoInfer<WithDefaults<R>>, R> | undefined;
   /**
    * Spreads the queue over the nodes of a Redis Cluster, in up to 256 shards. The number is fixed at first use. Other
    * backends ignore it. By default, a queue has the number that is stored, or else no shards.
@@ -76,9 +84,10 @@ export interface QueueJobOptions extends QueueDelay, WhenUsedOptions {
   readonly dedupeKey?: string | undefined;
   /**
    * With `dedupeKey`: the existing job takes over the new payload and delay. If that job has started, the new one waits
-   * for it, like a job with the same `key`. Each `key` has a debounce of its own. Default false.
+   * for it, like a job with the same `key`. Each `key` has a debounce of its own. With `waitMaxMs`, a job is due at most
+   * that many milliseconds after it was first added, however often it is replaced. Default false.
    */
-  readonly debounce?: boolean | undefined;
+  readonly debounce?: boolean | { readonly waitMaxMs?: number | undefined } | undefined;
   /** Overrides the worker's `attemptsMax` for this job. */
   readonly attemptsMax?: number | undefined;
   /** Overrides the worker's `runMaxMs` for this job. */
@@ -96,7 +105,7 @@ export interface QueueAddOptions<Tx = never> extends QueueJobOptions, QueueAddMa
 
 /** One job for {@link Queue.addMany}. */
 export interface QueueEntry<D = unknown> extends QueueJobOptions {
-  /** The payload: any JSON value of up to 1 MiB. */
+  /** The payload: any value that can be stored, of up to 1 MiB. */
   readonly data: D;
 }
 
@@ -104,7 +113,7 @@ export interface QueueEntry<D = unknown> extends QueueJobOptions {
 export interface QueueFinishedJob<D = unknown> {
   /** The id that `add()` returned. */
   readonly id: string;
-  /** The payload as it was added, after a JSON round trip. */
+  /** A stored copy of the payload as it was added. */
   readonly data: D;
   /** The key that the job was added with. */
   readonly key: string | undefined;

@@ -21,7 +21,7 @@ import { outsideAll } from '../lock/scopes.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
-import { BulkChange, type BulkTarget, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
+import { BulkChange, type BulkTarget, FINISHED, QUEUED } from './bulk.ts';
 import { withCompanions } from './companions.ts';
 import { Intake } from './intake.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
@@ -53,6 +53,7 @@ import {
   workSettings,
 } from './options.ts';
 import { companionsOf, scheduleTargetOf } from './own-companions.ts';
+import { checkPage } from './page-options.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Producer } from './producer.ts';
 import { sharedLimitsOf } from './rate-limits.ts';
@@ -82,6 +83,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly #context: Context<Tx>;
   readonly #store: QueueStore<Tx>;
   readonly #schema: QueueSchema | undefined;
+  readonly #resultSchema: QueueSchema | undefined;
   readonly #timeoutMs: number;
   readonly #hasShards: boolean;
   readonly #producer: Producer<Tx>;
@@ -91,13 +93,14 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   #ownIntake: Intake | undefined;
 
   /** @internal */
-  constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}, isInternal: boolean = false) {
+  constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D, R> = {}, isInternal: boolean = false) {
     this.#isInternal = isInternal;
     this.name = checkName(name);
     this.#context = context;
     this.#store = queueStoreOf(context);
     context.backend.declareUse?.('work');
     this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
+    this.#resultSchema = options.result === undefined ? undefined : checkSchema(options.result);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
     const request = <T>(send: () => Promise<T>, timeoutMs: number): Promise<T> => this.#request(send, timeoutMs);
     this.#producer = new Producer({ context, name, store: this.#store, timeoutMs: this.#timeoutMs, request });
@@ -276,6 +279,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       name: this.name,
       store: this.#store,
       schema: this.#schema,
+      resultSchema: this.#resultSchema,
       handler,
       settings,
       isOwnHandler: this.#isInternal,
@@ -481,10 +485,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
     const selection = selectionOf(options, state);
     checkState(state, selection === undefined ? STATES : KEYED_STATES);
-    const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);
-    const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
-    const valueMaxBytes =
-      options.valueMaxBytes === undefined ? undefined : checkInteger('valueMaxBytes', options.valueMaxBytes, 0);
+    const { limit, cursor, valueMaxBytes } = checkPage(options);
     const { jobs, next } = await (selection === undefined
       ? this.#request(() => this.#store.list(this.name, state, limit, cursor, valueMaxBytes))
       : listKeyed(this.#target, { ...selection, state }, { limit, cursor, valueMaxBytes }));

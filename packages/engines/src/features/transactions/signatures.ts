@@ -14,6 +14,7 @@ export const WITHIN: ExposedClass = exposedClass<Within<unknown>>(Within, 'withi
     dedupeKey: true,
     whenUsed: true,
     ifRunning: true,
+    startWith: true,
   }),
   schedules: throws(ANY),
   once: throws(ANY, ANY, { body: true, keepMs: true }),

@@ -7,7 +7,7 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { OnceOptions } from '../once/once.ts';
 import { onceSynchronously } from '../once/synchronous.ts';
 import type { Message, Outbox } from '../outbox/outbox.ts';
-import { COMPLETE_WITHIN, type QueueJob } from '../queue/job.ts';
+import { COMPLETE_WITHIN, type QueueBatchJob, type QueueJob } from '../queue/job.ts';
 import type { QueueEntry, QueueJobOptions } from '../queue/options.ts';
 import type { Queue } from '../queue/queue.ts';
 import type { Schedules, SchedulesWithin } from '../schedule/schedules.ts';
@@ -83,7 +83,10 @@ export class Within<Tx = never> {
     workflow: Workflow<I, R, Own, S> | WorkflowClient<I, R, Own, S> | WorkflowRuns<I, R, Own, S>,
     id: string,
     name: Name,
-    ...rest: WorkflowSignalArguments<WorkflowSignalInput<S, Name>, Omit<WorkflowSignalOptions, 'tx'>>
+    ...rest: WorkflowSignalArguments<
+      WorkflowSignalInput<S, Name>,
+      Omit<WorkflowSignalOptions<never, boolean, NoInfer<I>>, 'tx'>
+    >
   ): void;
   signal<I, R, Own>(
     workflow: WorkflowRuns<I, R, Own>,
@@ -120,7 +123,10 @@ export class Within<Tx = never> {
   }
 
   /** Completes a job, like `job.complete()`. Throws `lease-lost` if the worker has lost its claim. */
-  complete<D, R, Own extends Tx>(job: QueueJob<D, R, Tx, Own>, result?: NoInfer<R>): void {
+  complete<D, R, Own extends Tx>(
+    job: QueueJob<D, R, Tx, Own> | QueueBatchJob<D, R, Tx, Own>,
+    result?: NoInfer<R>,
+  ): void {
     expecting(job, COMPLETE_WITHIN, 'the job that a handler received')[COMPLETE_WITHIN]!(this.#tx, result);
   }
 

@@ -7,12 +7,14 @@ import { VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
 import { MissingVersions } from './missing-versions.ts';
 import type { Definition, WorkflowStartOptions } from './options.ts';
 import { type Requested, type RunData, runJob, storedLimits } from './storage/format.ts';
+import { type RunCode, replacementOf } from './storage/next-run.ts';
 import type { RunStore } from './storage/run-store.ts';
 
 /** The version of such a run until it is claimed. Its job has no version, so any worker may claim it. */
 export const ANY_VERSION = 0;
 
 const CODEC_RETRY_MS = 5000;
+const TOTAL_MAX = 2 ** 30;
 
 /** Starts a run unless it exists. A worker applies its schema and its codec when it claims the run. */
 export async function startAnyVersion(
@@ -30,16 +32,29 @@ export async function newestVersion({ context, name, version, functions }: Defin
   return Math.max(version, ...running.filter((each) => !functions.has(each)));
 }
 
-/** Rewrites the payload as a start with the code would have stored it, and releases the run to that version. */
-export async function assignVersion(definition: Definition, data: RunData): Promise<QueueOutcome> {
+export const newestCode = async (definition: Definition): Promise<RunCode> => ({
+  version: await newestVersion(definition),
+  limits: storedLimits(definition),
+});
+
+/**
+ * Rewrites the payload as a start with the code would have stored it, and releases the run to its version. It also
+ * drops what is left of a run that this one has replaced.
+ */
+export async function completeStart(definition: Definition, { replacing, ...data }: RunData): Promise<QueueOutcome> {
   const { values, warnings } = definition.context;
-  const version = await newestVersion(definition);
+  const { version, limits } = data.version === ANY_VERSION ? await newestCode(definition) : data;
   try {
     // An input that cannot be decoded stays as it is.
-    const run = { ...values.unpack(data, ['input'], 'inspect'), version, limits: storedLimits(definition) };
+    const run = { ...values.unpack(data, ['input'], 'inspect'), version, limits };
     const text = checkSize('the input', JSON.stringify(values.pack(run, ['input'])), VALUE_MAX_BYTES);
-    const restart = { data: text, journalFrom: 0, inboxFrom: 0, signals: { count: 0, sizeBytes: 0 } };
-    return { kind: 'release', delayMs: 0, version, follows: { journal: 0 }, restart };
+    const { journal = 0, inbox = 0 } = data.restart ?? {};
+    // The store cannot tell the totals of the earlier run from those of this one, so both start from 0.
+    const dropped = replacing === undefined ? 0 : TOTAL_MAX;
+    const signals = { count: dropped, sizeBytes: dropped };
+    const restart = { data: text, journalFrom: Math.max(0, journal - 1), inboxFrom: inbox, signals };
+    const claim = replacing && replacementOf(replacing.context);
+    return { kind: 'release', delayMs: 0, version, follows: { journal }, restart, ...claim };
   } catch (error) {
     if (isCallbackFailure(error)) {
       const message = `workflow ${definition.name} cannot encode an input, and keeps trying: ${reasonOf(error)}`;

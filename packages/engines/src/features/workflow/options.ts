@@ -65,7 +65,8 @@ export interface WorkflowStartOptions<Tx = never> extends JobOptionsFor<'start'>
 }
 
 /** Options of {@link WorkflowRuns.signal}. */
-export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = boolean> extends WhenUsedOptions {
+export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = boolean, I = unknown>
+  extends WhenUsedOptions {
   /** A run receives only the first signal of a name with this key. A repeat with another value is refused. */
   readonly dedupeKey?: string | undefined;
   /**
@@ -73,6 +74,11 @@ export interface WorkflowSignalOptions<Tx = never, IfRunning extends boolean = b
    * otherwise with true. With `tx` it resolves with undefined, because a worker decides after the commit.
    */
   readonly ifRunning?: IfRunning | undefined;
+  /**
+   * If no unfinished run has the id, starts one with this input, which replaces a finished one. Pass null for a workflow
+   * without input. If a run completes before it has received all such signals, a next run gets them.
+   */
+  readonly startWith?: (unknown extends I ? I : undefined extends I ? Exclude<I, void> | null : I) | undefined;
   /** An open transaction of the application. A worker delivers the signal after it has committed. */
   readonly tx?: Tx | undefined;
 }

@@ -14,6 +14,7 @@ import type { Values } from '../../runtime/values/values.ts';
 import {
   type Entry,
   keyOf,
+  NO_PROGRESS,
   outcomeOf,
   type RunData,
   type RunFailure,
@@ -151,11 +152,12 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     tags,
     parent: parent && { workflow: parent.workflow, id: parent.id },
     ...(origin?.event && { trigger: origin.event }),
-    startedAt: new Date(job.addedAtMs),
+    // A run that has replaced another has the same job.
+    startedAt: new Date(Math.max(job.addedAtMs, origin?.atMs ?? 0)),
     deadlineAt: deadline && new Date(deadline.atMs),
     restarts: restart?.count ?? 0,
     finishedAt: job.finishedAtMs === undefined ? undefined : new Date(job.finishedAtMs),
-    progress: values.inspect(job.progress),
+    progress: data.replacing || job.progress === NO_PROGRESS ? undefined : values.inspect(job.progress),
     result: outcome?.kind === 'done' ? (outcome.value as R) : undefined,
     error: defect?.stuck ?? errorDetails?.message,
     errorDetails,

@@ -121,13 +121,14 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    * @example
    * await orders.signal('order-7', 'payment', { amount: 20 }, { dedupeKey: webhook.id });
    * const isDelivered = await onboarding.signal(userId, 'click', true, { ifRunning: true });
+   * await digests.signal(userId, 'item', item, { startWith: { userId } });
    */
   signal<Name extends keyof S & string, IfRunning extends boolean = false, Own = undefined>(
     id: string,
     name: Name,
     ...rest: WorkflowSignalArguments<
       WorkflowSignalInput<S, Name>,
-      WorkflowSignalOptions<Tx, IfRunning> & { readonly tx?: Own }
+      WorkflowSignalOptions<Tx, IfRunning, I> & { readonly tx?: Own }
     >
   ): Promise<[IfRunning, Own] extends [true, undefined] ? boolean : void>;
   async signal(

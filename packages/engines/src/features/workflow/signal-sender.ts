@@ -1,20 +1,24 @@
 /** The sender's side of a signal: it validates the value, writes it to the run's inbox, and explains a refusal. */
 import { heapSizeOf } from '@quorate/patterns/resilience';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { comparesContent } from '../../runtime/identity.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 import { validated, validateSynchronously } from '../queue/schema.ts';
+import { ANY_VERSION } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
 import type { CheckedSchemas } from './contract.ts';
 import type { Definition, WorkflowSignalOptions } from './options.ts';
 import { stateOf } from './run-info.ts';
 import { schemaOf } from './schemas.ts';
 import { checkRepeatedSignal } from './storage/first-signals.ts';
-import { isFinished, jobIdOf, type Signal, storable, storableInput } from './storage/format.ts';
+import { isFinished, jobIdOf, type Signal, storable, storableInput, storedLimits } from './storage/format.ts';
 import { isKeyed, withFingerprint } from './storage/generations.ts';
+import type { PostResult } from './storage/inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './storage/run-store.ts';
 import { committedTwinsOf } from './storage/signal-relay.ts';
+import { signalOrStart } from './storage/start-with.ts';
 
 type Options = Omit<WorkflowSignalOptions, 'tx'>;
 
@@ -39,7 +43,11 @@ export class SignalSender {
     options: WorkflowSignalOptions<unknown>,
   ): Promise<boolean | undefined> {
     const signal = this.message(name, value, options);
-    if (this.#schemas?.signals !== undefined) await this.validate(signal);
+    const { schema, signals } = this.#schemas ?? {};
+    if (signal.start !== undefined) checkName(id, 'id');
+    if (signals !== undefined) await this.validate(signal);
+    if (signal.start !== undefined && schema !== undefined)
+      await validated(schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
     if (options.tx === undefined) return this.send(id, signal, options);
     const { data, key } = this.#relayJob(id, signal, options);
     await this.#store.signalQueue.add(data, { tx: options.tx, key });
@@ -51,20 +59,29 @@ export class SignalSender {
     const schema = schemaOf(this.#schemas?.signals, name);
     const what = `the signal ${shown(name)}`;
     if (schema !== undefined) validateSynchronously(schema, storable(what, value), what, 'workflow');
+    if (signal.start !== undefined) checkName(id, 'id');
+    if (signal.start !== undefined && this.#schemas?.schema !== undefined)
+      validateSynchronously(this.#schemas.schema, storable('startWith', signal.start.input), 'startWith', 'workflow');
     this.#store.signalQueue.addWithin(tx, [this.#relayJob(id, signal, options)]);
   }
 
   message(name: string, value: unknown, options: Options): Signal {
-    const { dedupeKey, ifRunning = false } = options;
-    const { env, serverClock } = this.#store.context;
+    const { dedupeKey, ifRunning = false, startWith } = options;
+    const { env, serverClock, hooks } = this.#store.context;
     comparesContent(options);
     if (typeof ifRunning !== 'boolean') throw invalid(`ifRunning must be true or false, not ${shown(ifRunning)}`);
+    if (ifRunning && startWith !== undefined) throw invalid('set either ifRunning or startWith, not both');
+    // They share a record of the inbox.
+    if (startWith !== undefined) storableInput('the value of a signal together with startWith', [value, startWith]);
     return withFingerprint({
       kind: 'signal',
       id: dedupeKey === undefined ? randomId(env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
       name: checkName(name, 'the name of a signal'),
       value: storableInput('the value of a signal', value),
       atMs: Math.round(serverClock.now()),
+      ...(startWith !== undefined && {
+        start: { input: storableInput('startWith', startWith), context: hooks.capture() },
+      }),
     });
   }
 
@@ -86,7 +103,7 @@ export class SignalSender {
   async #deliver(id: string, signal: Signal, options: Options, isFirst = true): Promise<boolean> {
     const store = this.#store;
     if (await this.#post(id, signal, options)) return true;
-    const mayBeFromSql = isFirst && store.port.hasIntake === true;
+    const mayBeFromSql = isFirst && signal.start === undefined && store.port.hasIntake === true;
     if (options.ifRunning && !mayBeFromSql) return false;
     const job = await committedRun(store, jobIdOf(store.workflow, id), this.#schemas?.schema);
     if (job !== undefined && mayBeFromSql) return this.#deliver(id, signal, options, false);
@@ -97,6 +114,19 @@ export class SignalSender {
     throw new EngineError('refused', `${run} cannot receive a signal, because ${why}`, { reason: 'run-finished' });
   }
 
+  async #write(id: string, signal: Signal): Promise<PostResult> {
+    const [store, limits] = [this.#store, this.#definition];
+    const jobId = jobIdOf(store.workflow, id);
+    const result = await store.signal(jobId, signal, limits, { behind: committedTwinsOf(store, jobId, signal) });
+    if (result !== 'ended' || signal.start === undefined) return result;
+    const code = () => ({ version: limits?.version ?? ANY_VERSION, limits: limits && storedLimits(limits) });
+    const job = () => committedRun(store, jobId, this.#schemas?.schema);
+    // One of its writes may have been applied before another has failed.
+    return signalOrStart(store, { id, signal, limits, code, job }).catch((error: unknown) => {
+      throw error instanceof EngineError && isTransient(error) ? asUnknown(error) : error;
+    });
+  }
+
   /** Returns whether the inbox has the signal, or one that it repeats. */
   async #post(id: string, signal: Signal, options: Options): Promise<boolean> {
     const store = this.#store;
@@ -105,10 +135,7 @@ export class SignalSender {
     // A run orders its events by their times, so they must not depend on the clock of a process that only sends.
     await serverClock.refresh();
     const message = { ...signal, atMs: Math.round(serverClock.now()) };
-    const twins = committedTwinsOf(store, jobId, signal);
-    const [sent, isRepeat] = await store.send(
-      async (again) => [await store.signal(jobId, message, this.#definition, false, twins), again] as const,
-    );
+    const [sent, isRepeat] = await store.send(async (again) => [await this.#write(id, message), again] as const);
     const isStored = sent === 'stored' || sent === 'stuck';
     const compares = isKeyed(signal) && comparesContent(options);
     const mayBeKnown = !isStored && (isRepeat || isKeyed(signal));

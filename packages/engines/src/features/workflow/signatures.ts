@@ -23,7 +23,13 @@ const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
   WorkflowRuns,
   'workflow',
   {
-    signal: rejects(ANY, ANY, SIGNAL_VALUE, { dedupeKey: true, whenUsed: true, ifRunning: true, tx: true }),
+    signal: rejects(ANY, ANY, SIGNAL_VALUE, {
+      dedupeKey: true,
+      whenUsed: true,
+      ifRunning: true,
+      startWith: true,
+      tx: true,
+    }),
     signalWithin: INTERNAL,
     request: inSteps(rejects(ANY, ANY, SIGNAL_VALUE, { dedupeKey: true, whenUsed: true, ...RESULT_OPTIONS })),
     result: rejects(ANY, RESULT_OPTIONS),

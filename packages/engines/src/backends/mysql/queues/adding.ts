@@ -8,7 +8,7 @@ import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, NOW } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
 import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
-import { dueAfter, hintAt, IN_LINE, scheduled } from './transitions.ts';
+import { dueAfter, dueWithin, hintAt, IN_LINE, scheduled } from './transitions.ts';
 
 const COLUMNS = `id, queue, priority, job_key, key_slots, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
 fingerprint, terms, phase, attempt, added_at, due_at, stage, place, turn, hint`;
@@ -22,14 +22,22 @@ const COUNTED = 'duplicates = duplicates + 1';
 /** Overflows if the id has another fingerprint. That undoes the whole statement, and leaves a transaction usable. */
 const COMPARED = `${COUNTED} + ((~0 + ((fingerprint <> values(fingerprint)) is true)) = 0)`;
 
-const REPLACED_TWIN = Object.entries({
-  data: 'values(data)',
-  size: 'values(size)',
-  options: 'values(options)',
-  ...scheduled('values(due_at)'),
-})
-  .map(([column, value]) => `${column} = if(values(replaces) and id <> values(id), ${value}, ${column})`)
-  .join(',\n');
+/** The assignments for a twin. Each sees the result of those before it. */
+function replacedTwin(jobs: readonly NewQueueJob[]): string {
+  const limits = jobs.flatMap(({ id, waitMaxMs }) => (waitMaxMs === undefined ? [] : `when '${id}' then ${waitMaxMs}`));
+  const limited = dueWithin('values(due_at)', `case values(id) ${limits.join(' ')} end`);
+  const { due_at: _, ...placed } = scheduled('due_at');
+  const dueAt = limits.length === 0 ? 'values(due_at)' : `coalesce(${limited}, values(due_at))`;
+  return Object.entries({
+    data: 'values(data)',
+    size: 'values(size)',
+    options: 'values(options)',
+    due_at: dueAt,
+    ...placed,
+  })
+    .map(([column, value]) => `${column} = if(values(replaces) and id <> values(id), ${value}, ${column})`)
+    .join(',\n');
+}
 
 /** It sorts after all UTF-8. Null would sort into the gap that a duplicate locks before its twin, and wait there. */
 const NO_DEDUPE_KEY = Buffer.of(0xff);
@@ -50,9 +58,11 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 
 /** An upper bound for the SQL of a job apart from its strings, counted like bytes that are sent as hexadecimal. */
 const ROW_BYTES = 298;
+const LIMIT_BYTES = 32;
 
 export const sizeOfJob = (table: JobTable, job: NewQueueJob): number =>
   ROW_BYTES +
+  (job.waitMaxMs === undefined ? 0 : LIMIT_BYTES) +
   table.queue.length +
   bytesIn([job.data, job.options, job.key, job.dedupeKey, job.fingerprint, termsText(job.terms)]);
 
@@ -87,6 +97,7 @@ type StoredJob = EveryField<
   | 'keyConcurrentMax'
   | 'dedupeKey'
   | 'replaces'
+  | 'waitMaxMs'
   | 'terms'
 >;
 
@@ -121,7 +132,9 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
     ];
   });
   const counted = jobs.some(({ fingerprint }) => fingerprint !== undefined) ? COMPARED : COUNTED;
-  const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? `${REPLACED_TWIN},\n${counted}` : counted;
+  const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined)
+    ? `${replacedTwin(jobs)},\n${counted}`
+    : counted;
   const sql = `${INSERT} into ${table.tables.queueJob} (${COLUMNS}) values ${rows} on duplicate key update ${onDuplicate}`;
   return [sql, values];
 }

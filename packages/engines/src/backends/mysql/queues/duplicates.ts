@@ -12,7 +12,7 @@ import { isLocked } from '../errors.ts';
 import { ALL, bytes, NOW, SELECT_BY_KEYS, sharedLock } from '../expressions.ts';
 import { inStatements } from '../statement-size.ts';
 import { byId, bySeq, type JobTable } from './job-table.ts';
-import { dueAfter, REPLACED, scheduled } from './transitions.ts';
+import { dueAfter, dueWithin, REPLACED, scheduled } from './transitions.ts';
 
 const twinsOf = ({ tables }: JobTable): string =>
   `${tables.queueJob} force index (by_dedupe) where dedupe_key in (?) and queue = ? and dedupe_open = 1`;
@@ -161,8 +161,9 @@ export async function debounceTwins(table: JobTable, jobs: readonly NewQueueJob[
     ]);
     for (const row of rows) {
       const job = byKey.get(String(row['dedupe_key']))!;
+      const wanted = dueAfter(NOW, job);
       const set = {
-        ...scheduled(dueAfter(NOW, job)),
+        ...scheduled(job.waitMaxMs === undefined ? wanted : dueWithin(wanted, `${job.waitMaxMs}`)),
         size: `${Buffer.byteLength(job.data)}`,
         duplicates: 'duplicates + 1',
         ...(job.options === undefined && { options: 'null' }),

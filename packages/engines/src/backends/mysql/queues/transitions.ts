@@ -149,6 +149,10 @@ export const IS_QUEUED = `stage in ('ready', 'suspect', 'blocked', 'delayed')`;
 export const dueAfter = (time: string, { delayMs, runAtMs = 0 }: Pick<NewQueueJob, 'delayMs' | 'runAtMs'>): string =>
   `greatest(${time} + ${microseconds(delayMs)}, ${Math.ceil(runAtMs)} * 1000)`;
 
+/** Limits the time to which a debounce puts off a job. One that is overdue keeps its place. */
+export const dueWithin = (wanted: string, waitMaxMs: string): string =>
+  `least(${wanted}, greatest(added_at + (${waitMaxMs}) * 1000, least(due_at, ${NOW})))`;
+
 export function updated({ priority, due }: QueueJobChange): Assignments {
   const wanted = due && dueAfter(NOW, due);
   const dueAt = wanted === undefined ? 'due_at' : `if(${wanted} > ${NOW}, ${wanted}, least(due_at, ${NOW}))`;

@@ -183,6 +183,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const statement = this.#sql.add({
       mayCollide: jobs.some(mayCollide),
       replacesCancelled: jobs.some((job) => job.replacesCancelled),
+      limitsWait: jobs.some((job) => job.waitMaxMs !== undefined),
       hasFingerprints: jobs.some((job) => job.fingerprint !== undefined),
       lockTimeoutMs: isWithin ? undefined : timeoutMs,
       isIndexed,

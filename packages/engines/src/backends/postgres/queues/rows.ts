@@ -36,6 +36,7 @@ type StoredJob = EveryField<
   | 'keyConcurrentMax'
   | 'dedupeKey'
   | 'replaces'
+  | 'waitMaxMs'
   | 'terms'
 >;
 
@@ -46,6 +47,7 @@ export const rowOfJob = (job: StoredJob, offsetUs: number): object => ({
   key_slots: job.keyConcurrentMax,
   dedupe_key: job.dedupeKey,
   replaces: job.replaces,
+  wait_max: job.waitMaxMs,
   priority: job.priority,
   delay: job.delayMs,
   run_at: job.runAtMs,

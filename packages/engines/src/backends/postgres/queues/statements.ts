@@ -12,6 +12,7 @@ import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { batchExpiry, firstExpiry, heldJobs, keptRunning, lockedJobs } from './batches.ts';
+import { DEBOUNCE, LIMITED_DEBOUNCE } from './debounce.ts';
 import type { Floors } from './floors.ts';
 import {
   after,
@@ -67,6 +68,8 @@ export interface AddShape {
   readonly replacesCancelled: boolean;
   /** Whether some have a fingerprint. It implies `mayCollide`. */
   readonly hasFingerprints: boolean;
+  /** Whether some have a `waitMaxMs`. It implies `mayCollide`. */
+  readonly limitsWait?: boolean;
   /** How long to wait for a row lock. Undefined in a transaction of the application. */
   readonly lockTimeoutMs: number | undefined;
   /** Whether a job has terms. `$4` is then their prefix. */
@@ -100,6 +103,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    */
   add(shape: AddShape): string {
     const { mayCollide, replacesCancelled, hasFingerprints, lockTimeoutMs, isIndexed, mayStall, checksIntake } = shape;
+    const { dueAt: twinDueAt, state: twinState } = shape.limitsWait ? LIMITED_DEBOUNCE : DEBOUNCE;
     const job = this.#tables.queueJob;
     const ifReplaced = (column: string, value: string): string =>
       `${column} = case when excluded.id in (select id from given where replaces) then ${value} else twin.${column} end`;
@@ -109,8 +113,8 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     const onConflict = mayCollide
       ? `where (dedupe_key is null or dedupe_key not in (select dedupe_key from twins)) and ${this.#lockTimeout(lockTimeoutMs)} order by n
   on conflict (queue, dedupe_key) where dedupe_key is not null do update set
-    ${['data', 'size', 'options', 'due_at'].map((column) => ifReplaced(column, `excluded.${column}`)).join(',\n    ')},
-    ${ifReplaced('state', `case when twin.state = 'waiting-key' then twin.state when excluded.id in (select id from given where due_at > ${NOW}) then 'waiting-time' else 'waiting' end`)}`
+    ${['data', 'size', 'options'].map((column) => ifReplaced(column, `excluded.${column}`)).join(',\n    ')},
+    ${ifReplaced('due_at', twinDueAt)}, ${ifReplaced('state', twinState)}`
       : 'order by n on conflict (id) do nothing';
     const isNew = `(select 1 from ${job} where id = jobs.id) is null`;
     // The count makes the deletion precede the first insertion.
@@ -122,9 +126,9 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
   select *, ${dueAt('delay', 'run_at')} as due_at from rows from (
     json_to_recordset($2::text::json) as (
       id text, key text, key_slots int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int,
-      version bigint, named boolean, fingerprint text, terms text),
+      version bigint, named boolean, fingerprint text, terms text, wait_max float8),
     json_array_elements($3::text::json)
-  ) with ordinality as jobs (id, key, key_slots, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, fingerprint, terms, data, n)
+  ) with ordinality as jobs (id, key, key_slots, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, fingerprint, terms, wait_max, data, n)
   where ${mayCollide ? isWanted : 'true'} ${unlessUsed}
 ), ${mayCollide ? `twins as materialized (${twins}),` : ''} added as (
   insert into ${job} as twin (id, queue, state, due_at, priority, key, key_slots, dedupe_key, size, data, options, version, named, fingerprint, terms)

@@ -31,6 +31,7 @@ interface Addition {
   readonly job: Job;
   readonly data: string;
   readonly replaces: boolean;
+  readonly waitMaxMs?: number | undefined;
 }
 
 /** The change that stores one job, or one bundle. */
@@ -52,7 +53,7 @@ type Twins = Map<string, string>;
 
 /** One line of JSON, followed by the payloads. Escaping them could make a chunk too large. */
 const chunkText = (additions: readonly Addition[]): string =>
-  `${JSON.stringify(additions.map(({ job, replaces }) => ({ job, replaces })))}\n${additions.map(({ data }) => data).join('')}`;
+  `${JSON.stringify(additions.map(({ data: _data, ...fields }) => fields))}\n${additions.map(({ data }) => data).join('')}`;
 
 function additionsIn(chunk: string): Addition[] {
   let end = chunk.indexOf('\n') + 1;
@@ -89,6 +90,7 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     job: created(spec, { now, position: positionOf(revision, index) }),
     data: spec.data,
     replaces: spec.replaces,
+    waitMaxMs: spec.waitMaxMs,
   }));
   // Workers take turns, so the claim that has waited longest gets the job.
   const candidate = candidates.findLast((each) => canTake(each, additions[0]!.job));
@@ -207,7 +209,7 @@ async function insert(
     }
     const replaced = await table.update(
       [...replacing.keys()],
-      (twin, at) => debounced(twin, replacing.get(twin.id)!.job, at),
+      (twin, at) => debounced(twin, replacing.get(twin.id)!.job, at, replacing.get(twin.id)!.waitMaxMs),
       { wakes: true, also: ({ id }) => [directory.put(`data/${id}`, replacing.get(id)!.data)] },
     );
     for (const { id } of replaced) replacing.delete(id);

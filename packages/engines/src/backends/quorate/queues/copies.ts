@@ -63,6 +63,7 @@ export function copiedIn({ key, value, revision, bundled }: IndexEntry): CopiedJ
       keyConcurrentMax: 1,
       dedupeKey: undefined,
       replaces: false,
+      waitMaxMs: undefined,
       replacesCancelled: undefined,
       fingerprint,
     } satisfies Record<keyof NewQueueJob, unknown>,

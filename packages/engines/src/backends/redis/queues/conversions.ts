@@ -72,6 +72,7 @@ type StoredJob = EveryField<
   | 'keyConcurrentMax'
   | 'dedupeKey'
   | 'replaces'
+  | 'waitMaxMs'
   | 'terms'
 >;
 
@@ -86,6 +87,7 @@ export const inputOfJob = (job: StoredJob, attach: Attach): object => ({
   limit: job.key === undefined ? undefined : job.keyConcurrentMax,
   dedupe: job.dedupeKey,
   replaces: job.replaces || undefined,
+  waitMax: job.waitMaxMs,
   version: job.version && versionText(job.version),
   named: job.isNamed || undefined,
   replacesCancelled: job.replacesCancelled,

@@ -118,7 +118,9 @@ for i, new in ipairs(input) do
     if new.replaces then
       write(DATA, twinId, data)
       twin.size, twin.options = #data, new.options
-      schedule(twin, due)
+      local latest = new.waitMax and twin.added + new.waitMax or math.huge
+      if latest <= now and twin.stage ~= 'delayed' then changed[twin] = true
+      else schedule(twin, math.min(due, math.max(latest, now))) end
     end
   elseif existing[i] then
     if new.named then twins[new.id] = false end

@@ -26,7 +26,7 @@ import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children, KeyDeadlock, type ParentRun } from './children.ts';
-import { callbackOutcome, finishedOutcome, postponedOutcome, stuckOutcome, warnOfLeftovers } from './endings.ts';
+import { callbackOutcome, postponedOutcome, stuckOutcome } from './endings.ts';
 import { checkParent, earlyRelease, Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
 import {
   cancellationOf,
@@ -36,15 +36,14 @@ import {
   isDelivery,
   type StepRequest,
 } from './function-host.ts';
+import { endRun } from './handover.ts';
 import { claimLost, Journal, type Reservation } from './journal.ts';
 import { recordKept, spawnsLast } from './kept-calls.ts';
 import { ListsAtClaim } from './lists-at-claim.ts';
 import { Terminated } from './messages.ts';
 import { checkerOf, startFunction } from './opening.ts';
-import { checkedResult } from './outgoing-values.ts';
 import { isLasting, Postponed } from './persist.ts';
 import type { RunProgress } from './progress.ts';
-import { restartOutcome } from './restart.ts';
 import type { RunCache } from './run-cache.ts';
 import { StepGate } from './step-gate.ts';
 import { StepAttempt, type StepRun } from './steps.ts';
@@ -468,18 +467,10 @@ export class Activation implements StepRun, ParentRun {
     return suspend(this, { ...run, cache: this.#worker.cache, seenBefore: this.#seenBefore, untilMs, unsent });
   }
 
-  async #finish(finished: Progress<'finished'>): Promise<QueueOutcome> {
-    const { restart } = this.#host;
-    if (restart !== undefined && finished.outcome.kind === 'done') {
-      warnOfLeftovers(this, this.#host);
-      return restartOutcome(this, this.#host, restart.input);
-    }
-    const outcome = await checkedResult(this.definition, this.data.version, finished.outcome);
-    const follows = await this.journal.finish();
-    const { parent } = this.data;
-    if (parent !== undefined) await this.#children.report(parent, outcome, this.#worker.keepMs);
-    warnOfLeftovers(this, this.#host);
-    return { follows: { ...follows, ...this.journal.follows }, ...finishedOutcome(this, { ...finished, outcome }) };
+  #finish(finished: Progress<'finished'>): Promise<QueueOutcome> {
+    return endRun(this, this.#host, finished, (parent, outcome) =>
+      this.#children.report(parent, outcome, this.#worker.keepMs),
+    );
   }
 
   /**

@@ -102,8 +102,6 @@ export class Journal {
   readonly #waits = new OpenWaits();
   /** The number of records of the inbox that a stored record of the journal proves to be stored too. */
   #proven: number;
-  /** Whether this worker has closed the inbox to signals. */
-  #isClosed = false;
   /** Whether no signal of a transaction was on its way when the inbox was last read. */
   #wasAllRelayed = false;
   #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
@@ -287,18 +285,16 @@ export class Journal {
     return this.follows;
   }
 
-  /** Prepares the completion of the run, and reports its unread signals. Returns what the settlement must follow. */
+  /** Prepares the completion of the run, by reading its last signals. Returns what the settlement must follow. */
   async finish(): Promise<ListLengths> {
     // The usual case needs no write. If a signal arrives now, the store rejects the completion, and the run replays.
     if (this.messages.unread.count === 0 && !this.isStale && this.seen === this.#proven)
-      return { journal: this.#journal.length, inbox: this.#isClosed ? undefined : this.seen };
+      return { journal: this.#journal.length, inbox: this.seen };
     const { record, written } = this.#join({ kind: 'checkpoint', atMs: this.#nowMs });
     record.closesInbox = true;
     await written;
     if (this.isStale) await this.#read('inbox', false, (each) => this.#received(each));
-    const { definition, id } = this.#run;
-    this.messages.unread.report(definition.context, definition.name, id);
-    return this.follows;
+    return { ...this.follows, inbox: this.seen };
   }
 
   /** Waits for the earlier writes, and then lets a transaction write one entry. */
@@ -370,7 +366,7 @@ export class Journal {
   #relayCommitted(untilMs: number): Promise<void> {
     const { store, jobId, definition } = this.#run;
     return this.persist(() =>
-      relayCommitted(store, jobId, definition, untilMs, (signal) => this.messages.unread.has(signal)),
+      relayCommitted(store, jobId, definition, untilMs, (signal) => this.messages.isKnown(signal)),
     );
   }
 
@@ -398,8 +394,7 @@ export class Journal {
     else this.#kernel.received([], asOfMs);
   }
 
-  #written({ record, lastRead, closesInbox }: JournalWrite): void {
-    this.#isClosed ||= closesInbox === true;
+  #written({ record, lastRead }: JournalWrite): void {
     if (lastRead !== undefined) this.#proven = lastRead.position + 1;
     if (this.#recorded(record) > 0) this.hasWritten = true;
   }

@@ -8,7 +8,7 @@ import { byteLength } from '../../../runtime/values/size.ts';
 import { validated } from '../../queue/schema.ts';
 import type { Definition } from '../options.ts';
 import { type Cancellation, type Message, messageKey, type RunData, type Signal, storable } from '../storage/format.ts';
-import { isObsolete, isStrayCopy } from '../storage/generations.ts';
+import { isObsolete, isStrayCopy, wasReceived } from '../storage/generations.ts';
 import type { Reply } from '../storage/replies.ts';
 import { UnreadSignals } from '../storage/unread-signals.ts';
 
@@ -61,6 +61,11 @@ export class Messages {
     return checked;
   }
 
+  /** Whether the inbox has a signal, or an earlier generation has received it. */
+  isKnown(signal: Signal): boolean {
+    return this.unread.has(signal) || wasReceived(this.#options.data, signal);
+  }
+
   /** Whether a record consists of copies for another generation. They do not count towards the limits of this one. */
   isCopy(messages: readonly Message[]): boolean {
     return messages.every((each) => isStrayCopy(this.#options.data, each));
@@ -97,7 +102,7 @@ export class Messages {
     // The kernel cannot recognise the repeat of a signal that its schema has rejected.
     const isRepeat = message.kind === 'signal' && this.unread.has(message);
     if (message.kind === 'signal' && !isIgnored && !isRepeat) {
-      this.signals.set(position, { ...message, value: undefined });
+      this.signals.set(position, { ...message, value: undefined, start: message.start && { input: undefined } });
       if (message.replyTo && message.fingerprint) this.fingerprints.set(message.replyTo, message.fingerprint);
     }
     this.unread.addMessage(message, isIgnored);

@@ -8,6 +8,7 @@ import { Operation } from '../../../runtime/tracing/operation.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
 import {
+  type Cancellation,
   FORMAT,
   type Message,
   messageKey,
@@ -17,6 +18,7 @@ import {
   storedLimits,
 } from '../storage/format.ts';
 import { nextEpochOf, remembered } from '../storage/generations.ts';
+import { copyFor, countRelays, hasReceivedStart, type Succession } from '../storage/next-run.ts';
 import { itemsIn } from '../storage/records.ts';
 import type { FunctionHost } from './function-host.ts';
 import { type ClaimedRun, claimLost, type Journal } from './journal.ts';
@@ -30,49 +32,79 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   const { definition, data, journal, id } = run;
   const { context, name, version } = definition;
   const { messages } = journal;
-  const inboxFrom = journal.seen;
   // The signals that their schema has rejected come last.
   const unread = new Set([...host.kernel.unreadSignals, ...messages.unread.positions]);
-  const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
+  return endGeneration(
+    run,
+    host,
+    unread,
+    messages.cancellation,
+    ({ ended, relaysPending, first: _first, ...start }) => {
+      const restart: Restart = {
+        ...start,
+        epoch: nextEpochOf(data),
+        count: (data.restart?.count ?? 0) + 1,
+        ...remembered(context.values, data, ended, relaysPending),
+        events: journal.events.remembered(),
+        hasReceivedStart: hasReceivedStart(data, ended) || undefined,
+      };
+      const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
+      const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };
+      const text = checkSize('the input', JSON.stringify(context.values.pack(next, ['input'])), JOB_MAX_BYTES);
+      if (RESTART.isObserved) RESTART.begin({ engine: context.backend.name, name, id })();
+      return text;
+    },
+  );
+}
+
+/** What the payload of the next generation is made from. `first` is undefined unless a signal is carried over. */
+type Ending = Omit<Succession, 'code' | 'replacing'>;
+
+/**
+ * Returns the release that begins the next generation.
+ *
+ * @param carried The positions of the signals that it gets, in their order.
+ */
+export async function endGeneration(
+  run: Run,
+  host: FunctionHost,
+  carried: ReadonlySet<number>,
+  cancellation: Cancellation | undefined,
+  payloadOf: (ending: Ending) => string,
+): Promise<QueueOutcome> {
+  const { definition, data, journal, store, jobId } = run;
+  const { messages } = journal;
+  const inboxFrom = journal.seen;
+  const ended = [...messages.signals].filter(([position]) => !carried.has(position)).map(([, signal]) => signal);
   const totals = { ...messages.totals };
-  const restartId = randomId(context.env);
-  const { cancellation, cancellationCount } = messages;
-  const unanswered = received.flatMap(({ replyTo }) =>
+  const restartId = randomId(definition.context.env);
+  const { cancellationCount } = messages;
+  const unanswered = ended.flatMap(({ replyTo }) =>
     replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
   );
   // A reply is final and not fenced. The checkpoint proves that this worker's lists are the stored ones.
   if (unanswered.length > 0) await journal.checkpoint();
   await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
-  if (unread.size > 0 || cancellation !== undefined) {
-    const carried = (await signalsAt(run, unread)).map((signal) => ({ ...signal, carriedBy: restartId }));
-    await journal.persist(() => Promise.all(carried.map((message) => run.store.post(run.jobId, message))));
-    if (cancellation !== undefined) await journal.persist(() => run.store.post(run.jobId, cancellation));
+  const copies = (await signalsAt(run, carried)).map((signal) => copyFor(restartId, signal));
+  if (copies.length > 0 || cancellation !== undefined) {
+    await journal.persist(() => Promise.all(copies.map((message) => store.post(jobId, message))));
+    if (cancellation !== undefined) await journal.persist(() => store.post(jobId, cancellation));
     // The checkpoint then proves that a failover has not lost the copies.
     await journal.refresh();
     const lacksCancellation = cancellation !== undefined && messages.cancellationCount === cancellationCount;
     const stored = [...(messages.copies.get(restartId)?.keys ?? [])];
-    if (lacksCancellation || carried.some((signal, index) => messageKey(signal) !== stored[index])) throw claimLost();
+    if (lacksCancellation || copies.some((signal, index) => messageKey(signal) !== stored[index])) throw claimLost();
   }
+  const relaysPending = await journal.persist(() => countRelays(store, jobId, data, ended));
   const journalFrom = await journal.checkpoint();
-  const restart: Restart = {
-    id: restartId,
-    epoch: nextEpochOf(data),
-    count: (data.restart?.count ?? 0) + 1,
-    journal: journalFrom,
-    inbox: inboxFrom,
-    ...remembered(context.values, data, received),
-    events: journal.events.remembered(),
-  };
-  const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
-  const next: RunData = { ...kept, format: FORMAT, version, input, limits: storedLimits(definition), restart };
-  const text = checkSize('the input', JSON.stringify(context.values.pack(next, ['input'])), JOB_MAX_BYTES);
+  const start = { id: restartId, journal: journalFrom, inbox: inboxFrom };
+  const text = payloadOf({ ...start, ended, relaysPending, first: copies[0]! });
   const signals = {
-    count: Math.max(0, totals.count - unread.size),
+    count: Math.max(0, totals.count - carried.size),
     sizeBytes: Math.max(0, totals.sizeBytes - (messages.copies.get(restartId)?.sizeBytes ?? 0)),
   };
-  if (RESTART.isObserved) RESTART.begin({ engine: context.backend.name, name, id })();
-  const follows = { journal: journalFrom + 1 };
-  return { kind: 'release', delayMs: 0, version, follows, restart: { data: text, journalFrom, inboxFrom, signals } };
+  const restart = { data: text, journalFrom, inboxFrom, signals };
+  return { kind: 'release', delayMs: 0, version: definition.version, follows: { journal: journalFrom + 1 }, restart };
 }
 
 /** Reads signals again, because the kernel has only what their schemas have made of them. */

@@ -10,7 +10,7 @@ import { withCompanions } from '../../queue/companions.ts';
 import { callerOfJob } from '../../queue/job-view.ts';
 import { payloadDigestOf } from '../../queue/results.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
-import { ANY_VERSION, assignVersion } from '../any-version.ts';
+import { ANY_VERSION, completeStart, newestCode } from '../any-version.ts';
 import { companionsOf, type StartRun } from '../companions.ts';
 import { Wakers } from '../events/wakers.ts';
 import { Backfills } from '../finding/backfill.ts';
@@ -83,7 +83,7 @@ function runWorker(
     const data = JSON.parse(claim.job.data) as RunData | null;
     if (typeof data?.format !== 'number') return { kind: 'fail', error: 'this job is not a run of a workflow' };
     if (data.format > FORMAT) return putOff(data);
-    if (data.version === ANY_VERSION) return assignVersion(definition, data);
+    if (data.version === ANY_VERSION || data.replacing !== undefined) return completeStart(definition, data);
     if (data.format === 1) await backfills.addClaimed(store, claim.job).catch(() => {});
     const run = definition.functions.get(data.version);
     // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
@@ -97,7 +97,7 @@ function runWorker(
   };
 
   const receive = async (id: string, data: RelayedSignal | RelayedStart, caller: Caller): Promise<void> => {
-    if (!('start' in data)) return relay(store, id, data);
+    if (!('start' in data)) return relay(store, id, data, () => newestCode(definition));
     const [job] = await store.request(() => store.port.get(store.signalQueue.name, [id], 0));
     await start(data.id, data.start.input, {
       whenUsed: data.whenUsed,

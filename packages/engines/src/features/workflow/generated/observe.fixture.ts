@@ -2,7 +2,7 @@
 import { hasEnded } from '../../../backends/support/queue-stages.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import type { Deployment } from './deployment.fixture.ts';
-import { Disagreement, type Life, ROOT_ID } from './observation.fixture.ts';
+import { Disagreement, type Life, REQUEST, ROOT_ID } from './observation.fixture.ts';
 import { observeRuns } from './observe-runs.fixture.ts';
 import type { Program } from './program.fixture.ts';
 import { Sender } from './sender.fixture.ts';
@@ -17,8 +17,12 @@ export function observe(deployment: Deployment, program: Program): Promise<Life[
   const { world, server, client } = deployment;
   const sender = new Sender(deployment);
   const observed = server.call(async () => {
-    await client.start(ROOT_ID, ROOT_ID);
-    for (const input of program.inputs) sender.sendAfter(input.atMs, input);
+    const [opening, ...later] = program.inputs;
+    // The model knows one run for each id, so only one signal has `startWith`.
+    const startsRun =
+      opening?.kind === 'signal' && opening.name !== REQUEST && !deployment.isEvent(opening) && later.length % 2 === 1;
+    await (startsRun ? sender.start(opening) : client.start(ROOT_ID, ROOT_ID));
+    for (const input of startsRun ? later : program.inputs) sender.sendAfter(input.atMs, input);
     await untilOver(deployment, sender, 0);
     const replies = await sender.settled();
     const first = { runs: await observeRuns(deployment, sender.inputs, undefined), replies };

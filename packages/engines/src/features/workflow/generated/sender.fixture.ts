@@ -29,6 +29,11 @@ export class Sender {
     return this.#acknowledged.map(({ input }) => input);
   }
 
+  /** Starts the run with its first signal. */
+  start(input: Input): Promise<void> {
+    return this.#send(input, ROOT_ID);
+  }
+
   sendAfter(delayMs: number, input: Input): void {
     void sleep(this.#deployment.server.env, delayMs).then(() => {
       this.#sending = this.#sending.then(() => this.#send(input));
@@ -43,7 +48,7 @@ export class Sender {
     return replies;
   }
 
-  async #send(input: Input): Promise<void> {
+  async #send(input: Input, startWith?: string): Promise<void> {
     const { client, world, store } = this.#deployment;
     if (store.jobs.some(({ stage }) => stage === 'dead')) return;
     const atMs = world.nowMs;
@@ -54,7 +59,7 @@ export class Sender {
     try {
       if (input.kind === 'cancel') {
         if (!(await client.cancel(ROOT_ID))) return;
-      } else if (input.name !== REQUEST) await client.signal(ROOT_ID, input.name, input.value);
+      } else if (input.name !== REQUEST) await client.signal(ROOT_ID, input.name, input.value, { startWith });
       else if (!(await this.#request(input.value))) return;
       this.#acknowledged.push({ input: { ...input, atMs }, writes: this.#writesAfterPost });
     } catch (error) {

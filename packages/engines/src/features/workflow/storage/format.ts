@@ -43,7 +43,17 @@ export type Entry = WorkflowEntry<ErrorDetails>;
 export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> & {
   /** Identifies the value of a signal with a `dedupeKey`. Earlier releases omitted it. */
   readonly fingerprint?: string | undefined;
+  /** Set if it was sent with `startWith`. The codec applies to it. */
+  readonly start?: SignalStart | undefined;
+  /** Set if it was sent with `startWith` after the function had ended. It then belongs to the next run. */
+  readonly isLate?: true | undefined;
 };
+/** What a run is started with on behalf of a signal. */
+export interface SignalStart {
+  readonly input: unknown;
+  /** The sender's context, as the job stores it. */
+  readonly context?: string | undefined;
+}
 export type CallEntry = WorkflowCallEntry<ErrorDetails>;
 export type Message = (
   | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'ignored' | 'signal' }>
@@ -133,6 +143,9 @@ export interface RunLimits {
 
 export const DEFAULT_LIMITS: RunLimits = { entriesMax: 25_000, sizeMaxBytes: 32 * 2 ** 20 };
 
+/** For a signal whose sender has been told that it is stored. Only the size of the store's counters limits it. */
+export const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
+
 /** Returns the `limits` of a {@link RunData}. */
 export const storedLimits = ({ entriesMax, sizeMaxBytes }: RunLimits): RunLimits | undefined =>
   entriesMax === DEFAULT_LIMITS.entriesMax && sizeMaxBytes === DEFAULT_LIMITS.sizeMaxBytes
@@ -165,7 +178,7 @@ export interface Restart extends Epoch {
   readonly id: string;
   /** Identifies the input that the run was started with. Earlier releases omitted it. The codec applies to it. */
   readonly inputFingerprint?: string | undefined;
-  /** The number of restarts so far. */
+  /** The number of restarts so far. It is 0 for a run that has replaced another. */
   readonly count: number;
   /** The first records of the journal and of the inbox. Entries count the positions of messages from there. */
   readonly journal: number;
@@ -176,6 +189,10 @@ export interface Restart extends Epoch {
   /** The fingerprints of the last signals of `keyed`, in the same order. The codec applies to it. */
   readonly fingerprints?: string | undefined;
   readonly events?: RememberedEvents | undefined;
+  /** The digests of received signals that the signal queue may deliver again. */
+  readonly relayed?: string | undefined;
+  /** Set if this run has received a signal with `startWith`. */
+  readonly hasReceivedStart?: true | undefined;
 }
 
 export interface Redrive extends Epoch, RedriveChoices {
@@ -215,7 +232,9 @@ export interface RunData {
   readonly origin?: Origin | undefined;
   /** When it is cancelled, and the `deadlineMs` from which that follows. */
   readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
-  /** The latest `wf.restart()`. */
+  /** Set until a worker has dropped the records of the run that this one has replaced, and stored this context. */
+  readonly replacing?: Pick<SignalStart, 'context'> | undefined;
+  /** The latest `wf.restart()`, or the replacement of an earlier run. */
   readonly restart?: Restart | undefined;
   /** The latest redrive since then that has changed its journal. */
   readonly redrive?: Redrive | undefined;
@@ -227,6 +246,9 @@ export interface RunFailure {
   /** That of the cancellation, if it has ended the run without a worker. */
   readonly proof?: Proof | undefined;
 }
+
+/** A store cannot remove the progress of a job, so a run that replaces another sets it to this JSON text. */
+export const NO_PROGRESS = '"quorate/no-progress"';
 
 export const QUEUE_PREFIX = 'workflow/';
 export const queueOf = (workflow: string): string => QUEUE_PREFIX + workflow;

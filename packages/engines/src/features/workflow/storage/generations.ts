@@ -35,8 +35,11 @@ export const withFingerprint = (signal: Signal): Signal =>
 export const digestOf = (signal: Signal): string => `${fingerprintOf([messageKey(signal)]).slice(0, DIGEST_LENGTH)}.`;
 
 /** Whether an earlier generation has received this signal. */
-export const wasReceived = ({ restart }: Generation, signal: Signal): boolean =>
-  restart?.[isKeyed(signal) ? 'keyed' : 'unkeyed'].includes(digestOf(signal)) === true;
+export function wasReceived({ restart }: Generation, signal: Signal): boolean {
+  if (restart === undefined) return false;
+  const digest = digestOf(signal);
+  return restart[isKeyed(signal) ? 'keyed' : 'unkeyed'].includes(digest) || restart.relayed?.includes(digest) === true;
+}
 
 /** Returns the fingerprint of the input that a run was started with, unless a restart has lost it. */
 export const startFingerprintOf = (values: Values, data: Pick<RunData, 'restart' | 'input'>): string | undefined =>
@@ -51,6 +54,7 @@ const fingerprintsOf = (values: Values, restart: Restart | undefined): string =>
 export function receivedFingerprint(values: Values, { restart }: Generation, signal: Signal): string | undefined {
   if (!isKeyed(signal)) return undefined;
   const { keyed } = restart!;
+  if (!keyed.includes(digestOf(signal))) return undefined;
   const fromEnd = (keyed.length - keyed.indexOf(digestOf(signal))) / (DIGEST_LENGTH + 1);
   const fingerprints = fingerprintsOf(values, restart);
   const at = fingerprints.length - fromEnd * FINGERPRINT_LENGTH;
@@ -58,22 +62,29 @@ export function receivedFingerprint(values: Values, { restart }: Generation, sig
   return fingerprint === NO_FINGERPRINT ? undefined : fingerprint;
 }
 
-/** Returns what the next generation needs to know of the start and the received signals, as it is stored. */
+/**
+ * Returns what the next generation needs to know of the start and the received signals, as it is stored.
+ *
+ * @param relaysPending From `countRelays`.
+ */
 export function remembered(
   values: Values,
   data: Pick<RunData, 'restart' | 'input'>,
   received: readonly Signal[],
-): Pick<Restart, 'keyed' | 'unkeyed' | 'fingerprints' | 'inputFingerprint'> {
+  relaysPending: number,
+): Pick<Restart, 'keyed' | 'unkeyed' | 'relayed' | 'fingerprints' | 'inputFingerprint'> {
   const { restart } = data;
   const extended = (before: string = '', signals: readonly Signal[], countMax: number): string =>
     (before + signals.slice(-countMax).map(digestOf).join('')).slice(-countMax * (DIGEST_LENGTH + 1));
   const unkeyed = received.filter((signal) => !isKeyed(signal));
   const keyed = received.filter(isKeyed);
+  const relayed = received.filter(({ isTransactional }) => isTransactional);
   const added = keyed.map(({ fingerprint = NO_FINGERPRINT }) => fingerprint).join('');
   const fields = {
     inputFingerprint: startFingerprintOf(values, data),
     keyed: extended(restart?.keyed, keyed, KEYED_MAX),
     unkeyed: extended(restart?.unkeyed, unkeyed, UNKEYED_MAX),
+    relayed: relaysPending === 0 ? undefined : extended(restart?.relayed, relayed, relaysPending + UNKEYED_MAX),
     fingerprints: (fingerprintsOf(values, restart) + added).slice(-KEYED_MAX * FINGERPRINT_LENGTH) || undefined,
   };
   return values.pack(fields, ['fingerprints', 'inputFingerprint']);

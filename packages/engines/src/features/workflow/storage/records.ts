@@ -15,7 +15,7 @@ export const BATCH: { itemsMax: number; sizeMax: number; defer: (task: () => voi
 
 type Item = Entry | Note | Message | Outcome;
 
-const FIELDS = ['value', 'error', 'fingerprint'];
+const FIELDS = ['value', 'error', 'fingerprint', 'start'];
 
 /** Returns an object for `JSON.stringify`. */
 export function packItem<T extends Item>(values: Values, item: T): T {

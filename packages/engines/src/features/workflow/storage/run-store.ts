@@ -323,15 +323,19 @@ export class RunStore {
    *
    * @param limits By default, those that the run was started with.
    * @param isLate Stores it although the run has ended, so that `get()` lists it.
+   * @param isUrgent Ends the delay of a run that has never been claimed.
    */
   signal(
     id: string,
     signal: Signal,
     limits: RunLimits | undefined,
-    isLate: boolean = false,
-    behind?: Behind,
+    {
+      isLate = false,
+      isUrgent = false,
+      behind,
+    }: { isLate?: boolean; isUrgent?: boolean; behind?: Behind | undefined } = {},
   ): Promise<PostResult> {
-    return this.#write(id, signal, { limits, isLate, behind });
+    return this.#write(id, signal, { limits, isLate, behind }, isUrgent);
   }
 
   async *pages(
@@ -392,13 +396,18 @@ export class RunStore {
     });
   }
 
-  async #write(id: string, message: Message, signal?: Post['signal']): Promise<PostResult> {
+  async #write(
+    id: string,
+    message: Message,
+    signal?: Post['signal'],
+    isUrgent: boolean = message.kind === 'cancel',
+  ): Promise<PostResult> {
     // The nonce tells a record from a repeat that takes its position after a failover.
     const stored = { ...message, nonce: randomId(this.context.env).slice(-8) };
     const text = itemText(this.context.values, stored);
     const carriedBy = message.kind === 'signal' ? message.carriedBy : undefined;
     const writer = signal && (message as Signal).isTransactional ? this.#relays : this.#inboxes;
-    return writer.post(id, { text, isUrgent: message.kind === 'cancel', carriedBy, signal });
+    return writer.post(id, { text, isUrgent, carriedBy, signal });
   }
 
   async #post(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {

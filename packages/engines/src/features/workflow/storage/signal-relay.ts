@@ -7,16 +7,14 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
 import { checkRepeatedSignal } from './first-signals.ts';
-import { jobIdOf, type RunLimits, type Signal } from './format.ts';
+import { jobIdOf, type RunLimits, type Signal, STORE_LIMITS } from './format.ts';
 import { isKeyed, withFingerprint } from './generations.ts';
 import type { Behind } from './inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
+import { type StartingSignal, signalOrStart } from './start-with.ts';
 
 /** Each may have 512 KiB. */
 const SIGNALS_PER_READ = 16;
-
-/** The sender has been told that the signal is stored, so only the size of the store's counters limits it. */
-const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
 
 /**
  * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its
@@ -34,19 +32,27 @@ export interface RelayedStart extends WhenUsedOptions {
 }
 
 /** Handles the job `relayId` of the signal queue. It becomes a dead letter if the run cannot receive its signal. */
-export async function relay(store: RunStore, relayId: string, data: RelayedSignal): Promise<void> {
+export async function relay(
+  store: RunStore,
+  relayId: string,
+  data: RelayedSignal,
+  code: StartingSignal['code'],
+): Promise<void> {
   const { id, message, whenUsed, ifRunning } = data;
   const jobId = jobIdOf(store.workflow, id);
   const [job] = await store.request(() => store.port.get(store.signalQueue.name, [relayId], 0));
   if (job === undefined) return;
   const signal = relayed(message, job);
-  const result = await store.signal(jobId, signal, STORE_LIMITS);
+  let result = await store.signal(jobId, signal, STORE_LIMITS);
+  if (result === 'ended' && signal.start !== undefined)
+    result = await signalOrStart(store, { id, signal, limits: STORE_LIMITS, code, job: () => store.job(jobId) });
   const isStored = result === 'stored' || result === 'stuck';
   const compares = isKeyed(signal) && whenUsed !== 'ignore';
   const first = compares || !isStored ? await store.firstSignals.find(jobId, signal) : undefined;
   if (compares) checkRepeatedSignal(store.workflow, id, signal, first?.fingerprint());
   if (isStored || first !== undefined || (ifRunning && result === 'ended')) return;
-  const isListed = result === 'ended' && (await store.signal(jobId, signal, STORE_LIMITS, true)) !== 'ended';
+  const isListed =
+    result === 'ended' && (await store.signal(jobId, signal, STORE_LIMITS, { isLate: true })) !== 'ended';
   const why = result === 'full' ? 'is at its limit of signals' : isListed ? 'has ended' : 'does not exist';
   const text = `run ${id} of workflow ${store.workflow} ${why}, so it cannot receive the signal ${shown(message.name)}`;
   throw new EngineError('refused', text);

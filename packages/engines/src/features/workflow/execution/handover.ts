@@ -1,0 +1,78 @@
+/** Ends a run, and begins the next if signals with `startWith` are left for it. */
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { shown } from '../../../runtime/errors/engine-error.ts';
+import { FINAL_ERROR } from '../../queue/hooks.ts';
+import { type Outcome, type Parent, storedLimits } from '../storage/format.ts';
+import { hasReceivedStart, nextRunText, replacementOf } from '../storage/next-run.ts';
+import { finishedOutcome, warnOfLeftovers } from './endings.ts';
+import type { FunctionHost } from './function-host.ts';
+import type { ClaimedRun, Journal } from './journal.ts';
+import { checkedResult } from './outgoing-values.ts';
+import { endGeneration, restartOutcome } from './restart.ts';
+
+type Run = ClaimedRun & { readonly journal: Journal };
+
+interface Finished {
+  readonly outcome: Outcome;
+  readonly isCancelled: boolean;
+}
+
+/** Returns the outcome of the claim of a run whose function, calls and compensations have ended. */
+export async function endRun(
+  run: Run,
+  host: FunctionHost,
+  { outcome: returned, isCancelled }: Finished,
+  report: (parent: Parent, outcome: Outcome) => Promise<void>,
+): Promise<QueueOutcome> {
+  const { definition, data, journal, id } = run;
+  if (host.restart !== undefined && returned.kind === 'done') {
+    warnOfLeftovers(run, host);
+    return restartOutcome(run, host, host.restart.input);
+  }
+  const finished = { outcome: await checkedResult(definition, data.version, returned), isCancelled };
+  // The inbox stays open if it is already clear that a next run begins.
+  let next = await handoverOutcome(run, host, finished);
+  const follows = next === undefined ? await journal.finish() : undefined;
+  next ??= await handoverOutcome(run, host, finished);
+  if (next === undefined) journal.messages.unread.report(definition.context, definition.name, id);
+  if (data.parent !== undefined) await report(data.parent, finished.outcome);
+  warnOfLeftovers(run, host);
+  return next ?? { follows: { ...follows, ...journal.follows }, ...finishedOutcome(run, finished) };
+}
+
+/** Returns the positions of the signals for the next run, or none if no run should begin now. */
+function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHost, finished: Finished): number[] {
+  if (messages.unread.count === 0 || data.parent !== undefined) return [];
+  const signalAt = (position: number) => messages.signals.get(position);
+  const left = host.kernel.unreadSignals.filter((position) => signalAt(position)?.start !== undefined);
+  const late = left.filter((position) => signalAt(position)!.isLate);
+  const unread = new Set(messages.unread.positions);
+  const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
+  // Each run takes at least one of them, so the runs cannot go on for ever.
+  if (finished.isCancelled || messages.cancellation !== undefined || !hasReceivedStart(data, received)) return late;
+  return finished.outcome.kind === 'done' || late.length > 0 ? left : [];
+}
+
+/** Returns the release that replaces a run with the next one, or undefined if the run simply finishes. */
+async function handoverOutcome(run: Run, host: FunctionHost, finished: Finished): Promise<QueueOutcome | undefined> {
+  const carried = new Set(signalsToPassOn(run, host, finished));
+  if (carried.size === 0) return undefined;
+  const { definition, data, journal, id } = run;
+  const { context, name, version } = definition;
+  const { signals, unread } = journal.messages;
+  const dropped = new Set(
+    [...unread.positions].filter((each) => !carried.has(each)).map((each) => signals.get(each)!.name),
+  );
+  let owner: string | undefined;
+  const release = await endGeneration(run, host, carried, undefined, (ending) => {
+    owner = ending.first.start!.context;
+    return nextRunText(context, data, { ...ending, code: { version, limits: storedLimits(definition) } });
+  });
+  if (dropped.size > 0) {
+    const message = `run ${id} of workflow ${name} was replaced by the next run without receiving some signals, which are dropped (${Array.from(dropped, shown).slice(0, 5).join(', ')})`;
+    context.warnings.emit('QUORATE_WORKFLOW', message);
+  }
+  const ended = finishedOutcome(run, finished);
+  const failure = FINAL_ERROR in ended && { [FINAL_ERROR]: ended[FINAL_ERROR] };
+  return { ...release, ...replacementOf(owner), ...failure };
+}

@@ -1,0 +1,144 @@
+/**
+ * Delivers a signal with `startWith`. Any step may be repeated, and may race with other senders and with the end of the
+ * run, so each pass looks at the run again.
+ */
+import { continuedJournal } from '@quorate/patterns/transactions';
+import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { CALLER } from '../../../runtime/handlers/caller.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import {
+  type Entry,
+  isFinished,
+  isNote,
+  jobIdOf,
+  type Message,
+  messageKey,
+  type Note,
+  REQUESTED_AT,
+  type RunData,
+  type RunFailure,
+  type RunLimits,
+  runJob,
+  type Signal,
+  STORE_LIMITS,
+} from './format.ts';
+import { isObsolete, listStartsOf, wasReceived } from './generations.ts';
+import type { PostResult } from './inbox-writer.ts';
+import { copyFor, countRelays, hasReceivedStart, nextRunText, type RunCode } from './next-run.ts';
+import { itemsIn } from './records.ts';
+import type { RunStore } from './run-store.ts';
+
+/** A new run waits for its first signal, which ends the delay. It begins without one only if its sender has died. */
+const HELD_MS = 10_000;
+
+export interface StartingSignal {
+  readonly id: string;
+  readonly signal: Signal;
+  /** As for `RunStore.signal`. */
+  readonly limits: RunLimits | undefined;
+  /** Reads the run's job. */
+  job(): Promise<StoredQueueJob | undefined>;
+  code(): RunCode | Promise<RunCode>;
+}
+
+/** Call this after an inbox has refused the signal as `ended`. It returns `ended` only for a child's run. */
+export async function signalOrStart(store: RunStore, sending: StartingSignal): Promise<PostResult> {
+  const { id, signal, limits } = sending;
+  const jobId = jobIdOf(store.workflow, id);
+  for (;;) {
+    let job = await sending.job();
+    const isUrgent = job === undefined && (await start(store, sending));
+    if (job !== undefined && (JSON.parse(job.data) as RunData).parent !== undefined) return 'ended';
+    if (job === undefined || !isFinished(job)) {
+      const posted = await store.signal(jobId, signal, limits, { isUrgent });
+      if (posted !== 'ended') return posted;
+      if (job === undefined) continue;
+      // The function has ended. Its worker cannot finish the run without reading this, and then begins the next.
+      const late = await store.signal(jobId, { ...signal, isLate: true }, limits, { isLate: true });
+      if (late === 'full') return late;
+      job = await sending.job();
+      if (job === undefined || late === 'ended') continue;
+      if (!isFinished(job)) return late;
+    }
+    if (await replace(store, job, sending)) return 'stored';
+  }
+}
+
+async function start(store: RunStore, { id, signal, code }: StartingSignal): Promise<boolean> {
+  const { input, context } = signal.start!;
+  const options = {
+    delayMs: HELD_MS,
+    [CALLER]: { context },
+    [REQUESTED_AT]: signal.isTransactional ? signal.atMs : undefined,
+  };
+  const [started] = await store.start([
+    runJob(store.context, store.workflow, { id, ...(await code()), input }, options),
+  ]);
+  return started!.isNew;
+}
+
+/** Returns false if another sender has come first. Its run then ignores the copies that this call has made. */
+async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: StartingSignal): Promise<boolean> {
+  const data = JSON.parse(job.data) as RunData;
+  const { journal, inbox, received, unread } = await readSignals(store, job, data);
+  if ((await store.payload(job.id)) !== job.data) return false;
+  const hasFailed =
+    job.state === 'cancelled' && (JSON.parse(job.result ?? '{}') as Partial<RunFailure>).state === 'failed';
+  const isBehind = hasFailed && hasReceivedStart(data, received);
+  const isRepeat =
+    wasReceived(data, signal) || [...received, ...unread].some((each) => messageKey(each) === messageKey(signal));
+  if (isRepeat && !unread.some(({ isLate }) => isLate)) return true;
+  const isOwed = ({ start, isLate }: Signal): boolean => start !== undefined && (isLate || isBehind);
+  const carried = [...unread.filter(isOwed), ...(isRepeat ? [] : [signal])];
+  const ended = [...received, ...unread.filter((each) => !isOwed(each))];
+  const restartId = randomId(store.context.env);
+  const first = carried.find(({ isLate }) => isLate) ?? signal;
+  const next = {
+    id: restartId,
+    journal,
+    inbox,
+    code: await code(),
+    first,
+    ended,
+    replacing: { context: first.start!.context },
+  };
+  const text = nextRunText(store.context, data, {
+    ...next,
+    relaysPending: await countRelays(store, job.id, data, ended),
+  });
+  const copies = carried.map((each) => store.signal(job.id, copyFor(restartId, each), STORE_LIMITS, { isLate: true }));
+  const results = await Promise.all(copies);
+  if (results.includes('full'))
+    throw new EngineError('refused', `the inbox of run ${data.id} is full: delete the run`, { reason: 'too-large' });
+  if (results.includes('ended')) return false;
+  return store.reopen({ id: job.id, before: job.data, data: text, version: next.code.version });
+}
+
+/** Returns the signals of a finished run, and the lengths of its lists. */
+async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) {
+  const { values } = store.context;
+  let { journal, inbox } = listStartsOf(job);
+  const entries: Entry[] = [];
+  for await (const record of store.records(job.id, 'journal', journal)) {
+    journal++;
+    // Results may be large, and are not needed.
+    for (const item of JSON.parse(record) as (Entry | Note)[])
+      if (!isNote(item)) entries.push(Object.assign(item, { value: undefined, $value: undefined }));
+  }
+  const taken = new Set(
+    continuedJournal(entries).entries.map((entry) => ('call' in entry ? entry.message : undefined)),
+  );
+  const [received, unread, keys]: [Signal[], Signal[], Set<string>] = [[], [], new Set()];
+  let position = -1;
+  for await (const record of store.records(job.id, 'inbox', inbox)) {
+    inbox++;
+    for (const message of itemsIn<Message>(values, record, 'decode')) {
+      if (isObsolete(data, message, ++position) || message.kind !== 'signal') continue;
+      if (keys.size === keys.add(messageKey(message)).size) continue;
+      if (taken.has(position)) received.push({ ...message, value: undefined });
+      else unread.push(message);
+    }
+  }
+  return { journal, inbox, received, unread };
+}
