@@ -101,12 +101,12 @@ export const queueStoreCases: readonly EngineCase[] = [
     await worker.expect('', 'a delayed twin');
     expectEqual(await queue.add('four', { dedupeKey, debounce: true }), id, 'the id after a debounce');
     await worker.expect('four', 'the debounced job');
-    const successor = await queue.add('five', { dedupeKey, key: 'k' });
+    const successor = await queue.add('five', { dedupeKey, key: 'k', debounce: true });
     expectThat(successor !== id, 'a running job made another a duplicate');
     await queue.add('six', { dedupeKey, key: 'k', debounce: true, delayMs: HOUR_MS });
     await worker.expect('', 'a job that a debounce has put off');
     await queue.cancel(successor);
-    await queue.add('seven', { dedupeKey, key: 'k' });
+    await queue.add('seven', { dedupeKey, key: 'k', debounce: true });
     await worker.expect('seven', 'the job after a cancelled twin');
   }),
 
