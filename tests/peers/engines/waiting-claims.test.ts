@@ -71,6 +71,34 @@ describe.skipIf(program === undefined)('Redis', () => {
     await vi.waitFor(async () => expect(await sumOf([own], 'connected_clients')).toBe(2), WAIT);
   });
 
+  test('a job wakes only one of the idle workers', async () => {
+    const own = await RedisServer.start(program!);
+    const [client, subscriber] = [new Redis(own.port), new Redis(own.port)];
+    onTestFinished(() => {
+      for (const each of [client, subscriber]) each.disconnect();
+      return own.stop();
+    });
+    await using shared = redis(client, { subscriber });
+    const queue = shared.queue('jobs');
+    let handled = Promise.withResolvers<void>();
+    const handle = (): void => handled.resolve();
+    for (let n = 0; n < 3; n++) queue.work(handle, { pollMs: HOUR_MS });
+    const scriptsWhenIdle = async (): Promise<number> => {
+      await vi.waitFor(async () => expect(await sumOf([own], 'blocked_clients')).toBe(3), WAIT);
+      return Number(/evalsha:calls=(\d+)/.exec(await client.info('commandstats'))![1]);
+    };
+    // Timeouts of waits and maintenance add to some of the counts.
+    const counts: number[] = [];
+    for (let n = 0; n < 15; n++) {
+      const before = await scriptsWhenIdle();
+      handled = Promise.withResolvers();
+      await Promise.all([queue.add(n), handled.promise]);
+      counts.push((await scriptsWhenIdle()) - before);
+    }
+    // These are the add, the claim, the settlement, and a further claim if the handler takes over a millisecond.
+    expect(counts.toSorted((a, b) => a - b)[4]).toBeLessThanOrEqual(4);
+  });
+
   test('a user that may not block still gets its jobs, and does not keep trying', async () => {
     await server.ask('acl', 'setuser', 'app', 'on', '>hush', '~*', '&*', '+@all', '-@blocking');
     const client = new Redis(server.port, { username: 'app', password: 'hush' });

@@ -262,8 +262,8 @@ export class Worker<Tx> implements QueueWorker {
     this.#maintainAt = Math.min(this.#maintainAt, this.#now + dueInMs);
     if (jobs.length > 0) {
       this.#workedAt = this.#now;
-      this.#claimAt = Math.min(this.#claimAt, this.#now + (jobs.length < received!.request.limit ? RECHECK_MS : 0));
       this.#accept(jobs, received!.request, received!.claimedAt);
+      this.#claimAt = Math.min(this.#claimAt, this.#now + (jobs.length < received!.request.limit ? RECHECK_MS : 0));
     } else if (isDrained !== true || !this.#waitInServer()) this.#claimAt = Number.NEGATIVE_INFINITY;
     this.#pause.wake();
   }

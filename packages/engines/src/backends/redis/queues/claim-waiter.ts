@@ -46,6 +46,8 @@ export class RedisClaimWaiter implements ClaimWaiter {
   /** The server's clock showed `serverMs` no earlier than `sentAt`. */
   #reading = { serverMs: 0, sentAt: 0 };
   #isWaiting = false;
+  /** Set until the announcement arrives that belongs to the latest wait. It can be later than the jobs. */
+  #expectsWakeup = false;
   #failures = 0;
   #retryAt = Number.NEGATIVE_INFINITY;
 
@@ -53,7 +55,10 @@ export class RedisClaimWaiter implements ClaimWaiter {
     this.#options = options;
     const { env, listener, wakeups } = options;
     // Each announcement comes with a token, which wakes one of the waiting workers.
-    const onWakeup = (): void => void (this.#isWaiting || listener.onWakeup());
+    const onWakeup = (): void => {
+      if (!this.#isWaiting && !this.#expectsWakeup) listener.onWakeup();
+      this.#expectsWakeup = false;
+    };
     void followWakeups(env, { ...listener, open: wakeups, onWakeup });
     listener.signal.addEventListener('abort', () => this.#close(), { once: true });
   }
@@ -114,7 +119,7 @@ export class RedisClaimWaiter implements ClaimWaiter {
       });
       return Promise.all([exchange(call, request), popped]).then(([response]) => response);
     };
-    this.#isWaiting = true;
+    this.#isWaiting = this.#expectsWakeup = true;
     wait.signal.addEventListener('abort', end);
     try {
       const { jobs, dueInMs, isDrained, now } = await withTimeout(
@@ -123,6 +128,7 @@ export class RedisClaimWaiter implements ClaimWaiter {
         queue,
         send,
       );
+      this.#expectsWakeup &&= jobs.length > 0;
       if (hasBlocked) this.#failures = 0;
       else this.#fail(connection);
       const claimedAt = Math.max(sentAt, this.#reading.sentAt + now! - this.#reading.serverMs);
@@ -145,5 +151,6 @@ export class RedisClaimWaiter implements ClaimWaiter {
   #close(): void {
     this.#connection?.[Symbol.dispose]();
     this.#connection = this.#call = undefined;
+    this.#expectsWakeup = false;
   }
 }
