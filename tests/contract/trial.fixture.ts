@@ -101,6 +101,7 @@ const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'queues', 's
 const UNLINKED: readonly PropertyKey[] = [
   'hadWaiters',
   'renewalLagMs',
+  'claimWaiter',
   'released',
   'watch',
   'wakeups',

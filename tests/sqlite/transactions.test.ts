@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idempotency, type QueueSchema } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
@@ -25,6 +26,15 @@ async function openShop() {
 }
 
 describe('SQLite transactions', () => {
+  test('the callbacks of concurrent transactions each see the async context of their own caller', async () => {
+    const { shared } = await openApplication();
+    const tenant = new AsyncLocalStorage<string>();
+    const seen = ['ann', 'bob', 'eve'].map((name) =>
+      tenant.run(name, () => shared.transaction(() => tenant.getStore())),
+    );
+    expect(await Promise.all(seen)).toEqual(['ann', 'bob', 'eve']);
+  });
+
   test('a job, a message and a result commit or roll back with the application', async () => {
     const { db, shared, emails, order, orders } = await openShop();
     const events = shared.outbox<string>('events');

@@ -4,6 +4,7 @@ import { realpathSync } from 'node:fs';
 import type { TransactionalStore } from '../../ports/backend.ts';
 import { expectSynchronous, type SyncStores, type SyncTransactions } from '../../ports/sync-transactions.ts';
 import { EngineError, invalid, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
+import { inThisAsyncContext } from '../../runtime/process/async-context.ts';
 import type { Database } from './access/database.ts';
 import { Connection, type Sql, type SqliteDatabase } from './driver/connection.ts';
 import { driverOf } from './driver/drivers.ts';
@@ -28,9 +29,11 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
   }
 
   run<T>(work: (tx: SqliteDatabase) => T, signal?: AbortSignal): Promise<T> {
+    // The writer runs all waiting transactions in the async context of whichever caller came first.
+    const inCallersContext = inThisAsyncContext(work);
     const call = (connection: Connection): T => {
       this.#connections.set(connection.db, connection);
-      const result = expectSynchronous('the callback of a transaction', work(connection.db));
+      const result = expectSynchronous('the callback of a transaction', inCallersContext(connection.db));
       if (connection.isInTransaction) return result;
       const message = 'the callback ended its transaction: remove commit and rollback, and throw to roll back';
       throw new EngineError('invalid-argument', message, { reason: 'nested-transaction', outcome: 'unknown' });
