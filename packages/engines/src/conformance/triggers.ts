@@ -66,6 +66,24 @@ export const triggerCases: readonly EngineCase[] = [
     expectEqual(await notes.result('a'), '1 2', 'the signals');
   }),
 
+  workflowCase('triggers: a repeated event adds no second job with its dedupeKey', async (world) => {
+    const { events } = notesOf(world);
+    const { queue } = world;
+    const done: unknown[] = [];
+    const deliver = async (text: string): Promise<void> => {
+      await events.append(eventsIn(text));
+      await events.seek(queue.name, 'earliest');
+      const toJob = ({ key, body }: StreamEvent<string>) => ({ data: body, dedupeKey: key });
+      await queue.on(events, toJob, QUICK).stopWhenCaughtUp();
+      await queue.work(({ data }) => void done.push(data), QUICK).stopWhenEmpty();
+    };
+    await deliver('a:1 b:2');
+    // The job of the repeated event has run, so it must not absorb the new event.
+    await deliver('a:3');
+    await deliver('c:4 c:5 c:6');
+    expectEqual(done.toSorted(), ['1', '2', '3', '4'], 'the jobs that have run');
+  }),
+
   workflowCase('triggers: a new trigger on a stream with events needs from', async (world) => {
     const { notes, events } = notesOf(world);
     await events.append(eventsIn('old:start'));

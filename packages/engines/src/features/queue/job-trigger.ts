@@ -6,6 +6,7 @@ import { onBehalfOf } from '../../runtime/handlers/caller.ts';
 import { checkKnown } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { PAGE_MAX } from './bulk.ts';
+import { storedIdOf } from './job-ids.ts';
 import { JOB_OPTIONS } from './job-options.ts';
 import { newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueEntry } from './options.ts';
@@ -35,6 +36,27 @@ export function* inRequests<Job extends NewQueueJob>(jobs: readonly Job[]): Gene
   }
 }
 
+/**
+ * Splits jobs so that none is merged into an earlier one with the id of its event. In a repeated batch, that job may
+ * have started long ago. Only the first and the last job of a dedupe key are needed, which bounds the requests.
+ */
+function apartFromTwins(jobs: readonly RequestedJob[]): RequestedJob[][] {
+  const byKey = Map.groupBy(jobs, ({ dedupeKey, replaces }) => (replaces ? undefined : dedupeKey));
+  byKey.delete(undefined);
+  const needless = new Set(byKey.values().flatMap((twins) => twins.slice(1, -1)));
+  const parts: RequestedJob[][] = [[]];
+  const keys = new Set<string | undefined>();
+  for (const job of jobs.filter((each) => !needless.has(each))) {
+    if (keys.has(job.dedupeKey)) {
+      parts.push([]);
+      keys.clear();
+    }
+    parts.at(-1)!.push(job);
+    if (job.dedupeKey !== undefined && !job.replaces) keys.add(job.dedupeKey);
+  }
+  return parts;
+}
+
 export function jobTargetOf(
   { env, values, hooks }: Context<unknown>,
   queue: Owner,
@@ -50,16 +72,21 @@ export function jobTargetOf(
       const data = values.encode('data', action.data, VALUE_MAX_BYTES);
       if (schema !== undefined) await validated(schema, values.decode(data), 'data');
       const caller = hooks.callerOf(onBehalfOf(cause.event));
-      if (action.dedupeKey !== undefined) return newJob(env, data, action, name, caller);
+      if (action.dedupeKey !== undefined) {
+        const job = newJob(env, data, action, name, caller);
+        // If a debounce skipped some events of a replay, an older payload could end up as the last.
+        return job.replaces ? job : { ...job, id: storedIdOf(name, cause.id()) };
+      }
       const job = newJob(env, data, { ...action, id: action.id ?? cause.id() }, name, caller);
       // A repeat must not bring back a job that has been cancelled meanwhile.
       return withContent(values, { ...job, replacesCancelled: false }, action.data, { whenUsed: 'ignore' });
     },
     async apply(jobs, signal) {
-      for (const some of inRequests(toBatch(jobs, usedIds).distinct)) {
-        signal.throwIfAborted();
-        await queue.addJobs(some);
-      }
+      for (const part of apartFromTwins(jobs))
+        for (const some of inRequests(toBatch(part, usedIds).distinct)) {
+          signal.throwIfAborted();
+          await queue.addJobs(some);
+        }
     },
   };
 }
