@@ -51,8 +51,6 @@ export const TRIGGER_OPTIONS: Names<TriggerOptions> = {
 export interface Cause {
   readonly stream: string;
   readonly event: StreamEvent;
-  /** Whether an earlier attempt at its batch has failed or crashed. */
-  readonly isRetry: boolean;
   /** Returns an id of the action, which is the same whenever the event is delivered. */
   id(): string;
 }
@@ -93,14 +91,13 @@ export function startTrigger<E, Action, Effect>(
     return hooks.around(work, () => decide(event));
   };
   const prepare = async (event: StreamEvent, attempt: number, effects: Effect[]): Promise<void> => {
-    const isRetry = attempt > 1;
     const result = await decideOn(event as StreamEvent<E>, attempt);
     const actions: readonly Action[] = result === undefined ? [] : Array.isArray(result) ? result : [result as Action];
     for (const [index, action] of actions.entries()) {
       if (typeof action !== 'object' || action === null)
         throw invalid(`the function of a trigger must return objects or undefined, not ${shown(action)}`);
       const id = (): string => fingerprintOf([stream.name, group, event.uniqueId ?? event.id, `${index}`]).slice(0, 32);
-      effects.push(await target.prepare(action, { stream: stream.name, event, isRetry, id }));
+      effects.push(await target.prepare(action, { stream: stream.name, event, id }));
     }
   };
   return source.consume({

@@ -133,8 +133,9 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
     const { store } = this.#runs;
     const { serverClock } = store.context;
     const [jobId, actionId] = [jobIdOf(this.name, id), cause.id()];
-    // The earlier attempt may have cancelled a run that a signal with `startWith` has replaced since.
-    if (cause.isRetry && cause.event.time.getTime() < (origin?.atMs ?? 0)) return;
+    // An event that is handled late, or again, was not meant for a run that has begun since.
+    const beganAtMs = origin?.atMs ?? (await store.call(() => store.port.get(store.queue, [jobId], 0)))[0]?.addedAtMs;
+    if (beganAtMs === undefined || cause.event.time.getTime() < beganAtMs) return;
     if (redrive !== undefined)
       for await (const message of store.items(jobId, 'inbox', restart?.inbox))
         if (message.kind === 'cancel' && message.actionId === actionId) return;
