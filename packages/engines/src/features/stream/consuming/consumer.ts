@@ -240,7 +240,7 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#admission.beforeRound();
     try {
       this.#group ??= await join(log, group, settings.from).finally(this.#onStarted);
-      this.refusal.set(log.context, undefined);
+      this.refusal.set(this.#config, undefined);
       if (this.#catchUp !== undefined) await this.#catchUp.prepare();
       await this.#round(isRetry);
       return true;
@@ -251,7 +251,7 @@ export class Consumer<Tx> implements StreamConsumer {
         this.#catchUp.result ??= { error };
         this.drain();
       }
-      if (this.#group === undefined && !isTransient(error)) this.refusal.set(log.context, reasonOf(error));
+      if (this.#group === undefined && !isTransient(error)) this.refusal.set(this.#config, error);
       // The health monitor reports outages.
       if (!isOutage(error)) this.#warn(`keeps retrying: ${reasonOf(error)}`);
       return false;

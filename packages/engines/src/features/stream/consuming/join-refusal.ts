@@ -1,13 +1,20 @@
-import type { Context } from '../../../runtime/context.ts';
+import { reasonOf } from '@quorate/patterns/base';
 import { ProcessDirectory, type ProcessTask } from '../../inspection/process-directory.ts';
+import type { ConsumerConfig } from './batch.ts';
+import { describeEvents } from './work.ts';
 
-/** Why a consumer's group cannot be created. The process directory reports it while that lasts. */
+/** Why a consumer's group cannot be created. The process directory reports it while that lasts, and `onFailed` once. */
 export class JoinRefusal {
   failure: ProcessTask['failure'];
 
-  set(context: Context<unknown>, error: string | undefined): void {
+  /** @param refusal Undefined once the consumer has joined. */
+  set<Tx>(config: ConsumerConfig<Tx>, refusal: unknown): void {
+    const { context } = config.log;
+    const error = refusal === undefined ? undefined : reasonOf(refusal);
     if (error === this.failure?.error) return;
     this.failure = error === undefined ? undefined : { count: 1, error };
     context.state(ProcessDirectory).taskChanged();
+    if (error !== undefined && context.shutdown.phase === 'open')
+      context.hooks.failed(describeEvents(config, [], 1), 'stuck', refusal);
   }
 }

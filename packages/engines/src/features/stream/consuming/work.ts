@@ -10,7 +10,7 @@ export function describeEvents(
   isBatch: boolean = false,
 ): StoredWork {
   const items = events.map((event) => ({ id: event.id, context: headersOf(event).context }));
-  // A partition can also stop because its events have been deleted.
+  // There is no event if a partition has stopped because its events were deleted, or if a group was refused.
   const { id, context } = items[0] ?? { id: '', context: undefined };
   const work = { kind: 'stream', name, id, group, attempt } as const;
   return isBatch ? { ...work, context: undefined, items } : { ...work, context };
