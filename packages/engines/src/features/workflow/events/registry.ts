@@ -20,7 +20,8 @@ interface OwnWait extends WorkflowEventSource {
 
 /** A wait as a lookup returns it. */
 export interface Registration {
-  readonly key: string;
+  /** Undefined in a lookup of all keys. */
+  readonly key: string | undefined;
   readonly jobId: string;
   readonly id: string;
   remove(): Promise<unknown>;
@@ -51,31 +52,31 @@ export async function unregister(store: RunStore, jobId: string, wait: OwnWait, 
   if (current !== undefined) await store.request(() => records.put(key, undefined, current));
 }
 
-/** Calls `use` with each page of the waits for these keys. */
+/** Calls `use` with each page of the waits for these keys, or for any key. */
 export async function forWaits(
   store: RunStore,
   stream: string,
-  keys: readonly string[],
+  keys: readonly string[] | 'all',
   use: (waits: readonly Registration[]) => Promise<void>,
 ): Promise<void> {
   const { records } = store.context.backend;
   const list = (prefix: string, from: string, limit: number): Promise<readonly Listed[]> =>
     store.request(() => records.list(prefix, { from, limit }));
-  const byPrefix = new Map(keys.map((key) => [prefixOf(store, stream, key), key]));
+  const byPrefix = new Map(keys === 'all' ? [] : keys.map((key) => [prefixOf(store, stream, key), key]));
   const waitsIn = (page: readonly Listed[]): Registration[] =>
     page.flatMap(({ key: record, revision }) => {
       const parts = record.split('/');
       const [jobId, id] = parts.splice(-2) as [string, string];
       const key = byPrefix.get(`${parts.join('/')}/`);
       const remove = () => store.request(() => records.put(record, undefined, revision));
-      return key === undefined ? [] : { key, jobId, id, remove };
+      return key === undefined && keys !== 'all' ? [] : { key, jobId, id, remove };
     });
-  if (keys.length > FEW_KEYS) {
+  if (byPrefix.size > FEW_KEYS) {
     const prefix = streamPrefixOf(store, stream);
     const all = await list(prefix, prefix, FEW_WAITS);
     if (all.length < FEW_WAITS) return use(waitsIn(all));
   }
-  await readEach([...byPrefix.keys()], async (prefix) => {
+  await readEach(keys === 'all' ? [streamPrefixOf(store, stream)] : [...byPrefix.keys()], async (prefix) => {
     for (let from = prefix; ;) {
       const page = await list(prefix, from, PAGE_MAX);
       await use(waitsIn(page));

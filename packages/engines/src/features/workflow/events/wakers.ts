@@ -93,8 +93,12 @@ export class Wakers {
 
   async #join(log: Log<unknown>): Promise<void> {
     const { context } = this.#store;
+    const key = this.#keyOf(log.name);
+    const isMissing = (await log.load()).group(this.group) === undefined;
+    const wasRemoved = isMissing && (await this.#store.request(() => context.backend.records.get(key))) !== undefined;
     await join(log, this.group, { owner: this.#owner, from: 'latest', declaredAt: 0 });
-    const key = this.#prefix + fingerprintOf([log.name]).slice(0, 16);
+    // The new group skips the events since the removal, and no other worker can tell any longer that there was one.
+    if (wasRemoved) await this.#wake(log.name, 'all');
     const value = new TextEncoder().encode(JSON.stringify({ workflow: this.#store.workflow, stream: log.name }));
     // A new revision keeps a worker that has just missed the group from deleting the record.
     for (let revision = this.#seen.get(key) ?? 0n, stored = false; !stored;) {
@@ -103,6 +107,10 @@ export class Wakers {
       if (stored) this.#seen.set(key, revision);
     }
     this.#start(log.name);
+  }
+
+  #keyOf(stream: string): string {
+    return this.#prefix + fingerprintOf([stream]).slice(0, 16);
   }
 
   #lookAgain(isFirst: boolean): void {
@@ -129,8 +137,11 @@ export class Wakers {
         if (record === undefined) continue;
         const { stream } = JSON.parse(new TextDecoder().decode(record.value));
         if ((await Stream.open(context, stream).source.log.load()).group(this.group) !== undefined) this.#start(stream);
-        // An operator has removed the group or the stream.
-        else await store.request(() => records.put(key, undefined, record.revision));
+        else {
+          // An operator has removed the group or the stream. If a run still waits, it searches and joins again.
+          await this.#wake(stream, 'all');
+          await store.request(() => records.put(key, undefined, record.revision));
+        }
         this.#seen.set(key, record.revision);
       }
     } catch (error) {
@@ -159,15 +170,18 @@ export class Wakers {
       }),
     );
     this.#consumers.set(stream, consumer as Consumer);
+    // It stops by itself if its group is removed. The next poll then looks at the stream again.
+    (consumer as Consumer).stopping.addEventListener('abort', () => this.#seen.delete(this.#keyOf(stream)));
   }
 
-  async #wake(stream: string, events: readonly StreamEvent[]): Promise<void> {
+  /** Wakes the runs that wait for the keys of these events, or all that wait for the stream. */
+  async #wake(stream: string, events: readonly StreamEvent[] | 'all'): Promise<void> {
     const store = this.#store;
-    const byKey = Map.groupBy(events, ({ key }) => key);
-    await forWaits(store, stream, [...byKey.keys()], async (waits) => {
+    const byKey = Map.groupBy(events === 'all' ? [] : events, ({ key }) => key);
+    await forWaits(store, stream, events === 'all' ? events : [...byKey.keys()], async (waits) => {
       const atMs = Math.round(store.context.serverClock.now());
       const notices = waits.map(async ({ key, jobId, id, remove }) => {
-        const positions = byKey.get(key)!.map(({ position }) => position);
+        const positions = key === undefined ? [] : byKey.get(key)!.map(({ position }) => position);
         if (!(await store.post(jobId, { kind: 'events', id: 'events', wait: id, positions, atMs }))) await remove();
       });
       await Promise.all(notices);
