@@ -31,6 +31,8 @@ const NEVER = Number.NEGATIVE_INFINITY;
 export class EventWaits<E> {
   /** For the calls that are open and not cancelled, by key. */
   readonly #searches = new Map<string, Search<E>>();
+  /** The matches of the calls whose outcome is being recorded. */
+  readonly #taking = new Map<Call<E>, WorkflowMatch<E> | undefined>();
 
   get isEmpty(): boolean {
     return this.#searches.size === 0;
@@ -69,8 +71,18 @@ export class EventWaits<E> {
       return;
     }
     this.#searches.delete(key);
-    // It may have taken the event that others have found.
-    if (call.phase === 'over') this.forget(({ id }, match) => id.name === call.id.name && match !== undefined);
+    if (call.phase !== 'over') return;
+    const taken = this.#taking.get(call);
+    this.#taking.delete(call);
+    // It may have taken the event that others have found. Any other match stays, or each outcome would cost a search
+    // for every open call.
+    this.forget(
+      ({ id, event }, match) =>
+        match !== undefined &&
+        id.name === call.id.name &&
+        event!.key === call.event?.key &&
+        match.position === (taken ?? match).position,
+    );
   }
 
   /** Drops the results of these calls, so that nothing happens before they have been searched again. */
@@ -80,8 +92,9 @@ export class EventWaits<E> {
   }
 
   /** Call this when the outcome of a call is about to be recorded. */
-  remove({ id }: Call<E>): void {
-    this.#searches.delete(workflowCallKey(id));
+  remove(call: Call<E>): void {
+    this.#taking.set(call, this.matchOf(call));
+    this.#searches.delete(workflowCallKey(call.id));
   }
 
   /** Whether no call can still find an event from before this time. */

@@ -1,4 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { Coordinator } from '../../../coordinator.ts';
+import type { FailedWork } from '../../../runtime/handlers/work.ts';
 import type { StreamOptions } from '../../stream/options.ts';
 import { defineWorkflow } from '../contract.ts';
 import type { WorkflowScope } from '../scope.ts';
@@ -184,6 +186,27 @@ test('an event that an async function has taken after losing a race goes to the 
     expect(await runs.get('1')).toMatchObject({ state: 'completed', result: 'event' });
   }));
 
+test.each([
+  ['different keys', (index: number) => ({ key: `${index}` })],
+  ['different conditions', (index: number) => ({ key: 'a', when: ({ body }: { body: unknown }) => body === index })],
+  ['the same key', () => ({ key: 'a' })],
+])('the lookups of concurrent calls with one name and %s grow with their number', (_, optionsOf) =>
+  simulated(async ({ shared, backend }) => {
+    const indexes = [...Array(60).keys()];
+    const events = shared.stream('events');
+    const runs = shared.workflow('runs', async (wf) => {
+      const all = Promise.all(indexes.map((index) => wf.waitFor('done', events, optionsOf(index))));
+      await wf.step('send', () => events.append(indexes.map((body) => ({ key: optionsOf(body).key, body }))));
+      return (await all).map(({ body }) => body);
+    });
+    const find = vi.spyOn(backend.streams, 'find');
+    await runs.start('1');
+    runs.work();
+    expect(await runs.result('1')).toEqual(indexes);
+    expect(find.mock.calls.length).toBeLessThan(4 * indexes.length);
+  }),
+);
+
 test('a trigger needs only the contract, and its run gets the events since the one that has started it', () =>
   simulated(async (setting) => {
     const { runs, events, append } = declare(setting, (next) => next());
@@ -210,16 +233,128 @@ test('a repeated cancellation of a trigger does not reach a run that has been re
     expect((await runs.get('1'))!.state).toBe('waiting');
   }));
 
-test('a retried cancellation does not reach a run that has begun after its event', () =>
+test.each(['start', 'startWith', 'trigger'])('a late cancellation spares a run that %s has begun after it', (way) =>
   simulated(async (setting) => {
     const { runs, events, append } = declare(setting, (_, wf) => wf.sleep('pause', DAY));
     const others = setting.shared.stream('others');
-    let attempts = 0;
     runs.on(others, ({ key }) => ({ start: key }));
-    runs.on(events, ({ key }) => (attempts++ === 0 ? Promise.reject(new Error('down')) : { cancel: key }));
-    await append('1', 'cancel');
+    if (way === 'startWith') await runs.start('1').then(() => runs.cancel('1'));
+    await runs.start('2');
+    for (const key of ['1', '2']) await append(key, 'cancel');
     await setting.pass(10);
-    await others.append([{ key: '1', body: 'start' }]);
+    if (way === 'start') await runs.start('1');
+    else if (way === 'startWith') await runs.signal('1', 'item', true, { startWith: null });
+    else await others.append([{ key: '1', body: 'start' }]);
+    await setting.pass(1000);
+    await runs.on(events, ({ key }) => ({ cancel: key }), { from: 'earliest' }).stopWhenCaughtUp();
+    expect([(await runs.get('1'))?.state, (await runs.get('2'))?.state]).toEqual(['queued', 'cancelled']);
+  }),
+);
+
+/** Starts a run that waits for the numbers below `count` in their order, and restarts after each. */
+async function startCounting({ shared }: Setting, count: number) {
+  const events = shared.stream<number>('numbers', { partitions: 1 });
+  const runs = shared.workflow('counting', async (wf, wanted: number): Promise<unknown> => {
+    const when = ({ body }: { body: number }): boolean => wanted === count || body === wanted;
+    const event = await wf.waitFor('next', events, { key: 'a', when, timeoutMs: 1000 });
+    return wanted < count && event !== undefined ? wf.restart(wanted + 1) : { wanted, body: event?.body };
+  });
+  await runs.start('1', 0);
+  return async (bodies: readonly number[]): Promise<unknown> => {
+    await events.append(bodies.map((body) => ({ key: 'a', body })));
+    runs.work();
+    return runs.result('1');
+  };
+}
+
+test('after a restart, a name gets the events that it has passed over, and none twice', () =>
+  simulated(async (setting) => {
+    const play = await startCounting(setting, 5);
+    expect(await play([3, 1, 4, 0, 2])).toEqual({ wanted: 5 });
+  }));
+
+test.each([
+  [100, -1],
+  [101, undefined],
+])('after %i later events and restarts, the event that was passed over is %s', (count, body) =>
+  simulated(async (setting) => {
+    const play = await startCounting(setting, count);
+    expect(await play([-1, ...Array(count).keys()])).toEqual({ wanted: count, body });
+  }),
+);
+
+test.each(['before', 'after'])('a run whose startWith came %s the end of the last does not get its event', (order) =>
+  simulated(async (setting) => {
+    const solved: string[] = [];
+    const { runs, append } = declare(setting, async (next, wf) => {
+      const line = `${await wf.receive('ticket')} ${await next()}`;
+      await wf.step('record', () => void solved.push(line));
+    });
+    const open = (ticket: string) => runs.signal('1', 'ticket', ticket, { startWith: null });
+    runs.work();
+    await open('a');
+    if (order === 'before') await open('b').then(() => setting.pass(1000));
+    await append('1', 'first');
+    if (order === 'after') await runs.result('1').then(() => open('b'));
+    await setting.pass(1000);
+    await append('1', 'second');
+    await runs.result('1');
+    expect(solved).toEqual(['a first', 'b second']);
+  }),
+);
+
+test.each(['a worker is running', 'a worker starts', 'another run has joined again', 'its stream is deleted'])(
+  'a waiting run gets an event after the removal of its group, if %s',
+  (situation) =>
+    simulated(async (setting) => {
+      const { runs, events, append } = declare(setting, (next) => next());
+      await runs.start('1');
+      const worker = runs.work();
+      await setting.pass(1000);
+      if (situation === 'a worker starts') await worker.stop();
+      await (situation === 'its stream is deleted' ? events.delete() : events.removeGroup('workflow/runs'));
+      await append('1', 'event');
+      if (situation === 'a worker starts') runs.work();
+      if (situation === 'another run has joined again') await runs.start('2');
+      expect(await runs.result('1', { waitMaxMs: 20_000 })).toBe('event');
+    }),
+);
+
+test('the group of a workflow without waiting runs stays removed', () =>
+  simulated(async (setting) => {
+    const { runs, events, append } = declare(setting, (next) => next());
+    await runs.start('1');
+    runs.work();
+    await setting.pass(1000);
+    await append('1', 'event');
+    await runs.result('1');
+    await events.removeGroup('workflow/runs');
     await setting.pass(HOUR);
-    expect([attempts, (await runs.get('1'))?.state]).toEqual([2, 'queued']);
+    expect([await events.groups(), await setting.backend.records.list('workflow-streams/')]).toEqual([[], []]);
+  }));
+
+test('onFailed gets the error of a when, and hears once of a trigger that is refused', () =>
+  simulated(async ({ backend, env, pass }) => {
+    const failures: FailedWork[] = [];
+    const shared = new Coordinator(backend, env, undefined, {
+      onWarning() {},
+      onFailed: (work) => failures.push(work),
+    });
+    const error = new TypeError('broken');
+    const when = (): never => {
+      throw error;
+    };
+    const events = shared.stream('events');
+    const runs = shared.workflow('runs', (wf) => wf.waitFor('a', events, { key: 'a', when }));
+    await runs.start('1');
+    await events.append([{ key: 'a', body: 1 }]);
+    runs.work();
+    await pass(1000);
+    runs.on(events, () => {});
+    await pass(HOUR);
+    expect(failures).toMatchObject([
+      { kind: 'workflow', id: '1', state: 'stuck' },
+      { kind: 'stream', name: 'events', group: 'runs', state: 'stuck', error: { code: 'invalid-argument' } },
+    ]);
+    expect(failures[0]!.error).toBe(error);
   }));

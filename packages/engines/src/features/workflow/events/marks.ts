@@ -12,6 +12,13 @@ import { Topic } from './topic.ts';
 
 /** This many topics are remembered across restarts. */
 const TOPICS_MAX = 500;
+/**
+ * An event that calls have passed over stays available after a restart, until they have got this many later ones.
+ * Without a limit, each generation would read the history of the key again.
+ */
+const TAKEN_MAX = 100;
+/** The same limit for all topics together. The latest come first. */
+const ALL_TAKEN_MAX = 2000;
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 
 /** A call that has begun to wait. */
@@ -54,11 +61,13 @@ export class EventMarks {
   constructor(data: Pick<RunData, 'token' | 'restart'>) {
     this.#data = data;
     this.forgottenMs = data.restart?.events?.forgottenMs;
-    for (const [digest, inherited, examined, takenAtMs] of data.restart?.events?.topics ?? [])
-      this.#topics.set(
-        digest,
-        Object.assign(new Topic(), { inherited, lastTaken: inherited, floor: inherited, examined, takenAtMs }),
-      );
+    for (const [digest, floor, examined, takenAtMs, ...taken] of data.restart?.events?.topics ?? []) {
+      const lastTaken = taken.at(-1) ?? floor;
+      const inherited = lastTaken === 0 ? undefined : { floor, count: taken.length };
+      const topic = Object.assign(new Topic(), { inherited, lastTaken, floor, examined, takenAtMs });
+      for (const position of taken) for (const set of [topic.taken, topic.everTaken]) set.add(position);
+      this.#topics.set(digest, topic);
+    }
   }
 
   get open(): Wait[] {
@@ -123,22 +132,40 @@ export class EventMarks {
     topic.examined = Math.max(topic.examined, entry.event.position);
   }
 
-  /** Returns what the next generation needs to know, as it is stored. */
-  remembered(): RememberedEvents | undefined {
-    if (this.#topics.size === 0) return undefined;
-    const all = Array.from(
-      this.#topics,
-      ([digest, each]) => [digest, each.lastTaken, each.examined, each.takenAtMs] as const,
-    );
-    const forgottenMs = all.slice(0, -TOPICS_MAX).reduce((max, each) => Math.max(max, each[3]), this.forgottenMs ?? 0);
-    return { topics: all.slice(-TOPICS_MAX), forgottenMs: forgottenMs || undefined };
+  /**
+   * Returns what the next generation needs to know, as it is stored.
+   *
+   * @param sinceMs Its origin, if it has a new one. It cannot get the events from before that anyway.
+   */
+  remembered(sinceMs: number = 0): RememberedEvents | undefined {
+    const all = [...this.#topics].filter(([, { takenAtMs }]) => takenAtMs >= sinceMs);
+    if (all.length === 0) return undefined;
+    const forgottenMs = all
+      .splice(0, Math.max(0, all.length - TOPICS_MAX))
+      .reduce((max, [, { takenAtMs }]) => Math.max(max, takenAtMs), this.forgottenMs ?? 0);
+    let room = ALL_TAKEN_MAX;
+    const topics = all.toReversed().map(([digest, topic]): RememberedEvents['topics'][number] => {
+      // A topic that was forgotten may have got the events that it has now passed over.
+      const isComplete = this.forgottenMs === undefined || topic.inherited !== undefined;
+      const taken = [...topic.taken].filter((position) => position > topic.floor).sort((a, b) => a - b);
+      const dropped = taken.splice(0, taken.length - (isComplete ? Math.min(TAKEN_MAX, room, taken.length) : 0));
+      room -= taken.length;
+      return [
+        digest,
+        dropped.at(-1) ?? Math.min(topic.floor, topic.lastTaken),
+        topic.examined,
+        topic.takenAtMs,
+        ...taken,
+      ];
+    });
+    return { topics: topics.reverse(), forgottenMs: forgottenMs || undefined };
   }
 
   #giveBack(call: string): void {
     const { topic, position } = this.#takers.get(call)!;
     topic.taken.delete(position);
     topic.floor = Math.min(topic.floor, position - 1);
-    topic.lastTaken = topic.taken.values().reduce((max, each) => Math.max(max, each), topic.inherited);
+    topic.lastTaken = topic.taken.values().reduce((max, each) => Math.max(max, each), topic.inherited?.floor ?? 0);
     for (const [key, scan] of this.state.scans) if (scan.topic === topic) this.state.scans.delete(key);
   }
 

@@ -4,12 +4,13 @@ import { describeWorkflowCall, type WorkflowCallId, type WorkflowMatch } from '@
 import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { validated } from '../../queue/schema.ts';
 import { eventOf, type StreamEvent } from '../../stream/events.ts';
 import type { StreamSource } from '../../stream/source.ts';
 import type { Snapshot } from '../../stream/storage/records.ts';
 import { eventsAt, positionBefore, positionsOfKey } from '../../stream/storage/search.ts';
+import { detailsOfThrown } from '../execution/original-errors.ts';
 import { type Origin, storable } from '../storage/format.ts';
 import { isAfterOrigin } from './origin.ts';
 import type { Topic } from './topic.ts';
@@ -27,11 +28,19 @@ export interface EventQuery {
 
 export type Match = WorkflowMatch<ErrorDetails>;
 
-/** What a scan needs of its run. */
+interface Page {
+  readonly positions: readonly number[];
+  readonly events: ReadonlyMap<number, StoredStreamEvent>;
+  readonly isLast: boolean;
+}
+
+/** What a scan needs of its run, during one search. */
 export interface ScanningRun {
   readonly origin: Origin;
   /** As in `EventMarks`. */
   readonly forgottenMs: number | undefined;
+  /** The read that is in flight for each topic, which its other calls may need too. */
+  readonly reads: Map<Topic, { readonly beyond: number; readonly limit: number; readonly page: Promise<Page> }>;
   /** Sends a request, and retries it while that can help. */
   persist<T>(send: () => Promise<T>): Promise<T>;
 }
@@ -71,11 +80,13 @@ export class Scan {
     const { log } = query.source;
     const { head } = snapshot.state;
     // A failover has lost events, and others will get their positions.
-    if (this.#cursor > head) this.#cursor = topic.floor = Math.min(topic.inherited, head);
+    if (this.#cursor > head) this.#cursor = topic.floor = Math.min(topic.inherited?.floor ?? 0, head);
     this.reached = undefined;
-    for (let limit = PAGE_MIN; this.#cursor < head; limit = Math.min(2 * limit, PAGE_MAX)) {
+    // The first page should reach past the events that earlier generations have got, and those between them.
+    const first = PAGE_MIN + (this.#cursor < topic.lastTaken ? 2 * (topic.inherited?.count ?? 0) : 0);
+    for (let limit = first; this.#cursor < head; limit = Math.min(2 * limit, PAGE_MAX)) {
       const beyond = Math.max(this.#cursor, snapshot.header.value.trimmed);
-      const { positions, events, isLast } = await run.persist(() => this.#page(beyond, limit, head));
+      const { positions, events, isLast } = await this.#sharedPage(run, beyond, limit, head);
       for (const position of positions) {
         const event = events.get(position);
         const isCandidate = event?.key === query.key && isAfterOrigin(run.origin, log.name, position, event.timeMs);
@@ -96,8 +107,16 @@ export class Scan {
     return undefined;
   }
 
+  #sharedPage(run: ScanningRun, beyond: number, limit: number, head: number): Promise<Page> {
+    const read = run.reads.get(this.topic);
+    if (read?.beyond === beyond && read.limit === limit) return read.page;
+    const page = run.persist(() => this.#page(beyond, limit, head)).finally(() => run.reads.delete(this.topic));
+    run.reads.set(this.topic, { beyond, limit, page });
+    return page;
+  }
+
   /** Returns the next positions of the key, with the events that have not been taken. */
-  async #page(beyond: number, limit: number, head: number) {
+  async #page(beyond: number, limit: number, head: number): Promise<Page> {
     const { source, key } = this.query;
     const found = await positionsOfKey(source.log, { key, beyond, isReversed: false, limit });
     const known = found.filter((position) => position <= head);
@@ -123,7 +142,7 @@ export class Scan {
       atMs,
       defect: {
         why: `${describeWorkflowCall(this.call)} ${why}`,
-        error: error === undefined ? undefined : errorDetailsOf(error),
+        error: error === undefined ? undefined : detailsOfThrown(error),
       },
     });
     let event: StreamEvent;
@@ -148,7 +167,7 @@ export class Scan {
     } catch (error) {
       return defect(`has a when that threw for ${subject}`, error);
     }
-    if (atMs <= forgottenMs && this.topic.inherited === 0)
+    if (atMs <= forgottenMs && this.topic.inherited === undefined)
       return defect(`may have got ${subject} before: the run has waited for too many keys since. Start a new run`);
     try {
       return { position, atMs, value: storable('the event', { ...event }) };

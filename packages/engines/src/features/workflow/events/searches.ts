@@ -109,7 +109,12 @@ export class EventSearches {
       scans.flatMap(({ call }) => marks.waitOf(call) ?? []),
     );
     const { head } = snapshot.state;
-    const run: ScanningRun = { origin, forgottenMs: marks.forgottenMs, persist: (send) => journal.persist(send) };
+    const run: ScanningRun = {
+      origin,
+      forgottenMs: marks.forgottenMs,
+      reads: new Map(),
+      persist: (send) => journal.persist(send),
+    };
     const isQuiet = await this.#quietTest(log, scans, snapshot);
     const missesBefore = new Map(scans.map((scan) => [scan, scan.misses]));
     const matches = new Map<Scan, Match | undefined>();

@@ -9,8 +9,8 @@ export class Topic {
   /** The greatest position that they have got, or 0, and when they last got one. */
   lastTaken = 0;
   takenAtMs = 0;
-  /** The last event that they have got before the run restarted, or 0. */
-  inherited = 0;
+  /** Set if they have got events in an earlier generation: its `floor`, and how many they had got after that. */
+  inherited: { readonly floor: number; readonly count: number } | undefined;
   /** None of the events up to this position is left for a later call. */
   floor = 0;
   /** They have looked at the events up to this position, so retention may delete those. */

@@ -39,13 +39,13 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
     host,
     unread,
     messages.cancellation,
-    ({ ended, relaysPending, first: _first, ...start }) => {
+    ({ ended, relaysPending, events, first: _first, ...start }) => {
       const restart: Restart = {
         ...start,
         epoch: nextEpochOf(data),
         count: (data.restart?.count ?? 0) + 1,
         ...remembered(context.values, data, ended, relaysPending),
-        events: journal.events.remembered(),
+        events: events.remembered(),
         hasReceivedStart: hasReceivedStart(data, ended) || undefined,
       };
       const { $input: _, redrive: _redrive, ...kept } = data as RunData & { readonly $input?: unknown };
@@ -98,7 +98,7 @@ export async function endGeneration(
   const relaysPending = await journal.persist(() => countRelays(store, jobId, data, ended));
   const journalFrom = await journal.checkpoint();
   const start = { id: restartId, journal: journalFrom, inbox: inboxFrom };
-  const text = payloadOf({ ...start, ended, relaysPending, first: copies[0]! });
+  const text = payloadOf({ ...start, ended, relaysPending, events: journal.events, first: copies[0]! });
   const signals = {
     count: Math.max(0, totals.count - carried.size),
     sizeBytes: Math.max(0, totals.sizeBytes - (messages.copies.get(restartId)?.sizeBytes ?? 0)),

@@ -96,8 +96,14 @@ export interface SearchNote {
 
 /** What the `waitFor` calls of earlier generations have got. */
 export interface RememberedEvents {
-  /** For each name, stream and key: their digest, the last position taken and examined, and when one was last taken. */
-  readonly topics: readonly (readonly [digest: string, taken: number, examined: number, takenAtMs: number])[];
+  /** For each name, stream and key: their digest, and the fields of their `Topic`. `taken` is above `floor`. */
+  readonly topics: readonly (readonly [
+    digest: string,
+    floor: number,
+    examined: number,
+    takenAtMs: number,
+    ...taken: number[],
+  ])[];
   /** The latest such time among the topics that have been dropped. */
   readonly forgottenMs?: number | undefined;
 }

@@ -6,6 +6,7 @@ import type { QueueClaim } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
+import type { EventMarks } from '../events/marks.ts';
 import { FORMAT, NO_PROGRESS, type Restart, type RunData, type Signal } from './format.ts';
 import { nextEpochOf, remembered } from './generations.ts';
 import type { RunStore } from './run-store.ts';
@@ -47,6 +48,8 @@ export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox'> {
   /** The signals that it does not get. It ignores their repeats. */
   readonly ended: readonly Signal[];
   readonly relaysPending: number;
+  /** The events that the earlier run has got. The next begins at its signal, which may have come before them. */
+  readonly events: EventMarks;
   readonly replacing?: RunData['replacing'];
 }
 
@@ -56,7 +59,8 @@ export function nextRunText(
   before: RunData,
   succession: Succession,
 ): string {
-  const { id, journal, inbox, code, first, ended, relaysPending, replacing } = succession;
+  const { id, journal, inbox, code, first, ended, relaysPending, events, replacing } = succession;
+  const atMs = Math.min(first.atMs, Math.floor(serverClock.now()));
   const { input } = first.start!;
   const own = remembered(values, values.pack({ input }, ['input']), [], 0);
   const {
@@ -73,9 +77,18 @@ export function nextRunText(
     token: before.token ?? id,
     isOrdered: before.isOrdered,
     tags: before.tags,
-    origin: { atMs: Math.min(first.atMs, Math.round(serverClock.now())) },
+    origin: { atMs },
     replacing,
-    restart: { id, epoch: nextEpochOf(before), count: 0, journal, inbox, ...own, ...keys },
+    restart: {
+      id,
+      epoch: nextEpochOf(before),
+      count: 0,
+      journal,
+      inbox,
+      ...own,
+      ...keys,
+      events: events.remembered(atMs),
+    },
   };
   return checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
 }

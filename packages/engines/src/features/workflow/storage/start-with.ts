@@ -7,6 +7,7 @@ import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../../runtime/handlers/caller.ts';
 import { randomId } from '../../../runtime/random-id.ts';
+import { EventMarks } from '../events/marks.ts';
 import {
   type Entry,
   isFinished,
@@ -81,7 +82,7 @@ async function start(store: RunStore, { id, signal, code }: StartingSignal): Pro
 /** Returns false if another sender has come first. Its run then ignores the copies that this call has made. */
 async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: StartingSignal): Promise<boolean> {
   const data = JSON.parse(job.data) as RunData;
-  const { journal, inbox, received, unread } = await readSignals(store, job, data);
+  const { journal, inbox, received, unread, events } = await readSignals(store, job, data);
   if ((await store.payload(job.id)) !== job.data) return false;
   const hasFailed =
     job.state === 'cancelled' && (JSON.parse(job.result ?? '{}') as Partial<RunFailure>).state === 'failed';
@@ -101,6 +102,7 @@ async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: S
     code: await code(),
     first,
     ended,
+    events,
     replacing: { context: first.start!.context },
   };
   const text = nextRunText(store.context, data, {
@@ -115,7 +117,7 @@ async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: S
   return store.reopen({ id: job.id, before: job.data, data: text, version: next.code.version });
 }
 
-/** Returns the signals of a finished run, and the lengths of its lists. */
+/** Returns the signals and events of a finished run, and the lengths of its lists. */
 async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) {
   const { values } = store.context;
   let { journal, inbox } = listStartsOf(job);
@@ -126,9 +128,10 @@ async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) 
     for (const item of JSON.parse(record) as (Entry | Note)[])
       if (!isNote(item)) entries.push(Object.assign(item, { value: undefined, $value: undefined }));
   }
-  const taken = new Set(
-    continuedJournal(entries).entries.map((entry) => ('call' in entry ? entry.message : undefined)),
-  );
+  const current = continuedJournal(entries).entries;
+  const taken = new Set(current.map((entry) => ('call' in entry ? entry.message : undefined)));
+  const events = new EventMarks(data);
+  for (const entry of current) events.addEntry(entry);
   const [received, unread, keys]: [Signal[], Signal[], Set<string>] = [[], [], new Set()];
   let position = -1;
   for await (const record of store.records(job.id, 'inbox', inbox)) {
@@ -140,5 +143,5 @@ async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) 
       else unread.push(message);
     }
   }
-  return { journal, inbox, received, unread };
+  return { journal, inbox, received, unread, events };
 }
