@@ -320,6 +320,18 @@ test.each(['a worker is running', 'a worker starts', 'another run has joined aga
     }),
 );
 
+test('a wait outlasts the removal of its group after retention has deleted what it has examined', () =>
+  simulated(async (setting) => {
+    const { runs, events, append } = declare(setting, (next) => next('wanted'), { keepMs: HOUR });
+    await runs.start('1');
+    await append('1', 'noise');
+    runs.work();
+    await setting.pass(DAY);
+    await events.removeGroup('workflow/runs');
+    await append('1', 'wanted');
+    expect(await runs.result('1', { waitMaxMs: 20_000 })).toBe('wanted');
+  }));
+
 test('the group of a workflow without waiting runs stays removed', () =>
   simulated(async (setting) => {
     const { runs, events, append } = declare(setting, (next) => next());

@@ -201,6 +201,8 @@ export class EventSearches {
     if (topic.lastTaken > snapshot.state.head) return true;
     const isSameGroup = wait?.coverage?.epoch === snapshot.group(this.#options.wakers.group)?.epoch;
     if (wait?.coverage === undefined || isSameGroup || topic.examinedAtMs === undefined) return false;
+    // Only an event that the call has looked at must be older than that.
+    if (snapshot.header.value.trimmed >= topic.examined) return false;
     const [first] = await this.#run.journal.persist(() => query.source.log.peek([{ after: 0 }]));
     return first !== undefined && first.timeMs > topic.examinedAtMs;
   }
