@@ -102,7 +102,7 @@ export interface LeaseStore {
   acquire(request: AcquireRequest): Promise<AcquireResult>;
   /**
    * Like `acquire` for each, in one request. The names are distinct, and no request `waits`. Cron jobs that are due
-   * together use it. A backend that pipelines its requests does not need it.
+   * together use it, and so do concurrent lookups of caches. A backend that pipelines its requests does not need it.
    */
   acquireEach?(requests: readonly AcquireRequest[]): Promise<readonly AcquireResult[]>;
   /**

@@ -26,7 +26,8 @@ export function batchedRecords(records: RecordStore, batching: RecordBatching): 
   const reads = new Batcher({
     ...BATCH,
     ...pacing,
-    send: (keys: readonly string[]) => sendBatch(() => records.getEach!(keys)),
+    send: (keys: readonly string[]) =>
+      sendBatch(async () => (keys.length === 1 ? [await records.get(keys[0]!)] : records.getEach!(keys))),
   });
   const writes = new Batcher({
     ...BATCH,

@@ -1,22 +1,10 @@
-import { Batcher } from '@quorate/env/async';
-import type { AcquireRequest, LeaseStore } from '../../ports/backend.ts';
+import type { LeaseStore } from '../../ports/backend.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import type { Context } from '../../runtime/context.ts';
-import { isTransient } from '../../runtime/errors/classify.ts';
 import { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
+import { batchedAcquirer } from '../lock/batched-acquirer.ts';
 import { batchedRecords, type Records } from './batched-records.ts';
-
-/** Returns undefined if the backend has no batches. */
-function batchedAcquirer(leases: LeaseStore): Pick<LeaseStore, 'acquire'> | undefined {
-  if (leases.acquireEach === undefined) return undefined;
-  const batcher = new Batcher({
-    defer: afterMicrotasks,
-    isolates: (error) => !isTransient(error),
-    send: (requests: readonly AcquireRequest[]) => leases.acquireEach!(requests),
-  });
-  return { acquire: (request) => batcher.add(request) };
-}
 
 /** The state that the jobs of one coordinator share. */
 export class JobGroup {

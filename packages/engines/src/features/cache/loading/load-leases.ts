@@ -12,6 +12,7 @@ import { withTimeouts } from '../../../runtime/intercept.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { PendingReleases } from '../../lock/pending-releases.ts';
 import { BACKEND_TIMEOUT_MS, type CacheSettings, LOADER_RETRY_MS } from '../settings.ts';
+import { LookupBatches } from './batches.ts';
 
 export interface LoadLease extends Fence {
   readonly attempt: string;
@@ -66,11 +67,12 @@ export class LoadLeases {
     // A load stores a new value. A writer, which passes its own TTL, must be able to invalidate one on a full backend.
     const isNewWork = writerTtlMs === undefined;
     const ttlMs = writerTtlMs ?? this.ttlMs;
-    const { env, backend, health } = this.#context;
+    const { env, health } = this.#context;
+    const { leases } = this.#context.state(LookupBatches);
     const pending = this.#context.state(PendingReleases);
     let response: Promise<AcquireResult> | undefined;
     const send = (): Promise<AcquireResult> => {
-      response = backend.leases.acquire({ name, attempt, ttlMs, waits: false, mayOverlap: true, isNewWork });
+      response = leases.acquire({ name, attempt, ttlMs, waits: false, mayOverlap: true, isNewWork });
       return response;
     };
     try {

@@ -5,6 +5,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ConcurrencyLimiter } from '../../../runtime/limiter/concurrency-limiter.ts';
 import { headerIn } from '../entry.ts';
 import { BACKEND_TIMEOUT_MS, type CacheSettings, LOADER_RETRY_MS } from '../settings.ts';
+import { LookupBatches } from './batches.ts';
 import type { LoadLeases } from './load-leases.ts';
 
 /** Stands in for a busy lease when the age of the record says that no load is due. */
@@ -85,9 +86,10 @@ export class Lookups {
   }
 
   #get(name: string): Promise<StoredRecord | undefined> {
-    const { backend, health } = this.#context;
+    const { health } = this.#context;
+    const { records } = this.#context.state(LookupBatches);
     const options = { what: `request for ${name}`, timeoutMs: BACKEND_TIMEOUT_MS };
-    return health.guard('records').send(options, () => backend.records.get(name));
+    return health.guard('records').send(options, () => records.get(name));
   }
 
   #isNotDue(stored: StoredRecord | undefined, { staleRevision }: LookupRequest): boolean {
