@@ -98,11 +98,10 @@ function runWorker(
 
   const receive = async (id: string, data: RelayedSignal | RelayedStart, caller: Caller): Promise<void> => {
     if (!('start' in data)) return relay(store, id, data, () => newestCode(definition));
-    const [job] = await store.request(() => store.port.get(store.signalQueue.name, [id], 0));
     await start(data.id, data.start.input, {
       whenUsed: data.whenUsed,
       [CALLER]: caller,
-      [REQUESTED_AT]: job?.addedAtMs,
+      [REQUESTED_AT]: await store.relayAddedAtMs(id),
     });
   };
 

@@ -114,6 +114,7 @@ export class RunStore {
   readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
   readonly #reads: Batcher<JournalRead, Records>;
   readonly #payloads: Batcher<string, string | undefined>;
+  readonly #relayTimes: Batcher<string, number | undefined>;
   readonly #inboxes: InboxWriter;
   /** For the signals of transactions, for which the other writer may be waiting. */
   readonly #relays: InboxWriter;
@@ -136,6 +137,7 @@ export class RunStore {
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
     this.#reads = new Batcher({ ...batch, send: (reads) => this.#load(reads) });
     this.#payloads = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readPayloads(ids) });
+    this.#relayTimes = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readRelayTimes(ids) });
     this.firstSignals = new FirstSignals({
       values: context.values,
       page: (id, from) => this.read({ id, list: 'inbox', from }),
@@ -360,6 +362,11 @@ export class RunStore {
     return this.#payloads.add(id);
   }
 
+  /** Returns when a job of the signal queue was added, if it exists. Concurrent calls share their requests. */
+  relayAddedAtMs(id: string): Promise<number | undefined> {
+    return this.#relayTimes.add(id);
+  }
+
   /** Returns the jobs that exist, by id. */
   async jobs(ids: readonly string[]): Promise<Map<string, StoredQueueJob>> {
     const found = new Map<string, StoredQueueJob>();
@@ -442,6 +449,12 @@ export class RunStore {
     const jobs = await this.request(() => this.port.get(this.queue, [...new Set(ids)], BATCHED_VALUE_MAX_BYTES));
     for (const job of jobs) payloads.set(job.id, (job.isAbridged ? await this.job(job.id) : job)?.data);
     return ids.map((id) => payloads.get(id));
+  }
+
+  async #readRelayTimes(ids: readonly string[]): Promise<(number | undefined)[]> {
+    const jobs = await this.request(() => this.port.get(this.signalQueue.name, [...new Set(ids)], 0));
+    const times = new Map(jobs.map(({ id, addedAtMs }) => [id, addedAtMs]));
+    return ids.map((id) => times.get(id));
   }
 }
 

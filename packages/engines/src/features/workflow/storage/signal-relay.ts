@@ -3,7 +3,6 @@
  * such a signal is first a job of the workflow's signal queue, with the run's job id as its key. The SQL
  * functions use the same queue and key, also to start a run, so that a signal cannot overtake the start.
  */
-import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
 import { checkRepeatedSignal } from './first-signals.ts';
@@ -20,7 +19,7 @@ const SIGNALS_PER_READ = 16;
  * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its
  * own estimate only decides the rounding, which keeps the signal in order with others that it has sent just then.
  */
-function relayed(signal: Signal, { addedAtMs }: Pick<StoredQueueJob, 'addedAtMs'>): Signal {
+function relayed(signal: Signal, addedAtMs: number): Signal {
   const atMs = Math.min(Math.max(signal.atMs, addedAtMs - 1), addedAtMs + 1);
   return withFingerprint({ ...signal, atMs, isTransactional: true });
 }
@@ -40,9 +39,9 @@ export async function relay(
 ): Promise<void> {
   const { id, message, whenUsed, ifRunning } = data;
   const jobId = jobIdOf(store.workflow, id);
-  const [job] = await store.request(() => store.port.get(store.signalQueue.name, [relayId], 0));
-  if (job === undefined) return;
-  const signal = relayed(message, job);
+  const addedAtMs = await store.relayAddedAtMs(relayId);
+  if (addedAtMs === undefined) return;
+  const signal = relayed(message, addedAtMs);
   let result = await store.signal(jobId, signal, STORE_LIMITS);
   if (result === 'ended' && signal.start !== undefined)
     result = await signalOrStart(store, { id, signal, limits: STORE_LIMITS, code, job: () => store.job(jobId) });
@@ -79,7 +78,7 @@ export async function relayCommitted(
       .toSorted((a, b) => some.indexOf(a.id) - some.indexOf(b.id))
       .flatMap((job) => {
         const message = (context.values.decode(job.data) as Partial<RelayedSignal> | null)?.message;
-        return message === undefined ? [] : relayed(message, job);
+        return message === undefined ? [] : relayed(message, job.addedAtMs);
       })
       .filter(({ atMs }) => atMs <= untilMs);
     if (signals.length === 0 && jobs.length > 0) return;
