@@ -31,6 +31,12 @@ export interface RequestTarget {
   result(options: QueueResultOptions): Promise<unknown>;
 }
 
+/** Where the reply to a request goes, and the reply if there is one already. */
+interface Address {
+  readonly replyTo: string;
+  readonly reply?: Reply | undefined;
+}
+
 export class Request {
   readonly #target: RequestTarget;
   readonly #id: string;
@@ -68,31 +74,36 @@ export class Request {
   }
 
   async #reply(): Promise<Reply> {
-    const { store } = this.#target;
-    let replyTo = this.#signal.id;
-    if (this.#options.dedupeKey !== undefined) {
-      const job = await store.send(() => store.job(this.#jobId));
-      const data: Partial<RunData> = JSON.parse(job?.data ?? '{}') ?? {};
-      replyTo = replyAddressOf(data.token, this.#signal);
-      const earlier = job && (await this.#earlierReply(replyTo));
-      if (earlier !== undefined) return earlier;
-    }
+    const { replyTo, reply }: Address =
+      this.#options.dedupeKey === undefined ? { replyTo: this.#signal.id } : await this.#findEarlier();
+    if (reply !== undefined) return reply;
     await this.#target.send({ ...this.#signal, replyTo });
     return this.#wait(replyTo);
   }
 
-  /** Returns the outcome of the first request with this `dedupeKey`, if it has one. Rejects if its value was another. */
-  async #earlierReply(replyTo: string): Promise<Reply | undefined> {
+  /** Finds the outcome of the first request with this `dedupeKey`, if it has one. Rejects if its value was another. */
+  async #findEarlier(): Promise<Address> {
     const { store } = this.#target;
-    const first = await store.send(() => store.firstSignals.find(this.#jobId, this.#signal));
-    // A run replies before it restarts, so the reply is read last.
-    const reply = await store.send(() => this.#read(replyTo));
+    const [{ replyTo, reply: found }, first] = await Promise.all([
+      this.#readAddress(),
+      store.send(() => store.firstSignals.find(this.#jobId, this.#signal)),
+    ]);
+    // A run replies before it restarts, so only a read after the restart shows that there is no reply.
+    const reply = found ?? (first?.isBeforeRestart ? await store.send(() => this.#read(replyTo)) : undefined);
     if (comparesContent(this.#options)) {
       // A run forgets its oldest keys, which their replies may outlive.
       const fingerprint = typeof reply?.fingerprint === 'string' ? reply.fingerprint : first?.fingerprint();
       checkRepeatedSignal(store.workflow, this.#id, this.#signal, fingerprint);
     }
-    return reply ?? (first?.isBeforeRestart ? { kind: 'unanswered' } : undefined);
+    return { replyTo, reply: reply ?? (first?.isBeforeRestart ? { kind: 'unanswered' } : undefined) };
+  }
+
+  async #readAddress(): Promise<Address> {
+    const { store } = this.#target;
+    const payload = await store.send(() => store.payload(this.#jobId));
+    const data: Partial<RunData> = JSON.parse(payload ?? '{}') ?? {};
+    const replyTo = replyAddressOf(data.token, this.#signal);
+    return { replyTo, reply: payload === undefined ? undefined : await store.send(() => this.#read(replyTo)) };
   }
 
   async #wait(replyTo: string): Promise<Reply> {

@@ -57,9 +57,11 @@ interface GatedStep {
   readonly blockedAtMs?: number;
 }
 
-/** Lets one attempt run. Dispose of it when the attempt has ended. */
-export interface Admission extends AsyncDisposable {
+/** Lets one attempt run. */
+export interface Admission {
   readonly permit: LockHandle<unknown> | undefined;
+  /** Call this when the attempt has ended. It releases the permit while the run records the outcome. */
+  end(): void;
 }
 
 /** The milliseconds until a refused step tries again, or `in-line` if it waits for its turn. */
@@ -73,6 +75,8 @@ export class StepGate {
   /** The number of steps whose limits are being checked. */
   #checks = 0;
   #hasStepsInLine = false;
+  /** Resolves when the attempts that have ended have released their permits and places. */
+  #released: Promise<void> | undefined;
   /** When an attempt with limits last ended. */
   #endedAtMs: number | undefined;
   #stopWatching: (() => void) | undefined;
@@ -89,6 +93,8 @@ export class StepGate {
   /** Resolves with undefined if the step must wait. The kernel then asks for it again later. Never rejects. */
   async admit(limits: WorkflowLimitOptions, request: GatedStep): Promise<Admission | undefined> {
     this.#checks++;
+    // The step may need the permit of the one before it.
+    if (this.#released !== undefined) await this.#released;
     const verdict = await this.#check(limits, request).catch((error: unknown) => this.#unchecked(error));
     this.#checks--;
     if (typeof verdict !== 'object') this.#putOff(request, verdict);
@@ -156,13 +162,18 @@ export class StepGate {
       return rest.length > 0 ? join(rest) : Math.max(leastMs, usage.retryAfterMs);
     }
     const leaving = leaveRate();
-    const end = async (): Promise<void> => {
+    const release = async (): Promise<void> => {
       await Promise.all([leaving, permit?.[Symbol.asyncDispose]()]);
       if (stages.includes('permit')) await this.#lines.leave(step, ['permit']);
       this.#endedAtMs = this.#nowMs;
       this.#watchLines();
     };
-    return { permit, [Symbol.asyncDispose]: end };
+    const end = (): void => {
+      const releasing = release();
+      this.#released = Promise.allSettled([this.#released, releasing]).then(() => {});
+      this.#track(releasing);
+    };
+    return { permit, end };
   }
 
   #unchecked(error: unknown): Refusal {

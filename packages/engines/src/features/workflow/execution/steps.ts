@@ -131,7 +131,7 @@ export class StepAttempt implements HandlerRun {
         (error: unknown) => ({ error }),
       );
       this.#hasEnded = true;
-      if (admission !== undefined) await admission[Symbol.asyncDispose]();
+      admission?.end();
       if (this.#hasEmitted) await this.#run.output.written;
       else if (output !== undefined) await output.supersede(call);
       const reservation = this.#reservation;
