@@ -34,7 +34,7 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
       add: 2,
       append: 2,
       signal: 3,
-      run: 14,
+      run: 13,
     },
   );
 });
