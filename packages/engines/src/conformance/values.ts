@@ -48,7 +48,8 @@ function valueCase(feature: string, count: number, run: (trip: Trip) => Promise<
         if (needs !== undefined && !client.shared.capabilities.includes(needs)) return;
         const random = seeded(87_000 + feature.length);
         for (const codec of [undefined, saltedCodec()]) {
-          const options = { codec, handleSignals: false };
+          // Another case may have recorded a codec in the namespace.
+          const options = { codec, unencoded: codec === undefined, handleSignals: false };
           const [writer, reader] = clients.map(
             ({ shared }) => new Coordinator(shared.backend, env, undefined, options),
           );
