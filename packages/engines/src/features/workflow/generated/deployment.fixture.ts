@@ -4,7 +4,7 @@ import type { SeededStream } from '@quorate/sim/random';
 import { type SimNode, World } from '@quorate/sim/world';
 import { MemoryBackend } from '../../../backends/memory/index.ts';
 import { Coordinator } from '../../../coordinator.ts';
-import type { JobReopening } from '../../../ports/journal-store.ts';
+import type { JobReopening, JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueSettlement } from '../../../ports/queue-store.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -66,6 +66,10 @@ export class Deployment {
   readonly stream: Stream<string>;
   /** By job id, the last worker that has finished the job or made it a dead letter. */
   readonly finishers: Map<string, number> = new Map();
+  /** By job: the completions that the store has rejected, because a message had arrived just before them. */
+  readonly overtaken: Map<string, number> = new Map();
+  /** The jobs whose inboxes have been closed. */
+  readonly #ending = new Set<string>();
   /** By the number of the generation that each has begun. */
   readonly restarts: Map<number, Restarted> = new Map();
   /** The writes and faults, for the report of a disagreement. */
@@ -164,6 +168,8 @@ export class Deployment {
     this.#isRedriven = true;
     this.#logs.clear();
     this.finishers.clear();
+    this.overtaken.clear();
+    this.#ending.clear();
     let choice: Choice;
     const decide = (next: Choice) => (error: EngineError) => {
       if (error.reason !== 'redrive-undecided') throw error;
@@ -233,6 +239,8 @@ export class Deployment {
 
   #settled(settlement: QueueSettlement, { number: worker }: Worker): void {
     const { id, kind } = settlement;
+    if (kind === 'release' && settlement.follows === undefined && this.#ending.has(id))
+      this.overtaken.set(id, (this.overtaken.get(id) ?? 0) + 1);
     if (kind === 'complete' || kind === 'fail') this.finishers.set(id, worker);
     const restart = kind === 'release' ? settlement.restart : undefined;
     if (restart === undefined || restart.data !== this.store.payload(id)) return;
@@ -244,6 +252,8 @@ export class Deployment {
     this.note(write);
     if (write.method === 'exchange')
       for (const settlement of write.parameters[1] as QueueSettlement[]) this.#settled(settlement, write.worker!);
+    if (write.method === 'append')
+      for (const { id, closesInbox } of write.parameters[1] as JournalWrite[]) if (closesInbox) this.#ending.add(id);
     if (write.method === 'cancel') for (const id of write.parameters[1] as string[]) this.finishers.delete(id);
     for (const listener of this.writeListeners) listener(write);
   }

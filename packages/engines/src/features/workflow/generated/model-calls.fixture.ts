@@ -40,7 +40,7 @@ export interface ModelCall {
   endTurn?: number;
   isKept?: boolean | undefined;
   /** The signal that it has taken after it had lost a race, and whether that goes back to the inbox. */
-  taken?: { readonly signal: Signal; readonly goesBack: boolean } | undefined;
+  taken?: { readonly signal: Signal; readonly goesBack: boolean; readonly isUnnoticed: boolean } | undefined;
 }
 
 /** One way in which a call can end. */

@@ -59,7 +59,11 @@ function checkRedrivenCall(run: ObservedRun, call: ModelCall, earlier: ObservedR
 /** "A run has one history." */
 function checkOneHistory({ run, allowances, calls }: ModelRun): void {
   const { traces, executions } = run.log;
-  ensure(allowances.repeats || traces.length <= 1, 'the function was replayed although its worker had it in the cache');
+  const tracesMax = 1 + (run.overtaken ?? 0);
+  ensure(
+    allowances.repeats || traces.length <= tracesMax,
+    'the function was replayed although its worker had it in the cache',
+  );
   if (allowances.lostHistory || run.trace.length === 0) return;
   for (const { lines } of traces) {
     const fork = lines.find(({ text }, index) => text !== run.trace[index]?.text);

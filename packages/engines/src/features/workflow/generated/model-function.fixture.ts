@@ -23,6 +23,7 @@ export class Part {
   /** It has lost `wf.race()` or a race of calls, and has not been awaited again. */
   hasLost = false;
   isCancelled = false;
+  hasEnded = false;
   readonly #parent: Part | undefined;
   readonly #isFunction: boolean;
 
@@ -46,6 +47,12 @@ export class Part {
 
   get isWithinNoticed(): boolean {
     return this.isNoticed || this.#parent?.isWithinNoticed === true;
+  }
+
+  /** What a loser has left open when it ended belongs to a race within it. */
+  get outlivesNoticed(): boolean {
+    if (this.isNoticed) return this.hasEnded && !(this.#parent?.isWithinNoticed && !this.#parent.outlivesNoticed);
+    return this.#parent?.outlivesNoticed === true;
   }
 
   /** A function that has been cancelled still awaits the calls with which it cleans up. */
@@ -193,7 +200,7 @@ export class ModelFunction {
       const isAmongCalls = isBuiltIn || (kind !== 'firstOfWrapped' && isCall(members[winner]!));
       for (const loser of pending) {
         loser.isBehind = true;
-        loser.isNoticed = isBuiltIn || (kind.startsWith('firstOf') && isCall(members[winner]!));
+        loser.isNoticed = isBuiltIn || (kind.startsWith('firstOf') && isCall(members[winner]!) && !part.isWithinLoser);
         loser.hasLost = kind === 'wf.race' || (isAmongCalls && isCall(members[parts.indexOf(loser)]!));
       }
       // Like the function of a run, one that has won leaves no calls behind.
@@ -204,6 +211,7 @@ export class ModelFunction {
       const member = members[index]!;
       const onOutcome: Continuation = (outcome) => {
         pending.delete(parts[index]!);
+        parts[index]!.hasEnded = true;
         if (isDoubtful({ kind, members })) this.#runtime.doubt();
         // The calls of a race that something else has won still lose against the first of them.
         const decides = kind !== ('value' in outcome ? 'Promise.all' : 'Promise.any');

@@ -33,10 +33,17 @@ class Ended {
 
   /** A redrive is refused if a kept call came after a compensated one, or a call has succeeded after the failure. */
   get mustRefuse(): boolean {
+    // After a failover, the times do not show whether a timeout or a call without a value has won a race.
+    const isAmbiguous = ({ outcome }: ModelCall): boolean =>
+      this.#model.allowances.lostHistory &&
+      outcome !== undefined &&
+      'value' in outcome &&
+      outcome.value === 'undefined';
+    const certain = this.#recorded.filter((call) => !isAmbiguous(call));
     return this.#recorded.some((call) =>
       isAfter(call, this.#cause)
         ? 'compensates' in call.node && (call.node.cleanup ? !this.#isCompensated(call) : this.#isOrdinary(call))
-        : this.#isOrdinary(call) && this.#followsCompensated(call, this.#recorded),
+        : this.#isOrdinary(call) && this.#followsCompensated(call, certain),
     );
   }
 

@@ -160,7 +160,8 @@ export class ModelRun implements Runtime, Situation {
   #giveBack(): void {
     for (const call of this.calls) {
       if (call.taken === undefined) continue;
-      const { signal, goesBack } = call.taken;
+      const { signal, goesBack, isUnnoticed } = call.taken;
+      const isNoticed = call.part.isWithinNoticed && !isUnnoticed;
       const later = this.pending.filter(
         ({ node, turn, cancelledAt }) => node.name === signal.name && turn >= call.endTurn! && !cancelledAt,
       );
@@ -168,7 +169,7 @@ export class ModelRun implements Runtime, Situation {
         const { inputs } = this.run;
         this.signals = [...this.signals, signal].sort((a, b) => inputs.indexOf(a) - inputs.indexOf(b));
         call.taken = undefined;
-      } else if (call.part.isWithinNoticed && !this.#isEnding && later.some(({ part }) => !part.isWithinLoser))
+      } else if (isNoticed && !this.#isEnding && later.some(({ part }) => !part.isWithinLoser))
         throw new Disagreement(`${call.id} has lost a race, and has kept a signal from a later receive`);
     }
   }
@@ -203,7 +204,7 @@ export class ModelRun implements Runtime, Situation {
       this.signals = this.signals.filter((other) => other !== signal);
       if (signal !== undefined && call.part.isWithinLoser) {
         const goesBack = this.#surroundings.choose(2, () => `${call.id} ${this.#describeState()}`) === 1;
-        call.taken = { signal, goesBack };
+        call.taken = { signal, goesBack, isUnnoticed: call.part.outlivesNoticed };
       }
       call.outcome = outcome;
       call.endTurn = this.#turn;

@@ -52,6 +52,8 @@ export interface Fate {
 /** A run, or its part between two restarts, or its part since a redrive. */
 export interface ObservedRun {
   readonly id: string;
+  /** How often a message has arrived just before its completion. It could have been a signal for the next run. */
+  readonly overtaken?: number | undefined;
   /** The number of restarts before it. */
   readonly generation: number;
   /** The same run before it was redriven. */

@@ -190,6 +190,7 @@ async function observeRun(
     id,
     generation,
     log: deployment.logOf(id),
+    overtaken: deployment.overtaken.get(jobId),
     trace: lastTraceOf(deployment, id, deployment.finishers.get(jobId), finishedMs),
     inputs,
     state,

@@ -45,6 +45,9 @@ test.each<[string, number, WayName]>([
   ['a step is woken although a lost history has left its ticket in the line', 822, 'failover'],
   ['a redriven run is stuck before it takes the timeout of a receive in a finally block', 1848, 'uninterrupted'],
   ['a step waits if the ticket that it replaces is still being checked', 2131, 'interrupted'],
+  ['a run whose completion a child has overtaken ends with the same result', 4060, 'uninterrupted'],
+  ['a redrive keeps a step that began before a compensated loser had ended', 5471, 'failover'],
+  ['a race by hand within a loser that has ended is not noticed', 10_556, 'uninterrupted'],
 ])('%s', async (_, seed, way) => {
   expect(await findDisagreement([seed], [way])).toBeUndefined();
 });
