@@ -55,7 +55,7 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
       const { rows } = await connection.query('select pg_backend_pid() as pid');
       Object.assign(connection, { processID: rows[0].pid }).release();
       const shared = postgres(pool, { schema });
-      await shared.prepare();
+      await shared.backend.prepare!();
       const errors: string[] = [];
       connection.connection.on('errorMessage', ({ code }) => errors.push(code));
       const append = (position: bigint) => shared.backend.logs.append('log', position, Uint8Array.of(1));
@@ -78,7 +78,7 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
     test('a transaction of the application uses none', async () => {
       const pool = poolOn(server, 1);
       const shared = postgres(pool, { schema: 'inside' });
-      await shared.prepare();
+      await shared.backend.prepare!();
       await shared.transaction((tx) => shared.backend.joined!.records(tx).get('a'));
       await pool.query('begin');
       await shared.backend.records.get('a');
@@ -113,7 +113,7 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
       };
       const clock = { monotonic, wall: () => env.clock.wall() };
       const shared = postgres(pool, { schema: 'growing', env: { clock, timers: env.timers, random: env.random } });
-      await shared.prepare();
+      await shared.backend.prepare!();
       const insert = `insert into growing.quorate_record (key, value, rev) select n, '', 1 from generate_series($1::int, $2::int) n`;
       await pool.query(insert, [0, 0]);
       await pool.query(
@@ -136,7 +136,7 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
       let now = 0;
       const clock = { monotonic: () => Instant.of(now), wall: () => env.clock.wall() };
       const shared = postgres(pool, { schema: 'aging', env: { clock, timers: env.timers, random: env.random } });
-      await shared.prepare();
+      await shared.backend.prepare!();
       const connection = await pool.connect();
       const sent = vi.spyOn(connection, 'query');
       connection.release();
