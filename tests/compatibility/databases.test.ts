@@ -10,6 +10,9 @@ const RELEASES = [
   { release: 'e23f4470', program: 'e23f4470/main' },
 ];
 
+/** Its samples have only contexts, triggers and event waits, which every backend stores alike. */
+const WITH_EVENTS = { release: '783f2e9e', program: '783f2e9e/main' };
+
 const postgres = postgresPrograms();
 const redis = redisPrograms().at(-1);
 
@@ -31,7 +34,7 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
 });
 
 describe.skipIf(redis === undefined)('Redis', () => {
-  test.each(RELEASES)('a dump of $release opens whole', async ({ release, program }) => {
+  test.each([...RELEASES, WITH_EVENTS])('a dump of $release opens whole', async ({ release, program }) => {
     const directory = unpack(`${release}/redis`);
     // Redis ignores a dump if it starts with an append-only file.
     const server = await RedisServer.start(redis!, '--dir', directory, '--appendonly', 'no');
@@ -42,7 +45,7 @@ describe.skipIf(redis === undefined)('Redis', () => {
 });
 
 describe('SQLite', () => {
-  test.each(RELEASES.slice(2))('a file of $release opens whole', ({ release, program }) =>
+  test.each([...RELEASES.slice(2), WITH_EVENTS])('a file of $release opens whole', ({ release, program }) =>
     expectToOpen({ program, part: 'sqlite', directory: unpack(`${release}/sqlite`) }),
   );
 });

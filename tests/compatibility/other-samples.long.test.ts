@@ -11,7 +11,7 @@ const SLOTS = 16_384;
 const redis = redisPrograms().at(-1);
 const mariadb = mysqlPrograms().find(({ name }) => name === 'MariaDB');
 
-test.each(RELEASES)('a backup of a cluster of %s is restored whole', (release) => {
+test.each([...RELEASES, '783f2e9e'])('a backup of a cluster of %s is restored whole', (release) => {
   const directory = unpack(`${release}/backup`);
   return expectToOpen({ program: `${release}/main`, part: 'backup', directory, node: isolatedNode() });
 });
