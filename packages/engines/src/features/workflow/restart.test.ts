@@ -24,6 +24,26 @@ test('unreceived signals keep their order across restarts, and result() waits fo
     expect(warnings).toEqual([]);
   }));
 
+test('a signal that is repeated while a restart carries it over keeps its place and its value', () =>
+  simulated(async ({ shared, backend, open }) => {
+    const lists = shared.workflow('lists', collect);
+    const sender = open().shared.workflow('lists', collect);
+    const send = (dedupeKey: string, value: string = dedupeKey) =>
+      sender.signal('l', 'item', value, { dedupeKey, whenUsed: 'ignore' });
+    await lists.start('l', []);
+    for (const key of ['a', 'b']) await send(key);
+    const post = backend.queues.post!.bind(backend.queues);
+    // The worker's first write is the copy of the second signal.
+    vi.spyOn(backend.queues, 'post').mockImplementationOnce(async (queue, writes) => {
+      await send('c');
+      await send('b', 'repeat');
+      await send('end');
+      return post(queue, writes);
+    });
+    lists.work();
+    expect(await lists.result('l')).toEqual(['a', 'b', 'c']);
+  }));
+
 test('a dedupeKey holds across restarts', () =>
   simulated(async ({ shared, pass }) => {
     const lists = shared.workflow('lists', collect);

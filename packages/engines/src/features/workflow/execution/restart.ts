@@ -17,7 +17,7 @@ import {
   type Signal,
   storedLimits,
 } from '../storage/format.ts';
-import { nextEpochOf, remembered } from '../storage/generations.ts';
+import { carriedDigests, nextEpochOf, remembered } from '../storage/generations.ts';
 import { copyFor, countRelays, hasReceivedStart, type Succession } from '../storage/next-run.ts';
 import { itemsIn } from '../storage/records.ts';
 import type { FunctionHost } from './function-host.ts';
@@ -97,7 +97,7 @@ export async function endGeneration(
   }
   const relaysPending = await journal.persist(() => countRelays(store, jobId, data, ended));
   const journalFrom = await journal.checkpoint();
-  const start = { id: restartId, journal: journalFrom, inbox: inboxFrom };
+  const start = { id: restartId, journal: journalFrom, inbox: inboxFrom, carried: carriedDigests(copies) };
   const text = payloadOf({ ...start, ended, relaysPending, events: journal.events, first: copies[0]! });
   const signals = {
     count: Math.max(0, totals.count - carried.size),

@@ -9,7 +9,7 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { otherContent } from '../../../runtime/identity.ts';
 import type { Values } from '../../../runtime/values/values.ts';
 import { type Message, messageKey, type RunData, type Signal } from './format.ts';
-import { digestOf, isKeyed, isStrayCopy, receivedFingerprint, wasReceived } from './generations.ts';
+import { digestOf, isKeyed, isStrayCopy, receivedFingerprint, repeatsCopy, wasReceived } from './generations.ts';
 import { BATCH } from './records.ts';
 
 /** An index takes about 20 bytes for each signal. */
@@ -105,7 +105,7 @@ export class FirstSignals {
       }
       for (const record of records) {
         for (const message of JSON.parse(record) as Message[]) {
-          if (message.kind !== 'signal' || isStrayCopy(data, message)) continue;
+          if (message.kind !== 'signal' || isStrayCopy(data, message) || repeatsCopy(data, message)) continue;
           if (position >= index.end && isKeyed(message)) index.positions += `${digestOf(message)}${position} `;
           const key = messageKey(message);
           const fingerprint = (): string | undefined => values.unpack(message, ['fingerprint']).fingerprint;

@@ -197,6 +197,8 @@ export interface Restart extends Epoch {
   readonly events?: RememberedEvents | undefined;
   /** The digests of received signals that the signal queue may deliver again. */
   readonly relayed?: string | undefined;
+  /** The digests of the first signals that were copied for this generation. */
+  readonly carried?: string | undefined;
   /** Set if this run has received a signal with `startWith`. */
   readonly hasReceivedStart?: true | undefined;
 }

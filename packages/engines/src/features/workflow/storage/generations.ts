@@ -97,8 +97,16 @@ export function remembered(
 export const isStrayCopy = ({ restart }: Generation, message: Message): boolean =>
   message.kind === 'signal' && message.carriedBy !== undefined && message.carriedBy !== restart?.id;
 
+/** Returns the `carried` of a generation that gets copies of these signals. */
+export const carriedDigests = (signals: readonly Signal[]): string | undefined =>
+  signals.slice(0, KEYED_MAX).map(digestOf).join('') || undefined;
+
+/** Whether a signal repeats one that was carried over. It can be ahead of the copy, and must not take its place. */
+export const repeatsCopy = ({ restart }: Generation, signal: Signal): boolean =>
+  signal.carriedBy === undefined && restart?.carried?.includes(digestOf(signal)) === true;
+
 /** Whether a message does not belong to the time since the last restart or redrive. */
 export const isObsolete = (data: Generation, message: Message, position: number): boolean =>
   message.kind === 'signal'
-    ? isStrayCopy(data, message) || wasReceived(data, message)
+    ? isStrayCopy(data, message) || wasReceived(data, message) || repeatsCopy(data, message)
     : position < (data.redrive?.messages ?? 0);

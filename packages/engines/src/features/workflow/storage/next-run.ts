@@ -41,7 +41,7 @@ export const copyFor = (restartId: string, { isLate: _isLate, ...signal }: Signa
   carriedBy: restartId,
 });
 
-export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox'> {
+export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox' | 'carried'> {
   readonly code: RunCode;
   /** The first signal that the next run gets. Its input starts that run. */
   readonly first: Signal;
@@ -59,7 +59,7 @@ export function nextRunText(
   before: RunData,
   succession: Succession,
 ): string {
-  const { id, journal, inbox, code, first, ended, relaysPending, events, replacing } = succession;
+  const { id, journal, inbox, carried, code, first, ended, relaysPending, events, replacing } = succession;
   const atMs = Math.min(first.atMs, Math.floor(serverClock.now()));
   const { input } = first.start!;
   const own = remembered(values, values.pack({ input }, ['input']), [], 0);
@@ -85,6 +85,7 @@ export function nextRunText(
       count: 0,
       journal,
       inbox,
+      carried,
       ...own,
       ...keys,
       events: events.remembered(atMs),

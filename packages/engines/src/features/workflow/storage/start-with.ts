@@ -24,7 +24,7 @@ import {
   type Signal,
   STORE_LIMITS,
 } from './format.ts';
-import { isObsolete, listStartsOf, wasReceived } from './generations.ts';
+import { carriedDigests, isObsolete, listStartsOf, wasReceived } from './generations.ts';
 import type { PostResult } from './inbox-writer.ts';
 import { copyFor, countRelays, hasReceivedStart, nextRunText, type RunCode } from './next-run.ts';
 import { itemsIn } from './records.ts';
@@ -99,6 +99,7 @@ async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: S
     id: restartId,
     journal,
     inbox,
+    carried: carriedDigests(carried),
     code: await code(),
     first,
     ended,
