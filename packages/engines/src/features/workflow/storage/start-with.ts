@@ -144,5 +144,7 @@ async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) 
       else unread.push(message);
     }
   }
+  // The copies come first, although newer signals may have reached the inbox before them.
+  unread.sort((a, b) => Number(a.carriedBy === undefined) - Number(b.carriedBy === undefined));
   return { journal, inbox, received, unread, events };
 }
