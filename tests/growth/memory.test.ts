@@ -38,10 +38,10 @@ test('the check notices a filter in the client, and a request per item', async (
 const NOT_MEASURED = {
   shared: `cache claim close cron election ids kv limit lock lockAll outbox prepare queue readWriteLock register sagas
     semaphore stream transaction within workflow`,
-  admin: 'queue stream streamStatuses workflow',
-  queue: 'add addJobs addJobsWithin addWithin work workBatches workOn',
+  admin: 'forgetCodec queue stream streamStatuses workflow',
+  queue: 'add addJobs addJobsWithin addWithin on work workBatches workOn',
   schedules: 'deleteAll put within',
-  workflow: 'jobId notFound request signalWithin start startVersion startWithin work',
+  workflow: 'jobId notFound on request signalWithin start startVersion startWithin triggerOf work',
   stream: 'append appendWithin consume consumeBatches deadLetters inspect',
   outbox: 'relay send sendWithin',
   sagas: 'recover run',
