@@ -21,10 +21,6 @@ test.each([
   expect(Math.max(...figures)).toBeGreaterThanOrEqual(reached);
 });
 
-test('a key has one result even if that of a former holder arrives late', async () => {
-  expect(await onceInTrouble(108n)).toBeGreaterThan(0);
-});
-
 test('a writer whose lease expires in a pause while it waits for readers starts over', async () => {
   expect(await readWriteLockUnderFaults(11n)).toBeGreaterThan(0);
 });

@@ -91,6 +91,19 @@ test("the application's own error is passed on unchanged", () =>
     await expect(shared.once('k', () => Promise.reject(own))).rejects.toBe(own);
   }));
 
+test('a key has one result even if that of a former holder arrives late', () =>
+  simulated(async (shared, _env, { leases, records }) => {
+    await shared.once('model', () => 'former');
+    const acquire = vi.spyOn(leases, 'acquire');
+    const second = shared.once('k', async () => {
+      const { name } = acquire.mock.lastCall![0];
+      await records.put(name, (await records.get(name.replace(/k$/, 'model')))!.value, 0n);
+      return 'second';
+    });
+    await expect(second).rejects.toMatchObject({ code: 'lease-lost', message: expect.stringMatching(/also run/) });
+    expect(await shared.once('k', () => 'third')).toBe('former');
+  }));
+
 test('a result that expires while its write is retried is not mistaken for that of another caller', () =>
   simulated(async (shared, _env, { records }) => {
     records.put = async () => ({ stored: false, revision: 1n });

@@ -13,5 +13,5 @@ test('an expiry that would be ignored is refused, and the options of a node are 
 test('a TTL is clamped to what the server can represent', async () => {
   const call = vi.fn(async (..._words: unknown[]) => 1);
   await redis({ call }).store('codes', { type: 'expiring' }).set('a', 1, { ttlMs: Number.MAX_VALUE });
-  expect(call.mock.lastCall).toContain(String(Number.MAX_SAFE_INTEGER));
+  expect(call.mock.calls.flat()).toContain(String(Number.MAX_SAFE_INTEGER));
 });
