@@ -17,13 +17,13 @@ export interface TriggerOptions extends StreamConsumeOptions {
 }
 
 /**
- * Decides what an event does: one action, several, or with undefined nothing. It may be called more than once for an
+ * Decides what an event does: one action, several, or with undefined or null nothing. It may be called more than once for an
  * event, so it must have no effects, and must return the same actions each time.
  */
 export type TriggerFunction<E, Action> = (event: StreamEvent<E>) => Actions<Action> | PromiseLike<Actions<Action>>;
 
 // biome-ignore lint/suspicious/noConfusingVoidType: a function may end without a return statement
-type Actions<Action> = Action | readonly Action[] | undefined | void;
+type Actions<Action> = Action | readonly Action[] | null | undefined | void;
 
 /** What `on()` and `wf.waitFor()` need of a stream. Pass the result of `shared.stream()`. */
 export interface StreamReference<E = unknown> {
@@ -91,8 +91,8 @@ export function startTrigger<E, Action, Effect>(
     return hooks.around(work, () => decide(event));
   };
   const prepare = async (event: StreamEvent, attempt: number, effects: Effect[]): Promise<void> => {
-    const result = await decideOn(event as StreamEvent<E>, attempt);
-    const actions: readonly Action[] = result === undefined ? [] : Array.isArray(result) ? result : [result as Action];
+    const result = (await decideOn(event as StreamEvent<E>, attempt)) ?? [];
+    const actions: readonly Action[] = Array.isArray(result) ? result : [result as Action];
     for (const [index, action] of actions.entries()) {
       if (typeof action !== 'object' || action === null)
         throw invalid(`the function of a trigger must return objects or undefined, not ${shown(action)}`);
