@@ -143,10 +143,13 @@ export const batchDecision = ({ queueBatch }: Tables): string => `forms_batch as
   from picked where is_plain
 )`;
 
-/** A part of a claim: stores the batch of the jobs in `batched`. `$3` is the claim's id, and `$4` its TTL. */
+/** Holds for the rows of `picked` that join the batch. */
+export const JOINS_BATCH = '(is_plain and (table forms_batch))';
+
+/** A part of a claim: stores the batch. `$3` is the claim's id, and `$4` its TTL. */
 export const batchInsertion = ({ queue, queueBatch }: Tables): string => `batch as (
   insert into ${queueBatch} (queue, claim, claimed_at, expires_at, jobs)
-  select $1::text, $3::text, ${NOW}, ${after('$4')}, array_agg(id) from batched having count(*) > 0 returning 1
+  select $1::text, $3::text, ${NOW}, ${after('$4')}, array_agg(id) from picked where ${JOINS_BATCH} having count(*) > 0 returning 1
 ), marked as (
   insert into ${queue} as marker (name) select ${markerOf('$1::text')} from batch on conflict (name) do update set epoch = marker.epoch + 1
 )`;

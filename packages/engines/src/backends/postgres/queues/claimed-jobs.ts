@@ -10,7 +10,7 @@ import { LOCKED_RESPONSE_MAX_BYTES } from '../locked-response.ts';
 import type { Tables } from '../schema.ts';
 import { ATTEMPT } from './batches.ts';
 import { claimedLists } from './claimed-lists.ts';
-import { IN_QUEUE, lengthOf } from './fragments.ts';
+import { IN_QUEUE } from './fragments.ts';
 
 /** JSON text cannot contain this character, so payloads are returned without being escaped. */
 export const SEPARATOR = '\u0001';
@@ -27,9 +27,9 @@ const fields = (data: string): string =>
 
 export const FIELDS: string = fields('data::text');
 
-/** Null if the `jobs` are too large for the response of their claim. `value` is then not computed. */
+/** Null if the `size` of the `jobs` is too large for the response of their claim. `value` is then not computed. */
 export const ifSmall = (jobs: string, value: string): string =>
-  `case when (select sum(${JOB_BYTES} + size + ${lengthOf('options')} + ${lengthOf('key')}) from ${jobs}) <= ${LOCKED_RESPONSE_MAX_BYTES} then ${value} end`;
+  `case when (select sum(${JOB_BYTES} + size) from ${jobs}) <= ${LOCKED_RESPONSE_MAX_BYTES} then ${value} end`;
 
 /**
  * Reads the jobs that a claim has left out. `$2` has their ids, and with `readsLists`, `$3` is its `keyQueue`. The

@@ -153,18 +153,18 @@ export class PostgresClaims {
     };
   }
 
-  /** Returns the jobs of a claim in order. It reads them if they were too large for the claim's response. */
+  /** Returns the jobs of a claim in order. It reads them if the claim's response lacks any. */
   async #claimedJobs(queue: string, response: Row, keyQueue?: string): Promise<readonly ClaimedQueueJob[]> {
     const ids = fieldsIn(response['ids']);
     if (ids.length === 0) return [];
-    const [readsLists, parameters] = [keyQueue !== undefined, [queue, response['ids']]];
-    const rows = isNull(response['jobs'])
-      ? await this.#query(
-          claimedJobsRead(this.#tables, readsLists),
-          readsLists ? [...parameters, keyQueue] : parameters,
-        )
-      : [response];
-    const [jobs, lists] = [claimedIn(rows), listsIn(listIn<ListsRow>(summaryIn(rows)['lists']))];
+    let [rows, jobs] = [[response] as readonly Row[], claimedIn([response])];
+    // Large jobs are left out. So is a job of a batch whose row has changed just before it was locked.
+    if (jobs.length < ids.length) {
+      const statement = claimedJobsRead(this.#tables, keyQueue !== undefined);
+      rows = await this.#query(statement, [queue, response['ids'], ...(keyQueue === undefined ? [] : [keyQueue])]);
+      jobs = claimedIn(rows);
+    }
+    const lists = listsIn(listIn<ListsRow>(summaryIn(rows)['lists']));
     return inOrderOf(ids, lists.size === 0 ? jobs : jobs.map((job) => ({ lists: lists.get(job.id), ...job })));
   }
 

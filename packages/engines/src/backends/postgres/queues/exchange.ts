@@ -23,6 +23,7 @@ import {
   heldJobs,
   IS_PLAIN,
   isBatched,
+  JOINS_BATCH,
   keptRunning,
   newlyBatched,
 } from './batches.ts';
@@ -99,7 +100,7 @@ const joined = (column: string, source: string): string =>
 
 /** What a claim needs to know of a job that it has locked. */
 const candidate = (rank: string, dueAt: string): string =>
-  `ctid as tid, id, size + ${lengthOf('options')} as size, ${rank} as rank, ${dueAt} as due_at, seq, ${IS_PLAIN} as is_plain`;
+  `ctid as tid, id, size + ${lengthOf('options')} + ${lengthOf('key')} as size, ${rank} as rank, ${dueAt} as due_at, seq, ${IS_PLAIN} as is_plain`;
 
 /**
  * Finds locked rows without a lookup in the primary key. It misses a row that changed between the statement's snapshot
@@ -163,6 +164,7 @@ export class ExchangeStatements {
     const bounds = floors === undefined ? '' : `${since(floors.timed)} and due_at < ${horizon}`;
     const earliest = (from: string): string => `(select due_at from ${from} ${bounds} order by due_at limit 1)`;
     const jobs = shape.mayBatch ? `(select ${CLAIMED} from claimed union all table batched) each` : 'claimed';
+    const isInBatch = shape.mayBatch ? JOINS_BATCH : 'false';
     const dueTimes = [
       floors !== undefined && horizon,
       earliest(`${job} where ${inState('waiting-time')}`),
@@ -174,7 +176,8 @@ export class ExchangeStatements {
       // So is one whose jobs have all just joined a batch of another worker.
       hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
       // So is one that has missed a job, because that changed just before it was locked.
-      hasClaim && `(select ${NOW} where (select count(*) from picked) > (select count(*) from ${jobs}))`,
+      hasClaim &&
+        `(select ${NOW} where (select count(*) from picked where not ${isInBatch}) > (select count(*) from claimed))`,
       // A statement does not see its own changes in the tables.
       hasSettlements && '(select min(due_at) from hints)',
       settling === 'mixed' && `(select min(due_at) from settled where state = 'waiting-time')`,
@@ -196,7 +199,7 @@ export class ExchangeStatements {
     ];
     const lists = `(select lists from (select ${claimedLists(this.#tables, '$7::text')} as lists offset 0) found
     where octet_length(lists) <= ${LOCKED_RESPONSE_MAX_BYTES})`;
-    const picked = `(select string_agg(id, '${SEPARATOR}' order by n) from picked where (id in (select id from ${jobs})) is true)`;
+    const picked = `(select string_agg(id, '${SEPARATOR}' order by n) from picked where ${isInBatch} or (id in (select id from claimed)) is true)`;
     const notified = notifiedColumn(this.#tables, {
       topic: `'${ENDINGS}' || $1`,
       at: !hasClaim ? 3 : shape.readsLists ? 8 : 7,
@@ -206,8 +209,8 @@ export class ExchangeStatements {
     });
     const summary = `select ${joined('id', 'settled')} as settled,
   ${hasSettlements ? `${notified},` : ''}
-  ${hasClaim ? `${ifSmall(jobs, joined(FIELDS, jobs))} as jobs, ${picked} as ids,` : ''}
-  ${shape.readsLists ? `${ifSmall(jobs, lists)} as lists,` : ''}
+  ${hasClaim ? `${ifSmall('picked', joined(FIELDS, jobs))} as jobs, ${picked} as ids,` : ''}
+  ${shape.readsLists ? `${ifSmall('picked', lists)} as lists,` : ''}
   ${isDrained(shape)} as drained,
   ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
     return `with ${parts.filter(Boolean).join(', ')} ${summary}`;
@@ -338,21 +341,22 @@ export class ExchangeStatements {
 ), ordinary as materialized (
   (${ordinary.join(') union all (')})
 ), picked as materialized (
-  select tid, id, is_plain, n from (
-    select tid, id, is_plain, row_number() over line as n, sum(size) over line as total
+  select tid, id, is_plain, size, n from (
+    select tid, id, is_plain, size, row_number() over line as n, sum(size) over line as total
     from (table suspect union all table ordinary ${passesSlots ? heirs : ''}) found
     window line as (order by rank <> ${SUSPECT_RANK}, rank, due_at, seq rows unbounded preceding)
   ) sized where n <= ${wanted('$5')} and (n = 1 or total <= ${CLAIM_MAX_BYTES})
     and not (is_plain and id in (${newlyBatched(this.#tables, 'ordinary')}))
 ), ${mayBatch ? `${this.#batch()},` : ''} claimed as (
   update ${job} set state = 'running', last_claim = $3, due_at = (select ${after('$4')}), last_start = ${NOW}, attempt = attempt + 1, dedupe_key = null
-  where ${rowIn(mayBatch ? 'picked where not (is_plain and (table forms_batch))' : 'picked')} returning inbox, ${CLAIMED}
+  where ${rowIn(mayBatch ? `picked where not ${JOINS_BATCH}` : 'picked')} returning inbox, ${CLAIMED}
 )`;
   }
 
+  /** The server reads `batched` only if the jobs are small enough for the response. */
   #batch(): string {
     return `${batchDecision(this.#tables)}, batched as materialized (
-  select ${CLAIMED} from ${this.#tables.queueJob} where ${rowIn('picked where is_plain and (table forms_batch)')}
+  select ${CLAIMED} from ${this.#tables.queueJob} where ${rowIn(`picked where ${JOINS_BATCH}`)}
 ), ${batchInsertion(this.#tables)}`;
   }
 
