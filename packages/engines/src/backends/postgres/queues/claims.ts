@@ -58,8 +58,6 @@ export class PostgresClaims {
   readonly #renewalQuery: Query;
   /** The queues from which this process has claimed a job with a key. The others get a simpler statement. */
   readonly #keyed = new LruMap<true>(REMEMBERED_QUEUES_MAX);
-  /** Whether a queue's last claim found too few jobs for a batch. Its next claim then gets a simpler statement. */
-  readonly #isNearlyEmpty = new LruMap<boolean>(REMEMBERED_QUEUES_MAX);
   /** False once the default isolation level is known to be `read committed`. */
   #needsPins = true;
 
@@ -119,10 +117,9 @@ export class PostgresClaims {
     const statement = this.#exchanges.exchange({
       settling,
       checksLists,
-      restarts: settlements.some((each) => each.kind === 'release' && each.restart !== undefined),
       hasClaim: claim !== undefined,
       readsLists: claim?.keyQueue !== undefined,
-      mayBatch: claim !== undefined && !passesSlots && !this.#isNearlyEmpty.get(queue) && mayBatch(claim, floors),
+      mayBatch: claim !== undefined && !passesSlots && mayBatch(claim, floors),
       runningMax: claim?.runningMax,
       versions: [0, ...(claim?.versions ?? [])],
       passesSlots,
@@ -142,7 +139,6 @@ export class PostgresClaims {
     const claimed = await this.#claimedJobs(queue, row, claim?.keyQueue);
     this.#floors.exchanged(queue, claimed.length);
     if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
-    if (claim !== undefined) this.#isNearlyEmpty.set(queue, claimed.length < Math.min(claim.limit, BATCH_MIN));
     return {
       jobs: claimed,
       rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),

@@ -65,10 +65,8 @@ export type Settling = 'none' | 'completions' | 'deletions' | 'mixed';
 
 export interface ExchangeShape {
   readonly settling: Settling;
-  /** Whether a settlement has `follows`. */
+  /** Whether a settlement has `follows`. It may then also have a `record` or a `restart`. */
   readonly checksLists: boolean;
-  /** Whether a settlement has `restart`. It implies `checksLists`. */
-  readonly restarts: boolean;
   readonly hasClaim: boolean;
   /** Whether the claim returns the ends of the lists. `$7` is then its `keyQueue`. */
   readonly readsLists: boolean;
@@ -151,7 +149,7 @@ export class ExchangeStatements {
    */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
-    const key = `${shape.settling} ${shape.checksLists} ${shape.restarts} ${shape.hasClaim} ${shape.readsLists} ${shape.mayBatch} ${shape.passesSlots} ${shape.versions}`;
+    const key = `${shape.settling} ${shape.checksLists} ${shape.hasClaim} ${shape.readsLists} ${shape.mayBatch} ${shape.passesSlots} ${shape.versions}`;
     if (!this.#exchanges.has(key)) this.#exchanges.set(key, this.#exchange(shape));
     return this.#exchanges.get(key)!;
   }
@@ -185,9 +183,9 @@ export class ExchangeStatements {
       passesSlots && `(select min(due_at) from inherited where due_at > ${NOW} or not exists (select from claimed))`,
     ];
     const parts = [
-      shape.checksLists ? this.#settleMixed(this.#follows(), shape.restarts) : this.#settle(settling),
+      shape.checksLists ? this.#settleMixed(true) : this.#settle(settling),
       shape.checksLists && this.#storeRecords(),
-      shape.restarts && this.#dropRecords(),
+      shape.checksLists && this.#dropRecords(),
       passesSlots && this.#heirs(shape),
       hasClaim && this.#claim(shape),
       passesSlots && this.#inherit(),
@@ -256,9 +254,9 @@ export class ExchangeStatements {
 )`;
   }
 
-  #settleMixed(condition: string = '', restarts: boolean = false): string {
+  #settleMixed(checksLists: boolean = false): string {
     return `${PARSING}, settled as (
-  update ${this.#tables.queueJob} job set ${restarts ? RESTARTED : ''} ${claimWritten(this.#tables, MIXED_CLAIMS.claimOf('id'))},
+  update ${this.#tables.queueJob} job set ${checksLists ? RESTARTED : ''} ${claimWritten(this.#tables, MIXED_CLAIMS.claimOf('id'))},
     (state, due_at, attempt, result, error, progress, options, version, keeps_slot, ending, crashes) = (
     select next.state,
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
@@ -271,7 +269,7 @@ export class ExchangeStatements {
       lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_slots > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
-  where ${heldJobs(this.#tables, MIXED_CLAIMS)} ${condition} ${CHANGED}
+  where ${heldJobs(this.#tables, MIXED_CLAIMS)} ${checksLists ? this.#follows() : ''} ${CHANGED}
 )`;
   }
 
