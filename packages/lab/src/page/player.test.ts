@@ -88,3 +88,14 @@ test('seeking rounds to a step, except to the exact time of a violation', () => 
   player.seek(1631.7);
   expect(player.nowMs.value).toBe(1630);
 });
+
+test('a time after the end becomes the end, where an action changes nothing', async () => {
+  const player = new Player(new WorkerHere() as unknown as Worker, readLink('seed=3&nodes=3&seconds=1&at=999999'));
+  await until(player, () => player.recording.isOver);
+  const { endMs } = player;
+  expect([player.nowMs.value, player.acceptsInterventions]).toEqual([endMs, false]);
+  player.intervene('kill', 'n1');
+  expect([player.nowMs.value, player.link.value.interventions]).toEqual([endMs, []]);
+  player.seek(990);
+  expect(player.acceptsInterventions).toBe(true);
+});

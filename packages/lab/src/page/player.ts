@@ -128,8 +128,17 @@ export class Player {
     this.#begin(new Recording());
   }
 
+  /** Whether the current time is before the end of the faults, after which the simulation ignores interventions. */
+  get acceptsInterventions(): boolean {
+    void this.version.value;
+    const healed = this.#recording.all.findLast(({ kind }) => kind === 'healed');
+    const plannedMs = this.link.value.rule === undefined ? this.link.value.seconds * 1000 : this.endMs;
+    return this.stepMs < (healed?.atMs ?? plannedMs);
+  }
+
   /** Adds an intervention at the current time, and discards any later ones. */
   intervene(kind: Intervention['kind'], node: string): void {
+    if (!this.acceptsInterventions) return;
     const atMs = this.#settled();
     const { interventions } = this.link.value;
     const earlier = interventions.filter((each) => each.atMs <= atMs);
@@ -291,6 +300,8 @@ export class Player {
     );
     for (const observation of message.observations) this.#eventLog.handle(observation);
     this.#recording.isOver = message.isOver;
+    // A link may have any time.
+    if (message.isOver) this.nowMs.value = Math.min(this.nowMs.value, this.endMs);
     if (this.#wantsNext) this.toNext();
     // Redraw less often while fast-forwarding, because drawing would slow the run down.
     const hurries = this.#wantsEnd && !message.isOver && performance.now() - this.#drawnAtMs < HURRY_MS;

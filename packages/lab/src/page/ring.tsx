@@ -53,6 +53,7 @@ export function Ring({ player, viewState }: { readonly player: Player; readonly 
         {chosenNode !== undefined && (
           <Menu
             isDisconnected={isDisconnected(player, chosenNode.name)}
+            isTooLate={!player.acceptsInterventions}
             node={chosenNode}
             place={places.get(chosenNode.name)!}
             act={(kind) => {
