@@ -108,8 +108,15 @@ export function actorAdmin<Tx>(shared: Coordinator<Tx>, options: ActorAdminOptio
       if (typeof messageId !== 'string' || !/^[\da-f]{32}$/.test(messageId))
         throw invalid(`the id of a message has 32 hexadecimal digits, unlike ${shown(messageId)}`);
       const [actor, group] = [actorKey(nameOf(type), id), await open()];
-      const changed = await group.withHost(() => group.execute([{ actor, action: 'drop', messages: [messageId] }]));
-      return changed.length > 0;
+      const message = (await readDetails(group, actor))?.messages.find((each) => each.id === messageId);
+      const dropAt = (at: string): Promise<CommandStep[]> =>
+        group.execute([{ actor: at, action: 'drop', messages: [messageId] }]);
+      return group.withHost(async () => {
+        const isDropped = (await dropAt(actor)).length > 0;
+        // The receiver's process reports the failure, and would otherwise do so for minutes more.
+        if (message?.status === 'failing') await dropAt(actorKey(message.to.type, message.to.id)).catch(() => {});
+        return isDropped;
+      });
     },
   };
   return checked(admin, ADMIN);

@@ -2,7 +2,7 @@
 import { type ActorStore, EngineError } from '@quorate/engines';
 import type { Values } from '@quorate/engines/internal';
 import { type Context, isTransient, randomId, withTimeout } from '@quorate/engines/internal';
-import { sleep } from '@quorate/env/async';
+import { sleep, sleepUnlessAborted } from '@quorate/env/async';
 import { partitionOf } from '@quorate/patterns/partitioning';
 import { ActorSystem } from '../actor-system.ts';
 import { networkSettingsOf, settingsOf } from '../api/options.ts';
@@ -22,6 +22,7 @@ const POLL_MIN_MS = 50;
 const POLL_MAX_MS = 500;
 /** If the operator's process is killed while it stands in for a host, the next host waits this long. */
 const STAND_IN_TTL_MS = 5000;
+const HOST_CHECK_MS = 1000;
 
 export class StoredGroup {
   readonly shards: number;
@@ -84,20 +85,39 @@ export class StoredGroup {
     } while (cursor !== undefined);
   }
 
-  /** Runs `work`, whose commands need a host. If none is running, this process stands in as one without any types. */
+  /**
+   * Runs `work`, whose commands need a host. If none is running, or the lease of the last one expires meanwhile, this
+   * process stands in as one without any types.
+   */
   async withHost<T>(work: () => Promise<T>): Promise<T> {
+    let standIn = await this.#standInIfNeeded();
+    const done = new AbortController();
+    const watch = async (): Promise<void> => {
+      while (standIn === undefined) {
+        await sleepUnlessAborted(this.#context.env, HOST_CHECK_MS, done.signal);
+        if (done.signal.aborted) return;
+        // A lasting failure makes the commands fail too.
+        standIn = await this.#standInIfNeeded().catch(() => undefined);
+      }
+    };
+    const watching = watch();
+    try {
+      return await work();
+    } finally {
+      done.abort();
+      await watching;
+      await standIn?.close(this.#timeoutMs);
+    }
+  }
+
+  async #standInIfNeeded(): Promise<ActorSystem | undefined> {
     const context = this.#context;
     const [group] = await this.#request('listing the processes of the actors', async () =>
       inspectGroup(context, this.#name, await context.serverClock.read()),
     );
-    if (group?.processes.some(({ status }) => status !== 'client' && status !== 'expired')) return work();
+    if (group?.processes.some(({ status }) => status !== 'client' && status !== 'expired')) return undefined;
     const options = { group: this.#name, shards: this.shards, ttlMs: STAND_IN_TTL_MS };
-    const standIn = await ActorSystem.start(context, new Map(), settingsOf(options), networkSettingsOf(options));
-    try {
-      return await work();
-    } finally {
-      await standIn.close(this.#timeoutMs);
-    }
+    return ActorSystem.start(context, new Map(), settingsOf(options), networkSettingsOf(options));
   }
 
   /** Has the owners execute the steps, and returns those that have changed something. */

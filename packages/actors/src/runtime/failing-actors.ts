@@ -11,6 +11,8 @@ const FORGET_MS = 600_000;
 interface Failure {
   readonly error: string;
   readonly at: number;
+  /** The key of the actor that has sent the message. */
+  readonly sender: string | undefined;
 }
 
 export class FailingActors {
@@ -33,7 +35,7 @@ export class FailingActors {
    *
    * @param attempt The number of earlier attempts.
    */
-  failed(actor: string, id: string, attempt: number, error: string): boolean {
+  failed(actor: string, id: string, attempt: number, error: string, sender?: string): boolean {
     if (attempt < FAILURES_TOLERATED) return false;
     if (!this.#actors.has(actor) && this.#actors.size < ACTORS_MAX) {
       this.#actors.set(actor, new Map());
@@ -43,7 +45,7 @@ export class FailingActors {
     const isListed = failures?.has(id) === true;
     // Without room in the list, only the number of the attempt can tell that the problem is new.
     if (failures === undefined || (!isListed && failures.size >= ACTORS_MAX)) return attempt === FAILURES_TOLERATED;
-    failures.set(id, { error, at: this.#context.env.clock.monotonic() });
+    failures.set(id, { error, sender, at: this.#context.env.clock.monotonic() });
     return !isListed;
   }
 
@@ -68,6 +70,12 @@ export class FailingActors {
     const failing = [...this.#actors].filter(([actor]) => typeOf(actor) === type);
     if (failing.length === 0) return undefined;
     const [actor, failures] = failing.at(-1)!;
-    return { count: failing.length, error: [...failures.values()].at(-1)!.error, example: idOf(actor) };
+    const { error, sender } = [...failures.values()].at(-1)!;
+    return {
+      count: failing.length,
+      error,
+      example: idOf(actor),
+      ...(sender !== undefined && { sender: { type: typeOf(sender), id: idOf(sender) } }),
+    };
   }
 }

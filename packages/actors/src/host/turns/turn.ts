@@ -134,9 +134,15 @@ export class Turn {
    *
    * @param attempt The number of the failed attempt, from 1.
    */
-  countFailure(id: string, call: MethodCall, attempt: number, { error }: Run, text: string): void {
+  countFailure(
+    id: string,
+    call: MethodCall & { sender?: string },
+    attempt: number,
+    { error }: Run,
+    text: string,
+  ): void {
     const { key } = this.activation;
-    const isNewProblem = this.scope.failing.failed(key, id, attempt - 1, text);
+    const isNewProblem = this.scope.failing.failed(key, id, attempt - 1, text, call.sender);
     if (isNewProblem) this.scope.hooks.failed(describeCall(key, call, attempt), 'stuck', error);
   }
 
