@@ -35,8 +35,17 @@ export interface ProcessTask {
   /** The consumer group, the actor type, or the fencing token. */
   readonly part?: string | undefined;
   readonly version?: number | undefined;
-  /** What keeps failing, if only this process can tell. `example` is the id of one of the things that fail. */
-  readonly failure?: { readonly count: number; readonly error: string; readonly example?: string } | undefined;
+  /** What keeps failing, if only this process can tell. */
+  readonly failure?: TaskFailure | undefined;
+}
+
+interface TaskFailure {
+  readonly count: number;
+  readonly error: string;
+  /** The id of one of the things that fail. */
+  readonly example?: string;
+  /** The actor that has sent the example's failing message. It stores the message until that is deferred. */
+  readonly sender?: { readonly type: string; readonly id: string } | undefined;
 }
 
 /** A coordinator that has reported recently. */
@@ -60,6 +69,12 @@ interface Report extends Pick<QueueWorkerInfo, 'host' | 'pid'> {
 /** A simulation has no processes to tell apart, and without an expiry every crash would leave a record behind. */
 export const listsTasks = ({ env, backend }: Context<unknown>): boolean =>
   isProcessEnv(env) && (backend.isInProcess === true || backend.records.expire !== undefined);
+
+/** Identifies this process, where the runtime has a host name and a process id. */
+export function identityOf({ env }: Pick<Context<unknown>, 'env'>): Pick<QueueWorkerInfo, 'host' | 'pid'> {
+  const process = isProcessEnv(env) ? globalThis.process : undefined;
+  return { host: process?.getBuiltinModule?.('node:os')?.hostname(), pid: process?.pid };
+}
 
 export class ProcessDirectory {
   readonly #context: Context<unknown>;
@@ -168,15 +183,13 @@ export class ProcessDirectory {
   }
 
   #report(): Report {
-    const { env, serverClock, values } = this.#context;
-    const process = isProcessEnv(env) ? globalThis.process : undefined;
+    const { serverClock, values } = this.#context;
     const current = <T>(reports: Map<() => T, number>): (T & { readonly ageMs: number })[] =>
       [...reports].map(([report, startedAt]) => ({ ...report(), ageMs: Math.floor(this.#now - startedAt) }));
     const rank = ({ kind, failure }: ProcessTask): number => (failure !== undefined ? 0 : kind === 'lock' ? 2 : 1);
     const tasks = current(this.#tasks).sort((a, b) => rank(a) - rank(b));
     return {
-      host: process?.getBuiltinModule?.('node:os')?.hostname(),
-      pid: process?.pid,
+      ...identityOf(this.#context),
       seenAtMs: Math.floor(serverClock.now()),
       workers: current(this.#workers),
       tasks: tasks

@@ -1,16 +1,20 @@
 /** Takes one caller from the local wait queue to a `LockHandle`, and cleans up if the caller cancels on the way. */
 
+import { after } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { ProcessDirectory } from '../inspection/process-directory.ts';
+import { listsTasks, ProcessDirectory } from '../inspection/process-directory.ts';
 import { LeaseDriver, type LeaseEvents, type LeaseRequest } from './lease-driver.ts';
 import { type Lease, LockHandle } from './lock-handle.ts';
 import { LostLocks } from './lost-locks.ts';
+import { TTL_MS } from './ttl.ts';
 import { WaitQueues } from './wait-queues.ts';
 
 const HOLD = new Operation('lock.hold');
+/** A holder is listed at its first renewal, or after this time if a long TTL puts that off. */
+const LIST_AFTER_MS = TTL_MS / 3;
 
 export type LockRequest = Omit<LeaseRequest, 'yields'>;
 
@@ -50,6 +54,8 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
   #publicName: string | undefined;
   /** Aborts to remove the lock from this process's entry in the directory. */
   #listed: AbortController | undefined;
+  #listTimer: Disposable | undefined;
+  #hasEnded = false;
   #resolve!: (handle: LockHandle<Tx> | undefined) => void;
   #reject!: (error: unknown) => void;
   /** Lets the process exit on SIGTERM again. */
@@ -135,8 +141,12 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     this.#context.state(LostLocks).save();
   }
 
-  /** Operators look for the holder of a lock that is held for long. A brief one would not be worth a request. */
   renewed(): void {
+    this.#list();
+  }
+
+  /** Operators look for the holder of a lock that is held for long. A brief one would not be worth a request. */
+  #list(): void {
     if (this.#listed !== undefined || this.#publicName === undefined || this.#state.kind !== 'acquired') return;
     const task = { kind: 'lock', name: this.#request.name, part: String(this.#state.handle.token) } as const;
     this.#listed = new AbortController();
@@ -198,6 +208,8 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
 
   reportLossAs(name: string): void {
     this.#publicName = name;
+    if (this.#request.ttlMs > TTL_MS && !this.#hasEnded && listsTasks(this.#context))
+      this.#listTimer ??= after(this.#context.env, LIST_AFTER_MS, () => this.#list());
   }
 
   #reportLoss(): void {
@@ -209,6 +221,8 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
     const { backend, holdings, env } = this.#context;
     const { name } = this.#request;
     holdings.delete(this.#state.handle);
+    this.#hasEnded = true;
+    this.#listTimer?.[Symbol.dispose]();
     this.#listed?.abort(null);
     this.#queues.progress += 1;
     if (this.#isUnfair && (backend.leases.hadWaiters?.(name) ?? this.#driver.hasWaited))

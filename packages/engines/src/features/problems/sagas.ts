@@ -18,12 +18,15 @@ export const sagasCheck: Check = {
       const open = ids.filter(({ isOpen }) => isOpen);
       const examined = await readSagas(context, open.slice(0, EXAMINED_MAX), timeoutMs);
       const stuck = ids.length - open.length + examined.filter(({ state }) => state === 'stuck').length;
+      const stalled = examined.filter(({ isStalled }) => isStalled);
+      const [example] = await readSagas(context, ids.filter(({ isOpen }) => !isOpen).slice(0, 1), timeoutMs);
+      const { why } = example ?? examined.find(({ state }) => state === 'stuck') ?? {};
       findings.push({
         name,
         state: tally({ running: ids.length - stuck }),
         symptoms: [
-          ...symptom('error', 'stuck', stuck, ['stuck saga']),
-          ...symptom('warning', 'stalled', examined.filter(({ isStalled }) => isStalled).length, ['stalled saga']),
+          ...symptom('error', 'stuck', stuck, ['stuck saga'], why),
+          ...symptom('warning', 'stalled', stalled.length, ['stalled saga'], stalled[0]?.why),
         ],
       });
     }

@@ -33,6 +33,7 @@ import type { QueueDelay, WorkSettings } from './options.ts';
 import type { RateLimits } from './rate-limits.ts';
 import { type QueueSchema, validated, validateSynchronously } from './schema.ts';
 import { noTransactions } from './store.ts';
+import { WorkerName } from './worker-name.ts';
 
 const RUN = new Operation('queue.run');
 
@@ -145,7 +146,9 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     this.renewedAt = claimedAt;
     this.since = claimedAt;
     this.#options = historyIn(config.context.values, job.options);
-    this.history = new JobHistory(config.context.values, this.#options);
+    const { context, handler, settings } = config;
+    const isUsers = handler.kind !== 'outcome' && settings.isInternal !== true;
+    this.history = new JobHistory(context.values, this.#options, isUsers ? context.state(WorkerName).text : undefined);
   }
 
   /** The id by which the application knows the job. */

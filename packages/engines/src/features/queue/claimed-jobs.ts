@@ -345,6 +345,7 @@ export class ClaimedJobs<Tx> {
     const latest = new Map(all.toSorted((a, b) => a.renewedAt - b.renewedAt).map((each) => [each.job.id, each]));
     const attempts = due.filter((each) => latest.get(each.job.id) === each && !each.isLost && each.pin !== 'pinning');
     if (attempts.length === 0) return;
+    for (const attempt of attempts) if (this.#running.has(attempt)) attempt.history.recordWorker();
     const renewal = this.#extend(attempts, sentAt);
     for (const attempt of attempts) attempt.renewal = renewal;
   }

@@ -1,4 +1,4 @@
-/** The log and the errors of a job, and the note of its isolation. They are stored in its options. */
+/** The log, the errors and the worker of a job, and the note of its isolation. They are stored in its options. */
 import { truncate } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';
@@ -41,13 +41,22 @@ const LINES_MAX = 1000;
 
 export class JobHistory {
   readonly #values: Values;
+  readonly #worker: string | undefined;
   #options: StoredOptions;
   #lines: StoredLogLine[] = [];
   #unsaved: string | undefined;
 
-  constructor(values: Values, options: StoredOptions) {
+  /** @param worker It is stored with the next change, so that a job without one needs no write of its options. */
+  constructor(values: Values, options: StoredOptions, worker?: string) {
     this.#values = values;
     this.#options = options;
+    this.#worker = worker;
+    // Otherwise this attempt would seem to be that of the earlier worker.
+    if (options.worker !== undefined) this.recordWorker();
+  }
+
+  recordWorker(): void {
+    if (this.#options.worker !== this.#worker) this.#change({});
   }
 
   /** The job's options as JSON text, if they have changed since the store last confirmed them. */
@@ -90,7 +99,7 @@ export class JobHistory {
   }
 
   #change(fields: StoredOptions): void {
-    this.#options = { ...this.#options, ...fields };
+    this.#options = { ...this.#options, ...fields, worker: this.#worker };
     this.#unsaved = this.#serialise();
   }
 

@@ -131,6 +131,11 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
   readonly errors: readonly QueueAttemptError[];
   /** The lines from `job.log()`, oldest first. */
   readonly log: readonly QueueLogLine[];
+  /**
+   * The process of its latest attempt, as `host:pid`. It is recorded once the job has logged, reported progress, failed
+   * or run for a third of `ttlMs`.
+   */
+  readonly worker?: string;
   /** True for a dead letter that holds back the later jobs of its ordered key or its debounce. */
   readonly holdsKey?: true;
   /** The `dedupeKey` of a debounced job that has no `key`. */
@@ -142,7 +147,7 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
 const dateOf = (ms: number | undefined): Date | undefined => (ms === undefined ? undefined : new Date(ms));
 
 export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<D, R> {
-  const { id = job.id, errors = [], log = [], dedupeKey } = historyIn(values, job.options);
+  const { id = job.id, errors = [], log = [], dedupeKey, worker } = historyIn(values, job.options);
   return {
     id,
     state: job.state,
@@ -161,6 +166,7 @@ export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<
     errorDetails: errors.at(-1)?.error,
     errors: errors.map(({ attempt, at, error }) => ({ attempt, at: new Date(at), ...error })),
     log: log.map(({ attempt, at, message }) => ({ attempt, at: new Date(at), message })),
+    ...(worker !== undefined && { worker }),
     ...(job.holdsKey === true && { holdsKey: true }),
     ...(job.key !== visibleKeyOf(job) && dedupeKey !== undefined && { dedupeKey }),
     ...(job.isAbridged === true && { isAbridged: true }),

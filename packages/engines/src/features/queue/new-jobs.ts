@@ -32,6 +32,8 @@ export interface StoredOptions extends Caller {
   readonly log?: readonly StoredLogLine[] | undefined;
   readonly errors?: readonly StoredError[] | undefined;
   readonly isolation?: IsolationNote | undefined;
+  /** The process of the latest attempt, as `host:pid`. */
+  readonly worker?: string | undefined;
 }
 
 export interface StoredLogLine {

@@ -138,11 +138,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     // After the holder was asked to stop, a step in progress may still record its outcome, but no step starts.
     if (isStart) this.#lease.signal.throwIfAborted();
     // The nonce tells this entry from an equal one of another runner. `at` is for inspection. Readers need neither.
-    const entry = encode(this.#context.values, {
-      ...record,
-      ...(isStart && { at: env.clock.wall() }),
-      nonce: randomId(env),
-    });
+    const entry = encode(this.#context.values, { at: env.clock.wall(), ...record, nonce: randomId(env) });
     const write = async (): Promise<boolean> => {
       if (await backend.logs.append(log, BigInt(position), entry, this.#lease)) return true;
       // The entry at that position may be this one, if a response was lost or a proxy repeated the request.

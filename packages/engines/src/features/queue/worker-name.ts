@@ -1,0 +1,13 @@
+import type { Context } from '../../runtime/context.ts';
+import { identityOf } from '../inspection/process-directory.ts';
+
+/** The name of this process in the jobs that it runs. */
+export class WorkerName {
+  /** `host:pid`, or undefined if the runtime has none. */
+  readonly text: string | undefined;
+
+  constructor(context: Context<unknown>) {
+    const { host, pid } = identityOf(context);
+    this.text = host === undefined ? undefined : `${host}:${pid}`;
+  }
+}
