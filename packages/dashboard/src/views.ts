@@ -149,8 +149,19 @@ export interface Table {
   readonly sorts?: readonly { readonly id: string; readonly label: string }[];
 }
 
+/** Text that may grow, in a box that scrolls. */
+export interface Output {
+  readonly kind: 'output';
+  readonly title: string;
+  readonly text: string;
+  /** Whether the box shows the end of the text until the user scrolls away from it. */
+  readonly follows: boolean;
+  readonly links: readonly Link[];
+}
+
 export type Block =
   | Table
+  | Output
   | { readonly kind: 'stats'; readonly stats: readonly Stat[] }
   | { readonly kind: 'charts'; readonly charts: readonly Chart[] }
   | { readonly kind: 'facts'; readonly facts: readonly Fact[] }

@@ -45,6 +45,24 @@ export function refusalReply(url: string, status: number, message: string, heade
   return reply(status, 'text/plain', `${message}\n`, headers);
 }
 
+/** The refusals that are due to the request or to the state of its target, and not to a fault of the server. */
+const STATUSES: Partial<Record<NonNullable<EngineError['reason']>, number>> = {
+  'permission-denied': 403,
+  'schema-mismatch': 400,
+  'too-large': 413,
+  'codec-required': 409,
+  'group-stopped': 409,
+  'redrive-undecided': 409,
+  'request-rejected': 409,
+  'run-cancelled': 409,
+  'run-failed': 409,
+  'run-finished': 409,
+  'run-stuck': 409,
+  'run-unfinished': 409,
+  trimmed: 409,
+  'version-conflict': 409,
+};
+
 export function failureReply(error: unknown, redact: (error: unknown) => unknown): Reply {
   if (error instanceof HttpError) return jsonReply(error.status, { message: error.message } satisfies Failure);
   const { code, reason, retryable, outcome }: Partial<EngineError> = Object(error);
@@ -52,5 +70,5 @@ export function failureReply(error: unknown, redact: (error: unknown) => unknown
   // A refusal quotes the request. Redacting it would tell the sender that it has guessed a secret.
   const { message = String(error) }: Partial<Error> = Object(status < 500 ? error : redact(error));
   const isOutcomeUnknown = outcome !== 'not-applied';
-  return jsonReply(reason === 'permission-denied' ? 403 : status, { message, isOutcomeUnknown } satisfies Failure);
+  return jsonReply(STATUSES[reason!] ?? status, { message, isOutcomeUnknown } satisfies Failure);
 }

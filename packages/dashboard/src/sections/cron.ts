@@ -86,7 +86,7 @@ function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
           group(link(job.name, { job: job.name }), ...badgesOf(job)),
           job.schedule === undefined ? null : { kind: 'code', text: scheduleText(job.schedule) },
           time(job.nextRunAt),
-          last === undefined ? null : group(outcomeOf(last), time(last.startedAt ?? last.scheduledAt)),
+          last === undefined ? null : group(outcomeOf(last, job), time(last.startedAt ?? last.scheduledAt)),
           errorExcerpt(last?.error),
         ],
         actions: actionsOf(job),
@@ -111,7 +111,7 @@ async function jobView(shared: Shared, job: JobStatus, params: Params): Promise<
       id: String(position),
       cells: [
         time(run.scheduledAt),
-        outcomeOf(run),
+        outcomeOf(run, job),
         time(run.startedAt),
         elapsed(run.startedAt, run.endedAt),
         count(run.attempts),
@@ -147,8 +147,11 @@ async function jobView(shared: Shared, job: JobStatus, params: Params): Promise<
   };
 }
 
-const outcomeOf = ({ outcome, attempts }: JobRun): Badge =>
-  outcome === 'retrying' && attempts === 0 ? badge('Requested', 'neutral') : OUTCOMES[outcome];
+function outcomeOf({ outcome, attempts }: JobRun, { isPaused, nextRunAt }: JobStatus): Badge {
+  if (outcome !== 'retrying') return OUTCOMES[outcome];
+  if (isPaused && nextRunAt === undefined) return badge('Continues when resumed', 'warning');
+  return attempts === 0 ? badge('Requested', 'neutral') : OUTCOMES.retrying;
+}
 
 const badgesOf = ({ isPaused, isStalled }: JobStatus): Badge[] => [
   ...(isPaused ? [badge('Paused', 'warning')] : []),

@@ -3,7 +3,7 @@ import { parseExactJson } from '@quorate/env/node';
 import { HttpError, required } from '../section.ts';
 import type { Params } from '../views.ts';
 
-const SELECTED_MAX = 1000;
+export const SELECTED_MAX = 1000;
 const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:\.\d{1,3})?)? ?(Z|[+-]\d\d:\d\d)$/;
 
 /** A time must have a zone, because that of the server may differ from the user's. */

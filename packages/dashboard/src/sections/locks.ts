@@ -85,7 +85,6 @@ async function heldTable(
     empty: { title: 'No lock is held', hint: 'Locks, leaders and semaphore permits appear here while they are held.' },
     ...footer,
     note:
-      footer.note ??
-      (isInternal || items.length === 0 ? undefined : 'A holder reports itself after its first renewal.'),
+      footer.note ?? (isInternal || items.length === 0 ? undefined : 'A holder reports itself after a few seconds.'),
   };
 }

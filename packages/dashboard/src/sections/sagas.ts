@@ -3,9 +3,10 @@ import { attach, listSagaIds, readSagas } from '@quorate/engines/internal';
 import { conflict, required, type Section, type Shared } from '../section.ts';
 import type { Action, Badge, Params, Table, View } from '../views.ts';
 import { changeSelected } from './bulk.ts';
+import { SELECTED_MAX } from './inputs.ts';
 import { pageBy, pageOf } from './paging.ts';
 import { MATCHES_MAX } from './search.ts';
-import { badge, count, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from './values.ts';
+import { badge, count, counted, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from './values.ts';
 
 const TITLE = 'Sagas';
 
@@ -82,9 +83,22 @@ async function sagasTable(shared: Shared, params: Params): Promise<Table> {
       actions: actionsOf(saga),
     })),
     empty: { title: 'No unfinished sagas', hint: 'A saga appears here while it is running or stuck.' },
+    // Next to the results of a search, this would seem to apply only to the results.
+    actions: params['search'] === undefined ? retryAll(ids.filter(({ isOpen }) => !isOpen)) : [],
     selectionActions: [{ label: 'Retry', name: 'retry-selected', params: {} }],
     ...footer,
   };
+}
+
+/** The action names each saga, so that it leaves out those that become stuck later. */
+function retryAll(stuck: readonly { readonly name: string; readonly id: string }[]): Action[] {
+  if (stuck.length === 0) return [];
+  const rows = stuck.slice(0, SELECTED_MAX).map(({ name, id }) => ({ id: `${name}/${id}`, seen: 'stuck' }));
+  const which =
+    rows.length < stuck.length ? `the first ${counted(rows.length, 'stuck saga')}` : counted(rows.length, 'stuck saga');
+  return [
+    { label: 'Retry all', name: 'retry-selected', params: { rows: JSON.stringify(rows) }, confirm: `Retry ${which}?` },
+  ];
 }
 
 async function sagaView(shared: Shared, name: string, id: string, params: Params): Promise<View> {

@@ -13,7 +13,13 @@ export interface BackupStatus {
   readonly state: 'running' | 'done' | 'failed';
   /** Why the backup failed, or null. */
   readonly problem: string | null;
+  /** When it ended, or null. */
+  readonly endedAtMs: number | null;
+  /** The parameter `ticket` of its request, by which a page recognises its own download. */
+  readonly ticket: string | null;
 }
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** Converts the snapshot stream to the backup file format, which can be checked for completeness. */
 export type ToFile = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
@@ -41,11 +47,18 @@ export class Backups {
   }
 
   /** Streams a backup to the response. `core` carries the permissions of the requesting user. */
-  async send(response: ServerResponse, core: Core, kind: BackupKind): Promise<void> {
+  async send(response: ServerResponse, core: Core, kind: BackupKind, ticket: string | null): Promise<void> {
     const { name, revision, sizeBytes } = this.#core.status;
     const others = kind === 'backup' ? storesOf(this.#core).filter(({ store }) => store !== 'core') : [];
     const ofBytes = others.reduce((sum, { usedBytes }) => sum + (usedBytes ?? 0), sizeBytes);
-    const copy = { sentBytes: 0, ofBytes, state: 'running' as BackupStatus['state'], problem: null as string | null };
+    const copy: Writable<BackupStatus> = {
+      sentBytes: 0,
+      ofBytes,
+      state: 'running',
+      problem: null,
+      endedAtMs: null,
+      ticket,
+    };
     this.last = copy;
     const chunks = this.#toFile[kind](kind === 'backup' ? core.backup!() : core.snapshot())[Symbol.asyncIterator]();
     try {
@@ -74,6 +87,8 @@ export class Backups {
       const status = error instanceof CoreError && error.code === 'permission-denied' ? 403 : 503;
       if (response.headersSent) response.destroy();
       else response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${copy.problem}\n`);
+    } finally {
+      copy.endedAtMs = Date.now();
     }
   }
 }

@@ -247,7 +247,14 @@ export class LivePages implements AsyncDisposable {
     } catch (error) {
       return refuseFor(request, response, error as Error);
     }
-    await this.#backups.send(response, core, kind);
+    await this.#backups.send(
+      response,
+      core,
+      kind,
+      queryOf(request.url ?? '')
+        .get('ticket')
+        ?.slice(0, 32) ?? null,
+    );
   }
 
   async #changeMembers(request: IncomingMessage): Promise<unknown> {

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import type { Block, Stat } from '../../views.ts';
 import { ChartView } from './chart-view.tsx';
+import { OutputView } from './output-view.tsx';
 import { useScope } from './scope.ts';
 import { TableView } from './table-view.tsx';
 import { FactsView, ValueView } from './value-view.tsx';
@@ -9,6 +10,8 @@ export function BlockView({ block }: { readonly block: Block }): JSX.Element {
   switch (block.kind) {
     case 'table':
       return <TableView table={block} />;
+    case 'output':
+      return <OutputView output={block} />;
     case 'stats':
       return (
         <div class="stats">

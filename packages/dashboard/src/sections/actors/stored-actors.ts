@@ -11,21 +11,23 @@ import {
   actorAdmin,
 } from '@quorate/actors';
 import { formatErrorDetails, type ProcessTask, toJsonText } from '@quorate/engines/internal';
-import {
-  conflict,
-  expectSeen,
-  HttpError,
-  type Matches,
-  notFound,
-  required,
-  type Section,
-  type Shared,
-} from '../../section.ts';
+import { conflict, expectSeen, HttpError, type Matches, required, type Section, type Shared } from '../../section.ts';
 import type { Action, Badge, Block, Link, Params, Table, View } from '../../views.ts';
 import { processesRunning } from '../instances.ts';
 import { numberedFooter, PAGE_ROWS, pageBy } from '../paging.ts';
 import { findInEach } from '../search.ts';
-import { badge, count, counted, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
+import {
+  badge,
+  count,
+  counted,
+  errorBlock,
+  errorExcerpt,
+  jsonBlock,
+  jsonExcerpt,
+  link,
+  notice,
+  time,
+} from '../values.ts';
 
 /** The listing has no cursor, so each page reads those before it. */
 const PAGES_MAX = 40;
@@ -107,11 +109,29 @@ export async function typeView(shared: Shared, params: Params): Promise<View> {
   return { title: type, trail: [link('Actors', { group })], blocks: [...(await failing(shared, group, type)), table] };
 }
 
-/** Shows one failing actor of each host. */
-async function failing(shared: Shared, group: string, type: string): Promise<Block[]> {
+/** Returns what each host of a type has reported about its failing actors. */
+async function failuresOf(shared: Shared, group: string, type: string): Promise<NonNullable<ProcessTask['failure']>[]> {
   const isHost = (task: ProcessTask): boolean => task.kind === 'actors' && task.name === group && task.part === type;
   const tasks = ((await processesRunning(shared, isHost)) ?? []).flatMap(({ tasks }) => tasks.filter(isHost));
-  const failures = tasks.flatMap(({ failure }) => failure ?? []);
+  return tasks.flatMap(({ failure }) => failure ?? []);
+}
+
+/** Returns failing messages to an actor that are still stored with their senders, as far as its host has named those. */
+async function incoming(
+  shared: Shared,
+  params: Params,
+  group: string,
+  { type, id }: ActorAddress,
+): Promise<ActorMessage[]> {
+  const { sender } = (await failuresOf(shared, group, type)).find(({ example }) => example === id) ?? {};
+  if (sender === undefined || (sender.type === type && sender.id === id)) return [];
+  const { messages = [] } = (await adminOf(shared, params).get(sender.type, sender.id)) ?? {};
+  return messages.filter(({ status, to }) => status === 'failing' && to.type === type && to.id === id);
+}
+
+/** Shows one failing actor of each host. */
+async function failing(shared: Shared, group: string, type: string): Promise<Block[]> {
+  const failures = await failuresOf(shared, group, type);
   if (failures.length === 0) return [];
   const total = failures.reduce((sum, failure) => sum + failure.count, 0);
   return [
@@ -131,7 +151,16 @@ async function failing(shared: Shared, group: string, type: string): Promise<Blo
 export async function actorView(shared: Shared, params: Params): Promise<View> {
   const [group, type, id] = [required(params, 'group'), required(params, 'type'), required(params, 'id')];
   const actor = await adminOf(shared, params).get(type, id);
-  if (actor === undefined) throw notFound(`The actor ${type} ${id} has nothing stored.`);
+  const heading = { title: id, trail: [link('Actors', { group }), link(type, { group, type })] };
+  const messages = [...(await incoming(shared, params, group, { type, id })), ...(actor?.messages ?? [])];
+  const { errorDetails } =
+    [...messages, ...(actor?.alarms ?? [])].find((each) => each.errorDetails !== undefined) ?? {};
+  const undelivered = [
+    messagesTable(group, messages, params),
+    ...errorBlock('Details of the first error', errorDetails && formatErrorDetails(errorDetails)),
+  ];
+  if (actor === undefined)
+    return { ...heading, blocks: [notice('This actor has no state and no alarms.', 'neutral'), ...undelivered] };
   const remove: Action = {
     label: 'Delete',
     name: 'delete',
@@ -144,10 +173,8 @@ export async function actorView(shared: Shared, params: Params): Promise<View> {
     ],
     goTo: { group, type },
   };
-  const { errorDetails } = [...actor.messages, ...actor.alarms].find((each) => each.errorDetails !== undefined) ?? {};
   return {
-    title: id,
-    trail: [link('Actors', { group }), link(type, { group, type })],
+    ...heading,
     actions: [remove],
     blocks: [
       {
@@ -160,8 +187,7 @@ export async function actorView(shared: Shared, params: Params): Promise<View> {
       },
       ...jsonBlock('State', actor.state),
       alarmsTable(actor, params),
-      messagesTable(group, actor, params),
-      ...errorBlock('Details of the first error', errorDetails && formatErrorDetails(errorDetails)),
+      ...undelivered,
     ],
   };
 }
@@ -181,7 +207,7 @@ function alarmsTable({ alarms }: ActorDetails, params: Params): Table {
   };
 }
 
-function messagesTable(group: string, { type, id, messages }: ActorDetails, params: Params): Table {
+function messagesTable(group: string, messages: readonly ActorMessage[], params: Params): Table {
   const { items, footer } = pageBy('page', messages, params);
   const linkTo = (actor: ActorAddress): Link => link(`${actor.type} ${actor.id}`, { group, ...actor });
   return {
@@ -203,7 +229,7 @@ function messagesTable(group: string, { type, id, messages }: ActorDetails, para
         {
           label: 'Drop',
           name: 'drop',
-          params: { group, type, id, message: message.id },
+          params: { group, ...(message.status === 'deferred' ? message.to : message.from), message: message.id },
           confirm: `Drop the message ${message.method}? It will not be retried.`,
         },
       ],

@@ -1,7 +1,7 @@
 /** The list of a queue's jobs, and the view of one job. */
 import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
 import type { Action, Badge, Block, Params, Row, Table, View } from '../../views.ts';
-import { cursorFooter, matches, PAGE_ROWS } from '../paging.ts';
+import { cursorFooter, matches, PAGE_ROWS, pageBy } from '../paging.ts';
 import {
   badge,
   capped,
@@ -9,6 +9,7 @@ import {
   counted,
   errorBlock,
   errorExcerpt,
+  exactTime,
   jsonBlock,
   jsonExcerpt,
   link,
@@ -26,6 +27,7 @@ const SEARCH_MS_MAX = 350;
 /** A list shows only the start of a payload, so it does not read larger ones. */
 const LISTED_VALUE_MAX_BYTES = 4096;
 const ID_MAX_BYTES = 512;
+const LOG_ROWS = 100;
 const HOLDS_KEY = 'Later jobs with the same key or debounce wait until you redrive or delete this dead letter.';
 
 interface Found extends Pick<Table, 'note' | 'next'> {
@@ -104,7 +106,7 @@ async function findJobs(queue: Queue, state: QueueJobState, params: Params): Pro
   return { jobs, next, note: `Searched ${counted(searched, 'job')}.${rest}` };
 }
 
-export async function jobView(queue: Queue, id: string): Promise<View> {
+export async function jobView(queue: Queue, id: string, params: Params): Promise<View> {
   const job = await queue.get(id);
   const trail = [link('Queues', {}), link(queue.name, { queue: queue.name, ...(job && { state: job.state }) })];
   if (job === undefined) {
@@ -119,6 +121,7 @@ export async function jobView(queue: Queue, id: string): Promise<View> {
     ['Added', time(job.addedAt)],
     job.runAt === undefined ? (['Last started', time(job.startedAt)] as const) : (['Due', time(job.runAt)] as const),
     ['Finished', time(job.finishedAt)],
+    ['Worker', job.worker === undefined ? null : link(job.worker, { section: 'instances', search: job.worker })],
   ] as const;
   const obstacle = job.state === 'waiting' ? await whyWaiting(queue, job) : undefined;
   return {
@@ -130,17 +133,29 @@ export async function jobView(queue: Queue, id: string): Promise<View> {
       ...(obstacle === undefined ? [] : [notice(obstacle, 'warning')]),
       ...(job.holdsKey ? [notice(HOLDS_KEY, 'warning')] : []),
       { kind: 'facts', facts },
-      ...errorBlock('Last error', job.error, job.errorDetails),
+      ...errorBlock('Last error', job.error, job.errorDetails, job.state === 'completed'),
       ...jsonBlock('Payload', job.data),
       ...jsonBlock('Progress', job.progress),
       ...jsonBlock('Result', job.result),
-      ...historyBlocks(job),
+      ...historyBlocks(job, params),
     ],
   };
 }
 
-function historyBlocks({ log, errors }: QueueJobInfo): Block[] {
-  const lines = log.map(({ at, attempt, message }) => `${at.toISOString()}  attempt ${attempt}  ${message}`);
+function historyBlocks({ log, errors }: QueueJobInfo, params: Params): Block[] {
+  const lines = log.map(({ at, attempt, message }, index) => ({
+    id: String(index),
+    cells: [exactTime(at), count(attempt), { kind: 'code', text: message } as const],
+  }));
+  const { items, footer } = pageBy('log', lines, params, LOG_ROWS);
+  const logTable: Table = {
+    kind: 'table',
+    title: 'Log',
+    columns: ['Time', 'Attempt', 'Message'],
+    rows: items,
+    empty: { title: 'None' },
+    ...footer,
+  };
   const rows = errors.map(({ attempt, at, name, message }, index) => ({
     id: String(index),
     cells: [count(attempt), time(at), errorExcerpt(`${name}: ${message}`)],
@@ -152,10 +167,7 @@ function historyBlocks({ log, errors }: QueueJobInfo): Block[] {
     rows,
     empty: { title: 'None' },
   };
-  return [
-    ...(lines.length === 0 ? [] : [{ kind: 'text', title: 'Log', text: lines.join('\n') } as const]),
-    ...(rows.length > 1 ? [attempts] : []),
-  ];
+  return [...(lines.length === 0 ? [] : [logTable]), ...(rows.length > 1 ? [attempts] : [])];
 }
 
 export const stateBadge = ({ state }: QueueJobInfo): Badge => badge(STATES[state].label, STATES[state].tone);

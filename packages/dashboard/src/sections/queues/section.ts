@@ -34,7 +34,7 @@ export function queuesSection(): Section {
     isSupported: ({ backend }) => backend.queues !== undefined,
     async view(shared, params) {
       if (params['queue'] === undefined) return listView(shared, params);
-      if (params['job'] !== undefined) return jobView(queueOf(shared, params), params['job']);
+      if (params['job'] !== undefined) return jobView(queueOf(shared, params), params['job'], params);
       return isIntakeQueue(params['queue']) ? intakeView(shared, params) : queueView(shared, params, activity);
     },
     actions: ACTIONS,

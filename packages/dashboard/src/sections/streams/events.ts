@@ -16,8 +16,11 @@ const FILTERS: readonly Field[] = [
 function startIn(params: Params): number | Date | undefined {
   if (params['page'] !== undefined) return integerIn(params, 'page');
   if (params['from'] === undefined) return undefined;
-  return /^\d{4}-/.test(params['from']) ? timeIn(params['from']) : integerIn(params, 'from');
+  return /^\d{4}-/.test(params['from']) ? endOfSecond(timeIn(params['from'])) : integerIn(params, 'from');
 }
+
+/** The list shows times without their milliseconds, so a time stands for its whole second. */
+const endOfSecond = (at: Date): Date => (at.getMilliseconds() === 0 ? new Date(Number(at) + 999) : at);
 
 /**
  * Lists events, latest first. The cursor of a page is the position at which it starts.

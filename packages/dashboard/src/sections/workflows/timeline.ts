@@ -30,13 +30,16 @@ export function timeline(run: WorkflowRunInfo, nowMs: number, params: Params): T
   const totalMs = steps.reduce((max, step) => Math.max(max, endOf(step) - startMs), 1);
   const fraction = (atMs: number): number => Math.min(1, Math.max(0, (atMs - startMs) / totalMs));
   const span: Span = (from, toMs, tone) => ({ kind: 'span', from: fraction(Number(from)), to: fraction(toMs), tone });
-  const rows = steps.flatMap((step, position) =>
+  const calls = steps.map((step, position) =>
     matches(params, [step.name, step.state, step.type]) ? rowsOf(step, position, endOf(step), span) : [],
   );
+  // The first page must show where the run is now.
+  const isReversed = calls.flat().length > ROWS;
+  const rows = (isReversed ? calls.reverse() : calls).flat();
   const { items, footer } = pageBy('page', rows, params, ROWS);
   return {
     kind: 'table',
-    title: isTruncated ? 'The beginning of the timeline' : 'Timeline',
+    title: `${isTruncated ? 'The beginning of the timeline' : 'Timeline'}${isReversed ? ', latest first' : ''}`,
     search: 'Search by name, type or state',
     columns: ['Name', 'Type', 'State', 'When', 'Duration', 'Started', 'Result or error'],
     rows: items,

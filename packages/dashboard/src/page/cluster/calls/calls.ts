@@ -48,6 +48,8 @@ const TIMEOUT_MS = 10_000;
 export const NODE = '..';
 
 const EXPLANATIONS: Readonly<Record<string, string>> = {
+  'permission denied':
+    'Your user has no permission for these keys. An administrator can grant it to one of your roles.',
   'mvcc: required revision has been compacted': 'This revision has been compacted, so it can no longer be read.',
   'mvcc: required revision is a future revision': 'The cluster has not reached this revision yet.',
 };

@@ -1,4 +1,5 @@
 /** Unsaved edits. They outlive their editor, so that following a link loses nothing. */
+import { type Signal, signal } from '@preact/signals';
 import type { Key } from '../calls/key.ts';
 import type { Entry } from './entry.ts';
 
@@ -14,7 +15,23 @@ export const drafts: Map<Key, Draft> = new Map();
 export function setDraft(key: Key, draft: Draft | undefined): void {
   if (draft === undefined) drafts.delete(key);
   else drafts.set(key, draft);
-  if (drafts.size > 0) addEventListener('beforeunload', askFirst);
+  guardUnload();
+}
+
+/** The open form of a new key. There is one for all levels, because its name may be any key. */
+export const newKey: {
+  readonly isOpen: Signal<boolean>;
+  readonly name: Signal<string>;
+  readonly value: Signal<string>;
+} = {
+  isOpen: signal(false),
+  name: signal(''),
+  value: signal(''),
+};
+
+export function guardUnload(): void {
+  const hasNewKey = newKey.isOpen.value && newKey.value.value !== '';
+  if (hasNewKey || drafts.size > 0) addEventListener('beforeunload', askFirst);
   else removeEventListener('beforeunload', askFirst);
 }
 

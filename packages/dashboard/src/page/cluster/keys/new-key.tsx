@@ -1,15 +1,15 @@
-import { useSignal } from '@preact/signals';
+import { useSignal, useSignalEffect } from '@preact/signals';
 import type { JSX } from 'preact';
 import { describeWriteFailure } from '../calls/calls.ts';
 import { bytesOf, type Key, readable, textOf } from '../calls/key.ts';
 import { Alert, Field, useSubmit } from '../form.tsx';
 import { formatRoute } from '../route.ts';
+import { guardUnload, newKey } from './drafts.ts';
 import { write } from './entry.ts';
 
 export function NewKey({ under, done }: { readonly under: Key; readonly done: () => void }): JSX.Element {
-  const isOpen = useSignal(false);
-  const name = useSignal(textOf(under) ?? '');
-  const value = useSignal('');
+  const { isOpen, name, value } = newKey;
+  useSignalEffect(guardUnload);
   const problem = useSignal<string | undefined>(undefined);
   const create = async (): Promise<void> => {
     const key = bytesOf(name.value);

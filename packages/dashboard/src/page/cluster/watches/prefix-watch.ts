@@ -15,7 +15,7 @@ export interface SeenEvent {
 }
 
 export interface Connection {
-  readonly kind: 'connecting' | 'listening' | 'broken';
+  readonly kind: 'connecting' | 'listening' | 'broken' | 'denied';
   readonly since: Date;
   readonly reason?: string;
 }
@@ -119,7 +119,8 @@ export class PrefixWatch implements Disposable {
       }
       this.#connected.abort();
       const { kind, since } = this.connection.value;
-      this.connection.value = { kind: 'broken', since: kind === 'broken' ? since : new Date(), reason };
+      const next = /permission denied|HTTP status 403/i.test(reason) ? 'denied' : 'broken';
+      this.connection.value = { kind: next, since: kind === next ? since : new Date(), reason };
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
       pauseMs = Math.min(pauseMs * 2, RETRY_MS.most);
     }

@@ -65,7 +65,7 @@ export function WatchView({ route }: { readonly route: Route }): JSX.Element {
           events in this list may no longer apply.
         </p>
       )}
-      {events.length === 0 && <p class="hint">No events yet.</p>}
+      {events.length === 0 && watching.connection.value.kind !== 'denied' && <p class="hint">No events yet.</p>}
       {events.length > 0 && (
         <List class="events" columns={['Event', 'Key', 'Value', 'Revision']}>
           {events.map((event) => (
@@ -99,6 +99,7 @@ function ConnectionState({ connection }: { readonly connection: Connection }): J
     connecting: 'Connecting…',
     listening: `Watching since ${since}.`,
     broken: `Disconnected since ${since}: ${connection.reason}. The watch reconnects and fetches the missed events.`,
+    denied: 'Your user may not read all keys with this prefix. Enter a prefix that one of your roles covers.',
   };
   return (
     <p class={`connection ${connection.kind}`} role="status">
