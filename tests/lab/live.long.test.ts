@@ -194,6 +194,9 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     await click('New key');
     await page.getByRole('textbox', { name: 'Key', exact: true }).fill('note');
     await page.getByLabel('Value').fill('first');
+    await page.getByRole('link', { name: 'Members', exact: true }).click();
+    await page.goBack();
+    expect(await page.getByLabel('Value').inputValue()).toBe('first');
     await click('Create');
     await click('Show earlier versions');
     await page.getByText(/^Created at revision/).waitFor();

@@ -49,18 +49,22 @@ export const BACKGROUND: Scenarios = {
       { name: 'pay', run: () => Promise.reject(new Error('declined')), attemptsMax: 1 },
     ]);
     for (const index of range(60)) await sagas.run(`${name}-order-${index}`, {});
-    await expect.poll(() => operator.problems(name), WAIT).toEqual([expect.stringContaining('60 stuck sagas')]);
+    await expect.poll(() => operator.problems(name), WAIT).toEqual([expect.stringMatching(/60 stuck sagas.*declined/)]);
     const first = await operator.open('sagas', { saga: name });
     expect(new Set(await first.allLines()).size).toBe(60);
     expect((await (await first.turn('next')).turn('previous')).lines()).toEqual(first.lines());
     const saga = await (await operator.open('search', { search: `${name}-order-59` })).follow('Saga');
     expect(saga.lines('History')).toContainEqual(expect.stringContaining('declined'));
+    expect(saga.lines('History').filter((line) => !line.startsWith('20'))).toEqual([]);
     expect((await saga.button('Retry').click()).status).toBe(200);
     expect(await first.selection('Retry').click()).toMatchObject({ message: 'Applied to 25 sagas.' });
+    await sagas.run(`${name}-later`, {});
+    expect((await first.button('Retry all').click()).status).toBe(200);
+    expect(await shared.admin.inspectSaga(name, `${name}-later`)).toMatchObject({ state: 'stuck' });
   },
 
   async 'a lock shows its holder, apart from the leases of other features'({ shared, operator, name, expect }) {
-    await using _lock = await shared.lock(name, { ttlMs: 9000 }).acquire();
+    await using _lock = await shared.lock(name, { ttlMs: HOUR_MS }).acquire();
     await using _registration = await shared.register(name, {});
     const locks = (show: string) =>
       operator.open('locks', { search: name, show }).then((screen) => screen.lines('Held'));

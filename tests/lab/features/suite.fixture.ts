@@ -4,6 +4,7 @@ import type { Coordinator } from 'quorate/engines';
 import { afterAll, beforeAll, test } from 'vitest';
 import { ACTORS } from './actors.fixture.ts';
 import { BACKGROUND } from './background.fixture.ts';
+import { DETAILS } from './details.fixture.ts';
 import { Operator } from './operator.fixture.ts';
 import { OUTBOXES } from './outboxes.fixture.ts';
 import { QUEUES } from './queues.fixture.ts';
@@ -24,6 +25,7 @@ export function describeDashboard(open: () => Promise<Coordinator<unknown>>, { h
     ...STREAMS,
     ...BACKGROUND,
     ...ACTORS,
+    ...DETAILS,
     ...(hasOutboxes && OUTBOXES),
   });
   for (const [index, [title, run]] of scenarios.entries())

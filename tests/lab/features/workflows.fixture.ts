@@ -98,7 +98,7 @@ export const WORKFLOWS: Scenarios = {
       (Number(steps[2]!.finishedAt) - Number(steps[2]!.startedAt)) /
       (Number(steps[2]!.finishedAt) - Number(steps[0]!.startedAt));
     expect(spans[2]!.to - spans[2]!.from).toBeCloseTo(share);
-    expect(screen.view.blocks).toContainEqual({ kind: 'text', title: 'Output of slow', text: 'Hello' });
+    expect(screen.view.blocks).toContainEqual(expect.objectContaining({ title: 'Output of slow', text: 'Hel\nlo\n' }));
     expect(screen.view.blocks).toContainEqual(expect.objectContaining({ title: 'Progress' }));
     expect(screen.table('Children').rows).toMatchObject([{ depth: 0 }, { depth: 1 }]);
     expect(screen.lines('Children')[1]).toMatch(/^grow .*Completed.*green/);

@@ -117,6 +117,14 @@ test.each(['no process is running', 'their type is gone'])('actors are deleted a
   expect((await fleet.inspect()).processes).toHaveLength(when === 'their type is gone' ? 1 : 0);
 });
 
+test('an actor is deleted just after its only host has crashed', async () => {
+  const { fleet, a } = await one();
+  await a.run((actors) => actors.counter('x').add(1));
+  a.node.kill();
+  expect(await operate(fleet, (admin) => admin.delete(counter, 'x'))).toBe(true);
+  expect((await fleet.inspect()).processes).toEqual([]);
+});
+
 test('a command that its owner does not execute in time has an unknown outcome', async () => {
   const { fleet, a } = await one();
   a.node.pause();
