@@ -197,7 +197,7 @@ test('an actor is found through its type, shows its failing message, and can be 
   expect(await act(drop.name, drop.params)).toBe(200);
   const { params } = (await viewOf('actors', actor)).actions![0]!;
   expect([await act('delete', params), await act('delete', params)]).toEqual([200, 409]);
-  expect((await send({ api: 'view', section: 'actors', ...actor })).status).toBe(404);
+  expect(JSON.stringify(await viewOf('actors', actor))).toContain('This actor has no state and no alarms.');
 }, 60_000);
 
 test('a signal is not stored in plain text beside a codec, and its numbers are not rounded', async () => {
