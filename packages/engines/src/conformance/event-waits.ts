@@ -4,7 +4,7 @@ import { expectEqual, expectThat } from './expect.ts';
 import type { QueueWorld } from './queue-case.ts';
 import type { EngineCase } from './subject.ts';
 import { eventsIn } from './triggers.ts';
-import { workflowCase } from './workflow-case.ts';
+import { eventCase } from './workflow-case.ts';
 
 const QUICK = { pollMs: 50 };
 
@@ -16,7 +16,7 @@ function setUp({ client: { shared }, queue: { name }, until }: QueueWorld) {
 }
 
 export const eventWaitCases: readonly EngineCase[] = [
-  workflowCase('waitFor returns the first matching event since the start, to every run of the key', async (world) => {
+  eventCase('waitFor returns the first matching event since the start, to every run of the key', async (world) => {
     const { shared, name, events, reaches } = setUp(world);
     const parcels = shared.workflow(name, async (wf, keys: string[]) => {
       const when = ({ body }: { body: string }): boolean => body !== 'moved';
@@ -40,7 +40,7 @@ export const eventWaitCases: readonly EngineCase[] = [
     expectEqual(results, ['delivered', 'delivered', '1 2 3 4 5 6'], 'the events of the waiting runs');
   }),
 
-  workflowCase('waitFor: a name gets each event of its key once, also after a restart', async (world) => {
+  eventCase('waitFor: a name gets each event of its key once, also after a restart', async (world) => {
     const { shared, name, events, reaches } = setUp(world);
     const log = shared.workflow(name, async (wf, seen: string[]): Promise<string[]> => {
       const { body } = await wf.waitFor('next', events, { key: 'a' });
@@ -56,7 +56,7 @@ export const eventWaitCases: readonly EngineCase[] = [
     expectEqual(await log.result('a'), ['1', '2', '3', '4', '1'], 'the events since the trigger');
   }),
 
-  workflowCase('waitFor times out, loses races, and is stuck if when throws', async (world) => {
+  eventCase('waitFor times out, loses races, and is stuck if when throws', async (world) => {
     const { shared, name, events, reaches } = setUp(world);
     const waits = shared.workflow(name, async (wf, _: unknown) => {
       const key = wf.id;

@@ -4,7 +4,7 @@ import type { WorkflowTriggerAction } from '../features/workflow/events/trigger.
 import { expectCode, expectEqual } from './expect.ts';
 import type { QueueWorld } from './queue-case.ts';
 import type { EngineCase } from './subject.ts';
-import { workflowCase } from './workflow-case.ts';
+import { eventCase } from './workflow-case.ts';
 
 const QUICK = { pollMs: 50 };
 
@@ -29,7 +29,7 @@ function notesOf({ client: { shared }, queue: { name } }: QueueWorld) {
 }
 
 export const triggerCases: readonly EngineCase[] = [
-  workflowCase('triggers: the events of a key take effect in order', async (world) => {
+  eventCase('triggers: the events of a key take effect in order', async (world) => {
     const { notes, events } = notesOf(world);
     const trigger = notes.on(events, decide, QUICK);
     await events.append(eventsIn('a:early a:cancel a:start b:start a:1 a:other a:start b:cancel a:2 c:1 a:end'));
@@ -48,7 +48,7 @@ export const triggerCases: readonly EngineCase[] = [
     expectEqual([name, owner, stopped], [notes.name, { kind: 'workflow', name, role: 'trigger' }, 0], 'the group');
   }),
 
-  workflowCase('triggers: a repeated delivery changes nothing', async (world) => {
+  eventCase('triggers: a repeated delivery changes nothing', async (world) => {
     const { notes, events } = notesOf(world);
     const { queue } = world;
     await events.append(eventsIn('a:early a:cancel a:start a:1 a:2'));
@@ -66,7 +66,7 @@ export const triggerCases: readonly EngineCase[] = [
     expectEqual(await notes.result('a'), '1 2', 'the signals');
   }),
 
-  workflowCase('triggers: a repeated event adds no second job with its dedupeKey', async (world) => {
+  eventCase('triggers: a repeated event adds no second job with its dedupeKey', async (world) => {
     const { events } = notesOf(world);
     const { queue } = world;
     const done: unknown[] = [];
@@ -84,7 +84,7 @@ export const triggerCases: readonly EngineCase[] = [
     expectEqual(done.toSorted(), ['1', '2', '3', '4'], 'the jobs that have run');
   }),
 
-  workflowCase('triggers: a new trigger on a stream with events needs from', async (world) => {
+  eventCase('triggers: a new trigger on a stream with events needs from', async (world) => {
     const { notes, events } = notesOf(world);
     await events.append(eventsIn('old:start'));
     await expectCode(() => notes.on(events, decide, QUICK).stopWhenCaughtUp(), 'invalid-argument', 'no from');

@@ -73,6 +73,14 @@ export function workflowCase(name: string, run: (world: QueueWorld) => Promise<v
   };
 }
 
+/** Defines a case that needs streams too. A custom backend may have workflows without them. */
+export const eventCase = (name: string, run: (world: QueueWorld) => Promise<void>): EngineCase =>
+  workflowCase(name, (world) => {
+    const { shared } = world.client;
+    if (shared.backend.streams !== undefined) return run(world);
+    return expectCode(async () => shared.stream('x'), 'unsupported', 'stream()');
+  });
+
 export const listCase = (
   name: string,
   run: (worker: ManualWorker, lists: Lists, world: QueueWorld) => Promise<void>,
