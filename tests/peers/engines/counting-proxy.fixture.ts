@@ -18,15 +18,13 @@ export interface CountedProcess extends Party {
 
 export class CountingProxy implements Disposable {
   readonly #target: NetConnectOpts;
-  readonly #hopMs: number;
   readonly #server: Party = { hops: Number.NEGATIVE_INFINITY };
   readonly #parties: Party[] = [this.#server];
   readonly #stack = new DisposableStack();
   #count = 0;
+  #hopMs = 0;
 
-  /** @param hopMs It must far exceed the time that the server takes for a request. */
-  constructor(target: NetConnectOpts, hopMs: number = 8) {
-    this.#hopMs = hopMs;
+  constructor(target: NetConnectOpts) {
     this.#target = target;
   }
 
@@ -44,8 +42,13 @@ export class CountingProxy implements Disposable {
     return process;
   }
 
-  /** Starts a new count at a call of `caller`. */
-  countFrom(caller: Party): void {
+  /**
+   * Starts a new count at a call of `caller`.
+   *
+   * @param hopMs It must far exceed the time that the server takes for a request.
+   */
+  countFrom(caller: Party, hopMs: number): void {
+    this.#hopMs = hopMs;
     this.#count++;
     for (const party of this.#parties) party.hops = party === caller ? 0 : Number.NEGATIVE_INFINITY;
   }

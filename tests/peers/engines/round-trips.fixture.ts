@@ -7,8 +7,11 @@ import type { StallServer } from './stalls.fixture.ts';
 /** Enough for the pools to open their connections, and for the drivers to prepare their statements. */
 const WARM_UPS = 4;
 const TRIES_MAX = 12;
-/** After this time, a worker has finished the requests that follow a handler. */
-const IDLE_MS = 250;
+/** The delay of a hop at first. It grows with each try, until even a slow machine is quick beside it. */
+const HOP_MS = 8;
+const HOP_STEP_MS = 5;
+/** After this time and ten hops, a worker has finished the requests that follow a handler. */
+const IDLE_MS = 170;
 
 interface Scene {
   readonly caller: Coordinator<unknown>;
@@ -98,7 +101,7 @@ export async function countRoundTrips(
   path: TripPath,
   expected: number,
 ): Promise<number> {
-  using proxy = new CountingProxy(server.address(), server.hopMs);
+  using proxy = new CountingProxy(server.address());
   await using stack = new AsyncDisposableStack();
   const start = async () => {
     const party = await proxy.addProcess();
@@ -114,7 +117,8 @@ export async function countRoundTrips(
   let lowest = Number.POSITIVE_INFINITY;
   for (let n = -WARM_UPS; n < TRIES_MAX && lowest > expected; n++) {
     await trip.before?.(`${n}`);
-    if (n >= 0) await sleep(IDLE_MS).then(() => proxy.countFrom(caller.party));
+    const hopMs = (server.hopMs ?? HOP_MS) + n * HOP_STEP_MS;
+    if (n >= 0) await sleep(IDLE_MS + 10 * hopMs).then(() => proxy.countFrom(caller.party, hopMs));
     arrival = Promise.withResolvers();
     await trip.call(`${n}`);
     const hops = path.endsAtCaller ? caller.party.hops : await arrival.promise;
