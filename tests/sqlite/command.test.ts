@@ -53,6 +53,26 @@ describe('SQLite by URL', () => {
     expect((await queue.list('dead')).jobs).toMatchObject([{ id: 'to b' }]);
   });
 
+  test('the command line lists jobs and runs by their end', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url);
+    const ids = async (...args: string[]): Promise<string[]> =>
+      (await quorate(...args, '--json', '--engine', url)).match(/(?<="id":")\w+/g) ?? [];
+    const [queue, workflow] = [shared.queue('hooks'), shared.workflow('orders', async () => {})];
+    for (const id of ['a', 'b', 'c']) await Promise.all([queue.add(1, { id }), workflow.start(id)]);
+    for (const id of ['c', 'a', 'b']) {
+      await Promise.all([queue.cancel(id), workflow.cancel(id)]);
+      await new Promise((resolve) => setTimeout(resolve, 5));
+    }
+    const since = (await queue.get('a'))!.finishedAt!.toISOString();
+    const [jobs, runs] = await Promise.all([
+      ids('queues', 'hooks', '--finished-since', since, '--reverse'),
+      ids('workflows', 'list', 'orders', '--finished-since', '1h', '--order-by', 'finished'),
+      expect(ids('queues', 'cancel', 'hooks', '--all', '--finished-since', '1h')).rejects.toThrow('applies only to'),
+    ]);
+    expect([jobs.join(''), runs.join('')]).toEqual(['ab', 'bac']);
+  });
+
   test('the command line adds jobs, starts runs and manages schedules, but stores no plain text beside a codec', async () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { codec: { encode: btoa, decode: atob } });

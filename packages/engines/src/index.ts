@@ -58,6 +58,7 @@ export type {
   QueueFinishedJob,
   QueueJobOptions,
   QueueJobUpdate,
+  QueueListFilter,
   QueueListOptions,
   QueueOptions,
   QueueRedriveAllOptions,
@@ -277,6 +278,7 @@ export type { AwaitedClaim, ClaimWait, ClaimWaiter, WakeupListener } from './por
 export type {
   ClaimedQueueJob,
   FinishedJobState,
+  FinishRange,
   KeyedJobs,
   ListLengths,
   NewQueueJob,

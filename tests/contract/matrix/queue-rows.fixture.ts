@@ -84,7 +84,10 @@ const QUEUES: Rows = {
   'Queue.on': triggers((shared, name, decide, options) => shared.queue(name).on(shared.stream(name), decide, options)),
   'Queue.get': reads(QUEUE, (queue) => queue.get('waiting')),
   'Queue.result': { ...reads(QUEUE, (queue) => queue.result('done')), values: carriedBy('job results') },
-  'Queue.list': { ...reads(QUEUE, (queue) => queue.list('dead')), order: holdsKeyUntil(async () => {}, []) },
+  'Queue.list': {
+    ...reads(QUEUE, (queue) => queue.list('dead', { finishedSince: new Date(0) })),
+    order: holdsKeyUntil(async () => {}, []),
+  },
   'Queue.counts': reads(QUEUE, (queue) => queue.counts()),
   'Queue.workers': reads(QUEUE, (queue) => queue.workers()),
   'Queue.cancel': writes(QUEUE, (queue) => queue.cancel('waiting')),

@@ -97,7 +97,7 @@ const RUNS: Rows = {
     values: carriedBy('output and progress of runs'),
   },
   'WorkflowRuns.list': reads(WORKFLOW, (workflow) => workflow.list('completed')),
-  'WorkflowRuns.find': reads(WORKFLOW, (workflow) => workflow.find({ tag: 'all' })),
+  'WorkflowRuns.find': reads(WORKFLOW, (workflow) => workflow.find({ tag: 'all', orderBy: 'finished' })),
   'WorkflowRuns.counts': reads(WORKFLOW, (workflow) => workflow.counts({ tag: 'all' })),
   'WorkflowRuns.cancel': writes(WORKFLOW, (workflow) => workflow.cancel('open')),
   'WorkflowRuns.cancelAll': writesAll(WORKFLOW, (workflow) => workflow.cancelAll({ tag: 'all' })),

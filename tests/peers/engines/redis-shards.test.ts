@@ -1,6 +1,6 @@
 /** Queues and workflows with shards, on one server. `redis-shards.long.test.ts` has the tests on a cluster. */
 import { readFileSync } from 'node:fs';
-import type { Coordinator, Queue, QueueJobState } from '@quorate/engines';
+import type { Coordinator, Queue, QueueJobState, QueueListFilter } from '@quorate/engines';
 import { redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -36,9 +36,10 @@ describe.skipIf(program === undefined)('with shards', () => {
     return shared;
   }
 
-  async function listAll(queue: Queue<number>, state: QueueJobState, limit: number) {
-    const pages = [await queue.list(state, { limit })];
-    while (pages.at(-1)!.next !== undefined) pages.push(await queue.list(state, { limit, cursor: pages.at(-1)!.next }));
+  async function listAll(queue: Queue<number>, state: QueueJobState, limit: number, filter: QueueListFilter = {}) {
+    const pages = [await queue.list(state, { ...filter, limit })];
+    while (pages.at(-1)!.next !== undefined)
+      pages.push(await queue.list(state, { ...filter, limit, cursor: pages.at(-1)!.next }));
     return pages.map(({ jobs }) => jobs);
   }
 
@@ -213,6 +214,12 @@ describe.skipIf(program === undefined)('with shards', () => {
       expect(sorted(pages.flat().map(({ data }) => data))).toEqual(numbers(90));
       const times = pages.flat().map(({ finishedAt }) => finishedAt!.getTime());
       expect(times).toEqual(sorted(times).toReversed());
+      const finishedSince = new Date(times[60]!);
+      const recent = (await listAll(queue, 'completed', limit, { finishedSince, reverse: true })).flat();
+      expect(recent.map(({ finishedAt }) => Number(finishedAt))).toEqual(
+        sorted(times.filter((ms) => ms >= times[60]!)),
+      );
+      expect(new Set(recent.map(({ id }) => id)).size).toBe(recent.length);
     }
     await expect(queue.list('completed', { cursor: 'x' })).rejects.toMatchObject({ code: 'invalid-argument' });
   });

@@ -3,6 +3,7 @@ import { actorStoreCases } from './actor-store.ts';
 import { dueCases } from './due-work.ts';
 import { eventWaitCases } from './event-waits.ts';
 import { failureCases } from './failures.ts';
+import { finishTimeCases } from './finish-times.ts';
 import { fullCases } from './full-backend.ts';
 import { jobCases } from './jobs.ts';
 import { kvCases } from './kv.ts';
@@ -73,6 +74,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueIdentityCases,
     ...queueFailureCases,
     ...queueManagementCases,
+    ...finishTimeCases,
     ...queueCases,
     ...queueOperationCases,
     ...scheduleCases.queues,

@@ -259,6 +259,16 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly index?: JobIndexEntry | undefined;
 }
 
+/** Selects and orders the jobs of a finished state. Times are whole milliseconds from 0 to 2^47, as in `finishedAtMs`. */
+export interface FinishRange {
+  /** The jobs have finished at this time or later. */
+  readonly sinceMs?: number | undefined;
+  /** They have finished before this time. */
+  readonly untilMs?: number | undefined;
+  /** Reverses the order. */
+  readonly isEarliestFirst?: boolean | undefined;
+}
+
 /** The result of {@link QueueStore.listKey} and {@link QueueStore.listDeadOfKey}. */
 export interface KeyedJobs {
   /** The ids of the jobs. Some may have changed their state. */
@@ -284,6 +294,8 @@ export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly i
 export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   /** True if claims respect `runningMax`. */
   readonly limitsRunning?: boolean;
+  /** True if `list` respects its `range`. */
+  readonly listsByFinish?: boolean;
   /** True if other programs can add jobs to the queue `quorate/intake/<name>`, which workers must then drain. */
   readonly hasIntake?: boolean;
   /** Returns the ids that begin with one of `prefixes`, in the order of their jobs. Required with `hasIntake`. */
@@ -361,6 +373,8 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    *
    * @param cursor The `next` of the previous page.
    * @param valueMaxBytes As for `get`.
+   * @param range Passed only for a finished state, and to stores with `listsByFinish`. The jobs outside it must not
+   * add to the cost.
    */
   list(
     queue: string,
@@ -368,6 +382,7 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
+    range?: FinishRange,
   ): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }>;
   /**
    * Reads one page of the unfinished jobs of a key, at a cost that does not depend on other keys. A job that stays in

@@ -38,6 +38,10 @@ export interface ListingFlags {
   readonly tag?: readonly string[];
   readonly since?: Date;
   readonly until?: Date;
+  readonly finishedSince?: Date;
+  readonly finishedUntil?: Date;
+  readonly orderBy?: 'started' | 'finished';
+  readonly reverse?: boolean;
   readonly cron?: string;
   readonly timeZone?: string;
   readonly every?: number;

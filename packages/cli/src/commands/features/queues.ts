@@ -10,6 +10,7 @@ import { withoutControls, writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, Progress } from '../support/terminal.ts';
 import { type Action, type Listing, type ListingFlags, listed, tableOf, whenUsedOption } from './engine-command.ts';
+import { FINISH_FLAGS, finishOptions } from './run-filters.ts';
 
 const FINISHED = ['completed', 'dead', 'cancelled'] as const;
 const STATES = ['waiting', 'delayed', 'running', ...FINISHED] as const;
@@ -31,16 +32,24 @@ async function listQueues(shared: Shared, time: ListOptions): ReturnType<Listing
 }
 
 async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['ask']> {
-  const { limit = LIMIT_DEFAULT, key, dedupeKey } = flags;
-  const filter = definedOnly({ key, dedupeKey });
+  const { limit = LIMIT_DEFAULT, key, dedupeKey, finishedSince, finishedUntil, reverse } = flags;
+  const filter = definedOnly({ key, dedupeKey, finishedSince, finishedUntil, reverse });
+  const isByFinish = (finishedSince ?? finishedUntil ?? reverse) !== undefined;
   const keyed = STATES.filter((each) => each !== 'completed' && each !== 'cancelled');
   const states = dedupeKey !== undefined ? (['dead'] as const) : key === undefined ? STATES : keyed;
   if (flags.state !== undefined && !states.some((each) => each === flags.state))
     throw new SettingsError(
       `--${dedupeKey === undefined ? 'key' : 'dedupe-key'} lists the jobs that are ${states.join(', ')}, not ${flags.state}`,
     );
+  const selected = states.filter(
+    (state) => state === (flags.state ?? state) && (!isByFinish || FINISHED.some((each) => each === state)),
+  );
+  if (selected.length === 0)
+    throw new SettingsError(
+      `--finished-since, --finished-until and --reverse list the jobs that are ${FINISHED.join(', ')}, not ${flags.state}`,
+    );
   const jobs: ListedJob[] = [];
-  for (const state of states.filter((each) => each === (flags.state ?? each))) {
+  for (const state of selected) {
     let left = limit;
     let cursor: string | undefined;
     do {
@@ -61,13 +70,19 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
     } while (cursor !== undefined && left > 0);
     if (cursor !== undefined) writeError(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
   }
-  if (jobs.length === 0 && (flags.state ?? key ?? dedupeKey) === undefined)
+  if (jobs.length === 0 && !isByFinish && (flags.state ?? key ?? dedupeKey) === undefined)
     writeError(`quorate: queue ${queue.name} has no jobs; quorate queues lists the queues\n`);
-  return listed(['ID', 'STATE', 'KEY', 'PRIORITY', 'ATTEMPTS', 'ADDED', 'ERROR'], jobs, (job) => {
-    const { id, state, key, priority, attempts, addedAt, error } = job;
-    const isLong = error !== undefined && error.length > ERROR_MAX_LENGTH;
-    return [id, state, key, priority, attempts, addedAt, isLong ? `${error.slice(0, ERROR_MAX_LENGTH)}…` : error];
-  });
+  if (isByFinish) jobs.sort((a, b) => (reverse ? 1 : -1) * (Number(a.finishedAt) - Number(b.finishedAt)));
+  return listed(
+    ['ID', 'STATE', 'KEY', 'PRIORITY', 'ATTEMPTS', isByFinish ? 'FINISHED' : 'ADDED', 'ERROR'],
+    jobs,
+    (job) => {
+      const { id, state, key, priority, attempts, error } = job;
+      const time = isByFinish ? job.finishedAt : job.addedAt;
+      const isLong = error !== undefined && error.length > ERROR_MAX_LENGTH;
+      return [id, state, key, priority, attempts, time, isLong ? `${error.slice(0, ERROR_MAX_LENGTH)}…` : error];
+    },
+  );
 }
 
 async function findJob(queue: Queue, id: string): Promise<QueueJobInfo> {
@@ -298,7 +313,7 @@ export const queues: Listing = {
   argument: ['name', 'list the jobs of this queue, without their payloads'],
   examples: [
     'quorate queues --engine postgres://app@db.example/shop',
-    'quorate queues emails --state dead',
+    'quorate queues emails --state dead --finished-since 1h',
     'quorate queues show emails 126bdca8ab74e5eeac96cbcc',
     `quorate queues add emails '{"to":"bob@example.com"}'`,
     'quorate queues redrive emails --all',
@@ -312,6 +327,8 @@ export const queues: Listing = {
     ),
     new Option('--key <key>', 'the key of the job to add, or of the jobs to list, cancel or redrive'),
     new Option('--dedupe-key <key>', 'the dedupe key of the dead letters to list or redrive'),
+    ...finishOptions('jobs'),
+    new Option('--reverse', 'list the finished jobs, earliest first'),
     new Option('--id <id>', 'the id of the job to add; nothing is added while it is in use'),
     whenUsedOption(),
     new Option('--unencoded', 'store the payload in plain text, although the application uses a codec'),
@@ -319,7 +336,7 @@ export const queues: Listing = {
     new Option('--delay <seconds>', 'the delay, from now').argParser(delaySeconds),
   ],
   allFlag: 'redrive every dead letter, cancel every waiting and delayed job, or delete the queue',
-  flags: ['key', 'dedupeKey'],
+  flags: ['key', 'dedupeKey', ...FINISH_FLAGS, 'reverse'],
   actions,
   ask: (shared, name, time, flags) =>
     name === undefined ? listQueues(shared, time) : listJobs(shared.queue(name, time), flags),

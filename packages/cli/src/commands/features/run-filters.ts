@@ -1,4 +1,4 @@
-/** The flags of `quorate workflows` that select runs. */
+/** The flags of `quorate workflows` that select runs, some of which `quorate queues` shares. */
 
 import type { WorkflowRunFilter, WorkflowRunState } from '@quorate/engines';
 import { definedOnly } from '@quorate/patterns/base';
@@ -7,7 +7,8 @@ import { SettingsError } from 'quorate/internal/config/settings-error';
 import { parseTime } from '../support/times.ts';
 import type { ListingFlags } from './engine-command.ts';
 
-export const FILTER_FLAGS = ['state', 'key', 'tag', 'idPrefix', 'since', 'until'] as const;
+export const FINISH_FLAGS = ['finishedSince', 'finishedUntil'] as const;
+export const FILTER_FLAGS = ['state', 'key', 'tag', 'idPrefix', 'since', 'until', ...FINISH_FLAGS] as const;
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
@@ -35,6 +36,16 @@ function onlyTag(tags: readonly string[] = []): string | undefined {
   return tags[0];
 }
 
+export const finishOptions = (plural: string): Option[] => [
+  new Option(
+    '--finished-since <time>',
+    `only the ${plural} that have finished since this time, or within an age such as 1h`,
+  ).argParser(pastTime),
+  new Option('--finished-until <time>', `only the ${plural} that have finished before this time or age`).argParser(
+    pastTime,
+  ),
+];
+
 export const filterOptions = (): Option[] => [
   new Option('--key <key>', 'only the runs with this key, or the key of the run to start'),
   tagOption('only the runs with this tag, or a tag of the run to start (repeatable)'),
@@ -43,9 +54,19 @@ export const filterOptions = (): Option[] => [
     pastTime,
   ),
   new Option('--until <time>', 'only the runs started before this time or age').argParser(pastTime),
+  ...finishOptions('runs'),
 ];
 
-export const filterOf = ({ state, key, tag, idPrefix, since, until }: ListingFlags): WorkflowRunFilter =>
+export const filterOf = ({
+  state,
+  key,
+  tag,
+  idPrefix,
+  since,
+  until,
+  finishedSince,
+  finishedUntil,
+}: ListingFlags): WorkflowRunFilter =>
   definedOnly({
     state: state as WorkflowRunState | undefined,
     key,
@@ -53,6 +74,8 @@ export const filterOf = ({ state, key, tag, idPrefix, since, until }: ListingFla
     idPrefix,
     since,
     until,
+    finishedSince,
+    finishedUntil,
   });
 
 export const hasFilter = (flags: ListingFlags): boolean => FILTER_FLAGS.some((flag) => flags[flag] !== undefined);

@@ -69,15 +69,21 @@ function listedRuns(runs: readonly ListedRun[]): ReturnType<typeof listed> {
 const list: Action = {
   name: 'list',
   arguments: ['<name>'],
-  description: 'list the runs that match the filters, newest first',
-  flags: [...FILTER_FLAGS, 'limit'],
+  description: 'list the runs that match the filters, by default newest first',
+  flags: [...FILTER_FLAGS, 'orderBy', 'reverse', 'limit'],
   async run(shared, [name], time, flags) {
-    const { limit = LIMIT_DEFAULT } = flags;
+    const { limit = LIMIT_DEFAULT, orderBy, reverse } = flags;
     const workflow = shared.admin.workflow(name!, time);
     const runs: ListedRun[] = [];
     let cursor: string | undefined;
     do {
-      const page = await workflow.find({ ...filterOf(flags), limit: Math.min(limit - runs.length, PAGE_MAX), cursor });
+      const page = await workflow.find({
+        ...filterOf(flags),
+        orderBy,
+        reverse,
+        limit: Math.min(limit - runs.length, PAGE_MAX),
+        cursor,
+      });
       for (const { input: _input, result: _result, progress: _progress, ...run } of page.runs) runs.push(run);
       cursor = page.next;
     } while (cursor !== undefined && runs.length < limit);
@@ -287,6 +293,7 @@ export const workflows: Listing = {
     'quorate workflows --engine postgres://app@db.example/shop',
     'quorate workflows orders --state stuck',
     'quorate workflows list orders --tag tenant:acme --since 24h',
+    'quorate workflows list orders --state failed --finished-since 1h --order-by finished',
     'quorate workflows show orders order-7',
     `quorate workflows start orders order-7 '{"total":20}'`,
     `quorate workflows signal orders order-7 payment '{"amount":20}'`,
@@ -297,6 +304,8 @@ export const workflows: Listing = {
   options: () => [
     new Option('--state <state>', 'only the runs in this state').choices(STATES),
     ...filterOptions(),
+    new Option('--order-by <time>', 'the time by which list sorts (default: started)').choices(['started', 'finished']),
+    new Option('--reverse', 'make list begin with the earliest run'),
     new Option(
       '--limit <count>',
       `the most runs to list, or without list per state (default: ${LIMIT_DEFAULT})`,

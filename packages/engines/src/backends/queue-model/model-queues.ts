@@ -13,6 +13,7 @@ import type {
   CancelledJobs,
   EndedJobState,
   FinishedJobState,
+  FinishRange,
   KeyedJobs,
   NewQueueJob,
   QueueClaim,
@@ -35,6 +36,7 @@ import type { QueueModel } from './queue-model.ts';
 /** A queue store that runs {@link QueueModel}. A subclass supplies the tables, and makes each call atomic. */
 export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   readonly limitsRunning: boolean = true;
+  readonly listsByFinish: boolean = true;
   /** These reach only the listeners of this store. */
   readonly #queued = new Notifier();
   readonly #finished = new Notifier();
@@ -114,8 +116,9 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
+    range?: FinishRange,
   ): ReturnType<QueueStore['list']> {
-    return this.transact(queue, 'read', (model) => model.list(state, limit, cursor, valueMaxBytes));
+    return this.transact(queue, 'read', (model) => model.list(state, limit, cursor, valueMaxBytes, range));
   }
 
   async listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {

@@ -1,6 +1,6 @@
 /** The queries of the queue model. They change nothing. */
 import type { DueQuery } from '../../ports/due-work.ts';
-import type { KeyedJobs, QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
+import type { FinishRange, KeyedJobs, QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES, checkCursor, invalidCursor } from '../support/queue-limits.ts';
 import { ENDED_STATES, isFinished, type JobStage, retentionOf, WAITING_STAGES } from '../support/queue-stages.ts';
 import { beyondRank, byUrgency, exceeds, type Job, storedOf, timeKey, versionSpans, weightOf } from './job.ts';
@@ -88,21 +88,25 @@ export class QueueReader {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
+    { sinceMs, untilMs, isEarliestFirst }: FinishRange = {},
   ): { jobs: StoredQueueJob[]; next: string | undefined } {
     const stages = stagesOf(state);
     const [, cursorStage, after] = CURSOR.exec(cursor ?? '') ?? [];
     const first = cursor === undefined ? 0 : stages.indexOf(cursorStage as JobStage);
     if (first < 0) throw invalidCursor(cursor);
+    const isReversed = isFinished(state) && isEarliestFirst !== true;
+    const keyAt = (wallMs: number | undefined): string | undefined =>
+      wallMs === undefined ? undefined : timeKey(wallMs - this.wallMs + this.now);
     const found: Job[] = [];
     for (const stage of stages.slice(first)) {
       if (found.length > limit) break;
-      let range = this.#range(stage, state);
+      let range = isFinished(state) ? inStage(stage, keyAt(sinceMs), keyAt(untilMs)) : this.#range(stage, state);
       if (stage === cursorStage) {
         const { from, to } = inStage(stage, `${after}!`, after);
-        if (isFinished(state)) range = { ...range, to };
-        else if (from > range.from) range = { ...range, from };
+        if (isReversed && to < range.to) range = { ...range, to };
+        if (!isReversed && from > range.from) range = { ...range, from };
       }
-      found.push(...this.table.scan(range, limit + 1 - found.length, isFinished(state)));
+      if (range.from < range.to) found.push(...this.table.scan(range, limit + 1 - found.length, isReversed));
     }
     const page = fitting(found.slice(0, limit), valueMaxBytes);
     const last = page.at(-1)!;

@@ -1,5 +1,11 @@
 /** Lists the jobs of all shards of a queue. */
-import type { FinishedJobState, QueueJobState, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
+import type {
+  FinishedJobState,
+  FinishRange,
+  QueueJobState,
+  QueueStore,
+  StoredQueueJob,
+} from '../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES, invalidCursor } from '../support/queue-limits.ts';
 import type { ShardSet } from './shard-set.ts';
 import type { FinishedPosition } from './shard-store.ts';
@@ -36,18 +42,23 @@ export async function listUnfinished(shards: ShardSet, listing: Listing<QueueJob
   return { jobs, next: undefined };
 }
 
-/** Lists the latest first. The cursor has the position of the last job, and its shard. */
-export async function listFinished(shards: ShardSet, listing: Listing<FinishedJobState>): Promise<Page> {
+/** Lists in the order of `range`. The cursor has the position of the last job, and its shard. */
+export async function listFinished(
+  shards: ShardSet,
+  listing: Listing<FinishedJobState>,
+  range: FinishRange,
+): Promise<Page> {
   const { state, limit, cursor, valueMaxBytes } = listing;
   if (cursor !== undefined && !/^\d{1,15} \d{1,15} \d{1,3}$/.test(cursor)) throw invalidCursor(cursor);
   const [timeMs, seq, lastShard] = cursor?.split(' ').map(Number) ?? [];
+  const direction = range.isEarliestFirst === true ? -1 : 1;
   // Equal positions are in the order of their shards.
   const startOf = (shard: number): FinishedPosition | undefined =>
-    cursor === undefined ? undefined : { timeMs: timeMs!, seq: shard > lastShard! ? seq! + 1 : seq! };
+    cursor === undefined ? undefined : { timeMs: timeMs!, seq: shard > lastShard! ? seq! + direction : seq! };
   const { items, lastOf, hasMore } = await merge<StoredQueueJob & FinishedPosition>(shards, {
     limit,
     sizeOf,
-    compare: (a, b) => b.timeMs - a.timeMs || b.seq - a.seq,
+    compare: (a, b) => direction * (b.timeMs - a.timeMs || b.seq - a.seq),
     async read(name, shard, count, last) {
       const { jobs, hasMore } = await shards.store.listFinished(
         name,
@@ -55,6 +66,7 @@ export async function listFinished(shards: ShardSet, listing: Listing<FinishedJo
         count,
         last ?? startOf(shard),
         valueMaxBytes,
+        range,
       );
       return { items: jobs, hasMore };
     },

@@ -1,7 +1,13 @@
 /** What a backend provides so that its queues can have shards. See docs/decisions/0060-sharded-queues.md. */
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { JournalStore } from '../../ports/journal-store.ts';
-import type { FinishedJobState, NewQueueJob, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
+import type {
+  FinishedJobState,
+  FinishRange,
+  NewQueueJob,
+  QueueStore,
+  StoredQueueJob,
+} from '../../ports/queue-store.ts';
 
 /** One shard of a queue. */
 export interface Shard {
@@ -85,12 +91,13 @@ export interface ShardStore {
   locate(home: string, ids: readonly string[]): Promise<readonly (number | undefined)[]>;
   /** Returns a page of records whose jobs may have been deleted. Those that stay are returned less and less often. */
   forwardsToCheck(home: string, which: 'due' | 'all'): Promise<readonly StoredForward[]>;
-  /** Like `queues.list`, for the jobs before a position. */
+  /** Like `queues.list`, for the jobs that follow a position in the order of `range`. */
   listFinished(
     shard: string,
     state: FinishedJobState,
     limit: number,
-    before: FinishedPosition | undefined,
+    last: FinishedPosition | undefined,
     valueMaxBytes: number | undefined,
+    range: FinishRange,
   ): Promise<{ readonly jobs: readonly (StoredQueueJob & FinishedPosition)[]; readonly hasMore: boolean }>;
 }

@@ -12,7 +12,15 @@ import type { ShardQueues } from './shard-store.ts';
 
 /** Wake-ups carry the name of the whole queue, and a backend with shards has no transactions. */
 type Unrouted =
-  'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'limitsRunning' | 'declareShards' | 'claimWaiter';
+  | 'names'
+  | 'wakeups'
+  | 'endings'
+  | 'outputs'
+  | 'announceReply'
+  | 'limitsRunning'
+  | 'listsByFinish'
+  | 'declareShards'
+  | 'claimWaiter';
 type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey' | 'idsWithPrefix';
 
 /** The requests of the port that concern one queue, without their first parameter. */
@@ -67,9 +75,9 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
       return (await deleteUnusedForwards(shards, 'all')) >= MAINTAIN_MAX ? limit : count;
     },
     setPaused: async (isPaused) => void (await shards.toAll((name) => queues.setPaused(name, isPaused))),
-    list: (state, limit, cursor, valueMaxBytes) =>
+    list: (state, limit, cursor, valueMaxBytes, range = {}) =>
       isFinished(state)
-        ? listFinished(shards, { state, limit, cursor, valueMaxBytes })
+        ? listFinished(shards, { state, limit, cursor, valueMaxBytes }, range)
         : listUnfinished(shards, { state, limit, cursor, valueMaxBytes }),
     listKey: (key, ...rest) => queues.listKey(shards.names[shards.ofKey(key)]!, key, ...rest),
     listDeadOfKey: (key, ...rest) => queues.listDeadOfKey(shards.names[shards.ofKey(key)]!, key, ...rest),

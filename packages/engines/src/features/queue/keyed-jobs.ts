@@ -1,8 +1,9 @@
 /** Finds the unfinished jobs and the dead letters of one key, and the dead letters of one dedupe key. */
-import type { KeyedJobs, QueueJobState, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
+import type { FinishRange, KeyedJobs, QueueJobState, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 import { storedDedupeKeyOf } from './debounce-keys.ts';
+import { isInRange } from './finish-range.ts';
 import { optionsIn } from './new-jobs.ts';
 
 export const UNFINISHED: readonly QueueJobState[] = ['delayed', 'waiting', 'running'];
@@ -117,15 +118,16 @@ export async function readKeyed(
 /** Like `QueueStore.list`, for one key. */
 export async function listKeyed(
   target: Target,
-  filter: Selection & { readonly state: QueueJobState },
+  filter: Selection & { readonly state: QueueJobState; readonly range?: FinishRange | undefined },
   page: { readonly limit: number; readonly cursor: string | undefined; readonly valueMaxBytes: number | undefined },
 ): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }> {
-  const { state } = filter;
+  const { state, range } = filter;
   const { valueMaxBytes } = page;
   const limit = (valueMaxBytes ?? Infinity) > 65_536 ? Math.min(page.limit, LARGE_JOBS_MAX) : page.limit;
   for (let { cursor } = page; ;) {
     const { ids, next } = await keyedPage(target, { ...filter, isDead: state === 'dead' }, limit, cursor);
-    const jobs = await readKeyed(target, { ...filter, states: [state] }, ids, valueMaxBytes);
+    const found = await readKeyed(target, { ...filter, states: [state] }, ids, valueMaxBytes);
+    const jobs = found.filter((job) => range === undefined || isInRange(range, job));
     if (jobs.length > 0 || next === undefined) return { jobs, next };
     cursor = next;
   }

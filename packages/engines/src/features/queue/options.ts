@@ -232,6 +232,20 @@ export interface QueueListOptions {
   readonly valueMaxBytes?: number | undefined;
 }
 
+/** Selects and orders the jobs of {@link Queue.list}. */
+export interface QueueListFilter {
+  /** Only the jobs with this key. The state must not be `completed` or `cancelled`. */
+  readonly key?: string;
+  /** Only the dead letters with this dedupe key. */
+  readonly dedupeKey?: string;
+  /** Only the jobs that have finished at this time or later. The state must be `completed`, `dead` or `cancelled`. */
+  readonly finishedSince?: Date;
+  /** Only the jobs that have finished before this time. */
+  readonly finishedUntil?: Date;
+  /** Lists finished jobs earliest first. It cannot be combined with `key` or `dedupeKey`. */
+  readonly reverse?: boolean | undefined;
+}
+
 /** Options of {@link Queue.counts}. */
 export interface QueueCountOptions {
   /** Stops counting a state at this number, which bounds the cost on a large queue. Unlimited by default. */

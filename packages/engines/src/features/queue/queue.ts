@@ -28,7 +28,8 @@ import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } 
 import { storedIdsOf } from './job-ids.ts';
 import { JOB_OPTIONS } from './job-options.ts';
 import { jobTargetOf, type QueueTriggerAction } from './job-trigger.ts';
-import { KEYED_STATES, listKeyed, selectionOf } from './keyed-jobs.ts';
+import { selectionOf } from './keyed-jobs.ts';
+import { listJobs } from './listing.ts';
 import { addedId, BATCH_MAX, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import {
   batchSettings,
@@ -44,6 +45,7 @@ import {
   type QueueEntry,
   type QueueJobOptions,
   type QueueJobUpdate,
+  type QueueListFilter,
   type QueueListOptions,
   type QueueOptions,
   type QueueRedriveAllOptions,
@@ -53,7 +55,6 @@ import {
   workSettings,
 } from './options.ts';
 import { companionsOf, scheduleTargetOf } from './own-companions.ts';
-import { checkPage } from './page-options.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Producer } from './producer.ts';
 import { sharedLimitsOf } from './rate-limits.ts';
@@ -70,7 +71,6 @@ import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 const DELETION_MS = 60_000;
 
 const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;
-const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
 
 /**
  * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is
@@ -475,20 +475,16 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /**
    * Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. A
-   * page ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice. With `key`, it
-   * lists only the jobs of that key, and the state must not be `completed` or `cancelled`. `dedupeKey` selects among
-   * the dead letters.
+   * page ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice.
+   *
+   * @example
+   * const { jobs, next } = await emails.list('dead', { finishedSince: deployedAt });
    */
   async list(
     state: QueueJobState,
-    options: QueueListOptions & { readonly key?: string; readonly dedupeKey?: string } = {},
+    options: QueueListOptions & QueueListFilter = {},
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
-    const selection = selectionOf(options, state);
-    checkState(state, selection === undefined ? STATES : KEYED_STATES);
-    const { limit, cursor, valueMaxBytes } = checkPage(options);
-    const { jobs, next } = await (selection === undefined
-      ? this.#request(() => this.#store.list(this.name, state, limit, cursor, valueMaxBytes))
-      : listKeyed(this.#target, { ...selection, state }, { limit, cursor, valueMaxBytes }));
+    const { jobs, next } = await listJobs(this.#context, this.#target, state, options);
     return { jobs: jobs.map((job) => infoOf(this.#context.values, job)), next };
   }
 

@@ -11,6 +11,7 @@ import { TRIGGER_OPTIONS } from './triggers.ts';
 const BULK = { onProgress: true, signal: true } as const;
 const DELAY = { delayMs: true, runAt: true } as const;
 export const PAGE_OPTIONS = { limit: true, cursor: true, valueMaxBytes: true } as const;
+export const FINISH_FILTER = { finishedSince: FILTER, finishedUntil: FILTER } as const;
 export const RESULT_OPTIONS = { waitMaxMs: true, signal: true } as const;
 const WORK = {
   concurrentMax: true,
@@ -56,7 +57,7 @@ export const QUEUE: ExposedClass = exposedClass<Queue>(
     pause: rejects(),
     resume: rejects(),
     counts: rejects({ limit: true }),
-    list: rejects(ANY, { ...PAGE_OPTIONS, key: FILTER, dedupeKey: FILTER }),
+    list: rejects(ANY, { ...PAGE_OPTIONS, ...FINISH_FILTER, key: FILTER, dedupeKey: FILTER, reverse: true }),
     addWithin: INTERNAL,
     addJobs: INTERNAL,
     addJobsWithin: INTERNAL,

@@ -17,6 +17,7 @@ import { BulkRunStore } from './finding/bulk-store.ts';
 import { deleteRuns } from './finding/deletion.ts';
 import {
   checkState,
+  orderedQueryOf,
   queryOf,
   type WorkflowCountOptions,
   type WorkflowFindOptions,
@@ -282,14 +283,15 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   }
 
   /**
-   * Lists the runs that match a filter, newest start first. Pass `next` or `previous` as the `cursor` of another page.
+   * Lists the runs that match a filter, by default newest start first. Pass `next` or `previous` as the `cursor` of
+   * another page.
    *
    * @example
-   * const { runs, next } = await chats.find({ tag: 'tenant:acme', state: 'failed', since });
+   * const { runs, next } = await chats.find({ tag: 'tenant:acme', state: 'failed', finishedSince });
    */
   async find(options: WorkflowFindOptions = {}): Promise<WorkflowRunPage<I, R>> {
     const { limit, valueMaxBytes } = pageLimitsOf(options);
-    const { jobs, next, previous } = await findPage(this.store, queryOf(options), limit, options.cursor);
+    const { jobs, next, previous } = await findPage(this.store, orderedQueryOf(options), limit, options.cursor);
     return { runs: await this.#summariesOf(jobs, valueMaxBytes), next, ...(previous !== undefined && { previous }) };
   }
 

@@ -4,7 +4,7 @@ import { ANY, Defined, FILTER, INTERNAL, rejects, throws } from '@quorate/patter
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { inSteps } from '../../runtime/validation/in-steps.ts';
 import { JOB_OPTIONS } from '../queue/job-options.ts';
-import { PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
+import { FINISH_FILTER, PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
 import { TRIGGER_OPTIONS } from '../queue/triggers.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { AdminWorkflow } from './admin-workflow.ts';
@@ -13,7 +13,14 @@ import { WorkflowRuns } from './runs.ts';
 import { Workflow } from './workflow.ts';
 
 const START = { ...JOB_OPTIONS.start, deadlineMs: true, tags: true, tx: true } as const;
-const CONDITIONS = { key: FILTER, tag: FILTER, idPrefix: FILTER, since: FILTER, until: FILTER } as const;
+const CONDITIONS = {
+  key: FILTER,
+  tag: FILTER,
+  idPrefix: FILTER,
+  since: FILTER,
+  until: FILTER,
+  ...FINISH_FILTER,
+} as const;
 const SELECTION = { ...CONDITIONS, state: FILTER } as const;
 const CHOICES = { afterUndone: true, calls: true } as const;
 const REDRIVE = { ...CHOICES, fromStep: true, state: true } as const;
@@ -36,7 +43,7 @@ const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
     get: rejects(ANY),
     output: throws(ANY, { after: true, follow: true, signal: true }),
     list: rejects(ANY, PAGE_OPTIONS),
-    find: rejects({ ...SELECTION, ...PAGE_OPTIONS }),
+    find: rejects({ ...SELECTION, ...PAGE_OPTIONS, orderBy: true, reverse: true }),
     counts: rejects({ ...CONDITIONS, limit: true }),
     cancel: inSteps(rejects(ANY)),
     cancelAll: inSteps(rejects(SELECTION)),

@@ -18,6 +18,7 @@ import type {
   CancelledJobs,
   EndedJobState,
   FinishedJobState,
+  FinishRange,
   KeyedJobs,
   NewQueueJob,
   QueueClaim,
@@ -65,6 +66,7 @@ const IS_UNCLAIMED = `${IS_QUEUED} and last_start is null`;
 
 export class MysqlQueues implements QueueStore<MysqlClient> {
   readonly limitsRunning: boolean = true;
+  readonly listsByFinish: boolean = true;
   readonly #options: MysqlQueueOptions;
   readonly #producer: Producer;
   readonly #mergedQuery: Query;
@@ -256,8 +258,9 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
+    range?: FinishRange,
   ): ReturnType<QueueStore['list']> {
-    return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes);
+    return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes, range);
   }
 
   listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {

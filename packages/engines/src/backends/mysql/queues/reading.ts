@@ -3,6 +3,7 @@
 import type { JobPhase } from '../../../ports/job-index.ts';
 import type {
   ClaimedQueueJob,
+  FinishRange,
   KeyedJobs,
   QueueCounts,
   QueueJobState,
@@ -88,18 +89,23 @@ export async function getJobs(
   return (await table.query(sql, table.parameters(given))).rows.map(storedOf);
 }
 
+const finished = (operator: '>=' | '<', ms: number | undefined): string =>
+  ms === undefined ? '' : ` and due_at ${operator} ${BigInt(ms) * 1000n}`;
+
 export async function listJobs(
   table: JobTable,
   state: QueueJobState,
   limit: number,
   cursor: string | undefined,
   valueMaxBytes: number | undefined,
+  { sinceMs, untilMs, isEarliestFirst }: FinishRange = {},
 ): ReturnType<QueueStore['list']> {
   const stages = stagesOf(state);
   const [, cursorStage, place, dueAt, seq] = CURSOR.exec(cursor ?? '') ?? [];
   const first = cursor === undefined ? 0 : stages.indexOf(cursorStage as JobStage);
   if (first < 0) throw invalidCursor(cursor);
-  const [beyond, direction] = isFinished(state) ? ['<', 'desc'] : ['>', 'asc'];
+  const [beyond, direction] = isFinished(state) && isEarliestFirst !== true ? ['<', 'desc'] : ['>', 'asc'];
+  const period = finished('>=', sinceMs) + finished('<', untilMs);
   // The servers do not turn a comparison of rows into an index range.
   const afterCursor = `and (place ${beyond} ${place} or (place = ${place} and
 (due_at ${beyond} ${dueAt} or (due_at = ${dueAt} and seq ${beyond} ${seq}))))`;
@@ -108,7 +114,7 @@ export async function listJobs(
     if (found.length > limit) break;
     const order = `${stage === 'ready' || stage === 'suspect' ? 'place, ' : ''}due_at ${direction}, seq ${direction}`;
     const sql = `select id, ${weight(exceeds(valueMaxBytes))} as weight, concat_ws(' ', stage, place, due_at, seq) as next_cursor
-from ${range(table, stage, state)} ${stage === cursorStage ? afterCursor : ''} order by ${order} limit ?`;
+from ${range(table, stage, state)}${period} ${stage === cursorStage ? afterCursor : ''} order by ${order} limit ?`;
     found.push(...(await table.query(sql, [table.queue, limit + 1 - found.length])).rows);
   }
   let sizeBytes = 0;

@@ -17,6 +17,7 @@ import type {
   EndedJobState,
   Ending,
   FinishedJobState,
+  FinishRange,
   KeyedJobs,
   NewQueueJob,
   QueueClaim,
@@ -86,6 +87,7 @@ const KEY_CURSOR = /^(line|slot) (-?infinity|\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly limitsRunning: boolean = true;
+  readonly listsByFinish: boolean = true;
   readonly hasIntake: boolean = true;
   readonly #env: EngineEnv;
   readonly #tables: Tables;
@@ -349,10 +351,11 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
+    range?: FinishRange,
   ): ReturnType<QueueStore['list']> {
     const [, stored, ...position] = CURSOR.exec(cursor ?? '') ?? [];
     if (cursor !== undefined && !STORED_STATES[state].includes(stored!)) throw invalidCursor(cursor);
-    const statement = this.#reading.list(state, stored, valueMaxBytes);
+    const statement = this.#reading.list(state, stored, valueMaxBytes, range);
     const [row] = await this.#query(statement, [queue, limit, ...position]);
     const found = listIn<StoredRow>(row?.['jobs']);
     return { jobs: found.map(storedOf), next: row?.['more'] === true ? found.at(-1)!.cursor : undefined };

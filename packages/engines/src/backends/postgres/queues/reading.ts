@@ -1,5 +1,5 @@
 /** The statements that read job queues, in the conventions of `statements.ts`. */
-import type { QueueJobState } from '../../../ports/queue-store.ts';
+import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import type { Tables } from '../schema.ts';
@@ -42,6 +42,9 @@ function range(tables: Tables, stored: string, state: QueueJobState): string {
   return `${inState(stored)} and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}`;
 }
 
+const finished = (operator: '>=' | '<', ms: number | undefined): string =>
+  ms === undefined ? '' : ` and due_at ${operator} timestamptz 'epoch' + interval '${ms} milliseconds'`;
+
 export class ReadingStatements {
   readonly #tables: Tables;
 
@@ -60,20 +63,27 @@ export class ReadingStatements {
    * `$2` is the limit. With a cursor, the page starts in its stored state, and `$3` to `$5` are its other parts. `more`
    * says whether jobs follow the page.
    */
-  list(state: QueueJobState, cursorState: string | undefined, valueMaxBytes: number | undefined): string {
-    const beyond = isFinished(state) ? '<' : '>';
+  list(
+    state: QueueJobState,
+    cursorState: string | undefined,
+    valueMaxBytes: number | undefined,
+    { sinceMs, untilMs, isEarliestFirst }: FinishRange = {},
+  ): string {
+    const isReversed = isFinished(state) && isEarliestFirst !== true;
+    const beyond = isReversed ? '<' : '>';
+    const period = finished('>=', sinceMs) + finished('<', untilMs);
     const position = '$4::text::timestamptz, $5::bigint';
     // The comparison bounds the scan only if it starts at the first column that is not fixed.
     const afterCursor =
       cursorState === 'waiting' || cursorState === 'batched'
         ? `and (${RANK}, due_at, seq) ${beyond} ($3::bigint, ${position})`
         : `and $3::bigint = 0 and (due_at, seq) ${beyond} (${position})`;
-    const order = POSITION.map((column) => (isFinished(state) ? `${column} desc` : column));
+    const order = POSITION.map((column) => (isReversed ? `${column} desc` : column));
     const states = STORED_STATES[state];
     const count = limit('$2::bigint + 1');
     const parts = states.slice(cursorState === undefined ? 0 : states.indexOf(cursorState)).map(
       (stored, part) => `(select *, ${part} as part, ${stored === 'batched'} as batched from ${this.#tables.queueJob}
-  where ${range(this.#tables, stored, state)} ${stored === cursorState ? afterCursor : ''} order by ${order} ${count})`,
+  where ${range(this.#tables, stored, state)}${period} ${stored === cursorState ? afterCursor : ''} order by ${order} ${count})`,
     );
     // The cursor is made before `state` gets its public meaning.
     return `with found as materialized (

@@ -22,6 +22,7 @@ import type {
   EndedJobState,
   Ending,
   FinishedJobState,
+  FinishRange,
   KeyedJobs,
   NewQueueJob,
   QueueClaim,
@@ -74,6 +75,7 @@ function without(all: readonly QueueClaim[], jobs: readonly Job[]): string[] {
 
 export class QuorateQueues implements QueueStore {
   readonly limitsRunning: boolean = true;
+  readonly listsByFinish: boolean = true;
   readonly #env: EngineEnv;
   readonly #client: QuorateClient;
   readonly #root: string;
@@ -178,8 +180,9 @@ export class QuorateQueues implements QueueStore {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
+    range?: FinishRange,
   ): ReturnType<QueueStore['list']> {
-    return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes);
+    return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes, range);
   }
 
   listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {

@@ -1,5 +1,11 @@
 /** Counts and lists the jobs of a queue. The cluster counts a range of keys in logarithmic time. */
-import type { QueueCounts, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type {
+  FinishRange,
+  QueueCounts,
+  QueueJobState,
+  QueueStore,
+  StoredQueueJob,
+} from '../../../ports/queue-store.ts';
 import { beyondRank, exceeds, storedOf, timeKey } from '../../queue-model/job.ts';
 import { fitting } from '../../queue-model/reading.ts';
 import { invalidCursor } from '../../support/queue-limits.ts';
@@ -54,12 +60,25 @@ export async function waitingMs(table: JobTable): Promise<number> {
   return Math.max(0, table.now - since);
 }
 
+/** @param last The key of the previous page's last job. */
+function finishedBounds(
+  { sinceMs, untilMs, isEarliestFirst = false }: FinishRange,
+  last: string | undefined,
+): { from: string; to: string | undefined; isReversed: boolean } {
+  const from = sinceMs === undefined ? '' : timeKey(sinceMs);
+  const to = untilMs === undefined ? undefined : timeKey(untilMs);
+  if (last === undefined) return { from, to, isReversed: !isEarliestFirst };
+  if (isEarliestFirst) return { from: last < from ? from : `${last}\0`, to, isReversed: false };
+  return { from, to: to !== undefined && to < last ? to : last, isReversed: true };
+}
+
 export async function listJobs(
   table: JobTable,
   state: QueueJobState,
   limit: number,
   cursor: string | undefined,
   valueMaxBytes: number | undefined,
+  range: FinishRange = {},
 ): ReturnType<QueueStore['list']> {
   const stages = state === 'waiting' ? WAITING_STAGES : [state];
   const [, cursorStage, after] = CURSOR.exec(cursor ?? '') ?? [];
@@ -72,11 +91,12 @@ export async function listJobs(
     const last = stage === cursorStage ? after : undefined;
     const next = last === undefined ? '' : `${last}\0`;
     const bounds = isFinished(state)
-      ? { to: last, isReversed: true }
+      ? finishedBounds(range, last)
       : {
           from: state === 'delayed' && next < notDue ? notDue : next,
           to: state === 'waiting' && stage === 'delayed' ? notDue : undefined,
         };
+    if (bounds.to !== undefined && bounds.from >= bounds.to) continue;
     entries.push(...(await table.scan(stage, { limit: limit + 1 - entries.length, ...bounds })).entries);
   }
   const keys = entries.map(({ key }) => key.slice(key.indexOf('/') + 1));

@@ -17,6 +17,7 @@ import type {
   EndedJobState,
   Ending,
   FinishedJobState,
+  FinishRange,
   KeyedJobs,
   NewQueueJob,
   QueueClaim,
@@ -69,6 +70,7 @@ const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/
 
 export class RedisQueues implements QueueStore {
   readonly limitsRunning: boolean = true;
+  readonly listsByFinish: boolean = true;
   readonly #access: RedisAccess;
   readonly #run: Run;
   readonly #call: Call;
@@ -265,6 +267,7 @@ export class RedisQueues implements QueueStore {
     limit: number,
     cursor?: string,
     valueMaxBytes?: number,
+    range?: FinishRange,
   ): ReturnType<QueueStore['list']> {
     const stages: readonly string[] = state === 'waiting' ? [...WAITING_STAGES, 'versioned'] : [state];
     const [, stage, score, ref] = CURSOR.exec(cursor ?? '') ?? [];
@@ -273,7 +276,8 @@ export class RedisQueues implements QueueStore {
     const reply = await this.#call<Found>(scripts.LIST, queue, {
       stages: stages.slice(first),
       isDue: state === 'waiting',
-      isLatestFirst: isFinished(state),
+      isLatestFirst: isFinished(state) && range?.isEarliestFirst !== true,
+      ...scripts.scoresOf(range),
       limit,
       valueMaxBytes,
       after: cursor && { score, ref },

@@ -1,6 +1,7 @@
 /**
  * One script for each operation on a queue. Each returns a number or JSON text, and handles a bounded number of jobs.
  */
+import type { FinishRange } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
 import { ENCODE_JOB } from './job-record.ts';
@@ -305,9 +306,16 @@ local found = {}
 for _, job in ipairs(load(input.ids)) do found[#found + 1] = job and job.stage ~= 'expired' and describe(job) or nil end
 return reply({now = now, found = found[1] and found})`);
 
+/** The bounds of `LIST`. They are text, because Lua would round a large number when it passes it on. */
+export const scoresOf = ({ sinceMs, untilMs }: FinishRange = {}): Record<'since' | 'before', string | undefined> => ({
+  since: sinceMs?.toString(),
+  before: untilMs?.toString(),
+});
+
 /**
- * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, `isLatestFirst`, `limit`,
- * `valueMaxBytes`, and the position `after` which to start. Returns `now`, `found` and the position `next`.
+ * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, the scores `since` and `before`,
+ * `isLatestFirst`, `limit`, `valueMaxBytes`, and the position `after` which to start. Returns `now`, `found` and the
+ * position `next`.
  */
 export const LIST: Script = queueScript(`${DESCRIBE}
 -- The number of members up to a position, which need not exist any more.
@@ -324,13 +332,17 @@ end
 local found, size, last, after = {}, 0, nil, input.after
 for _, stage in ipairs(input.stages) do
   local key = STAGE[stage]
-  local from, to = 0, redis.call('zcard', key)
+  local total = redis.call('zcard', key)
+  local from, to = 0, total
   if stage == 'delayed' then
     local due = redis.call('zcount', key, '-inf', now)
     if input.isDue then to = due else from = due end
   end
-  if after and input.isLatestFirst then from = to - rankOf(key, after, false)
+  if input.since then from = redis.call('zcount', key, '-inf', '(' .. input.since) end
+  if input.before then to = redis.call('zcount', key, '-inf', '(' .. input.before) end
+  if after and input.isLatestFirst then to = math.min(to, rankOf(key, after, false))
   elseif after then from = math.max(from, rankOf(key, after, true)) end
+  if input.isLatestFirst then from, to = total - to, total - from end
   after, to = nil, math.min(to, from + input.limit + 1 - #found)
   local page = from < to and redis.call(input.isLatestFirst and 'zrevrange' or 'zrange', key, from, to - 1, 'withscores') or {}
   for i = 1, #page, 2 do

@@ -1,6 +1,6 @@
 /** What the layer of sharded queues needs from Redis. */
 import type { DueAnswer, DueQuery } from '../../../ports/due-work.ts';
-import type { FinishedJobState, NewQueueJob } from '../../../ports/queue-store.ts';
+import type { FinishedJobState, FinishRange, NewQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError, messageOf } from '../../../runtime/errors/engine-error.ts';
 import {
   type FinishedPosition,
@@ -17,7 +17,7 @@ import type { Attach } from './attachments.ts';
 import { type Call, callOf } from './calls.ts';
 import { addedIn, type Found, inputOfJob, storedOf } from './conversions.ts';
 import { queueKey, SEQ_DIGITS } from './layout.ts';
-import { ADD, type AddReply, LIST } from './scripts.ts';
+import { ADD, type AddReply, LIST, scoresOf } from './scripts.ts';
 import * as scripts from './shard-scripts.ts';
 
 export interface RedisShardsOptions {
@@ -91,11 +91,13 @@ export class RedisShards implements ShardStore {
     shard: string,
     state: FinishedJobState,
     limit: number,
-    before: FinishedPosition | undefined,
+    last: FinishedPosition | undefined,
     valueMaxBytes: number | undefined,
+    range: FinishRange,
   ): ReturnType<ShardStore['listFinished']> {
-    const after = before && { score: String(before.timeMs), ref: before.seq.toString(16).padStart(SEQ_DIGITS, '0') };
-    const input = { stages: [state], isLatestFirst: true, limit, valueMaxBytes, after };
+    const after = last && { score: String(last.timeMs), ref: last.seq.toString(16).padStart(SEQ_DIGITS, '0') };
+    const isLatestFirst = range.isEarliestFirst !== true;
+    const input = { stages: [state], isLatestFirst, ...scoresOf(range), limit, valueMaxBytes, after };
     const reply = await this.#call<Found>(LIST, shard, input);
     const jobs = storedOf(reply).map((job, at) => {
       const { due, ref } = reply.found![at]!.job;

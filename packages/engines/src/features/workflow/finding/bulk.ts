@@ -17,7 +17,7 @@ export async function cancelRuns(
   const query = queryOf(filter);
   if (isUnfiltered(query))
     throw invalid(
-      'cancelAll() needs a state, key, tag, idPrefix, since or until: to cancel every run, set since to new Date(0)',
+      'cancelAll() needs a state, key, tag, idPrefix or time: to cancel every run, set since to new Date(0)',
     );
   if (query.phase === 'open' || query.phase === 'dead') return changeAll(store, query, cancel);
   if (query.phase !== undefined)

@@ -1,8 +1,9 @@
 /** What the application asks for when it finds runs, and its translation into the terms of the index. */
 import type { JobPhase } from '../../../ports/job-index.ts';
-import type { QueueJobState } from '../../../ports/queue-store.ts';
+import type { FinishRange, QueueJobState } from '../../../ports/queue-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkName, type Names } from '../../../runtime/validation/arguments.ts';
+import { checkName } from '../../../runtime/validation/arguments.ts';
+import { checkReverse, finishRangeOf, timeBoundOf } from '../../queue/finish-range.ts';
 import { JOB_STATES, type WorkflowRunState, type WorkflowRunSummary } from '../run-info.ts';
 import { keyTerm, tagTerm } from './terms.ts';
 
@@ -20,13 +21,21 @@ export interface WorkflowRunFilter {
   readonly since?: Date;
   /** It was started before this time. */
   readonly until?: Date;
+  /** It has finished or become stuck at this time or later. */
+  readonly finishedSince?: Date;
+  /** It has finished or become stuck before this time. */
+  readonly finishedUntil?: Date;
 }
 
 /** Options of {@link WorkflowRuns.find}. */
 export interface WorkflowFindOptions extends WorkflowRunFilter {
+  /** The time by which the runs are sorted. `finished` leaves out those without a `finishedAt`. Default `started`. */
+  readonly orderBy?: 'started' | 'finished' | undefined;
+  /** Lists the earliest first. */
+  readonly reverse?: boolean | undefined;
   /** The maximum number of runs, up to 1,000. Default 100. */
   readonly limit?: number | undefined;
-  /** The `next` or `previous` of another page with the same filter. */
+  /** The `next` or `previous` of another page with the same filter and order. */
   readonly cursor?: string | undefined;
   /** A run with a larger input or result is returned without either, as `isAbridged`. */
   readonly valueMaxBytes?: number | undefined;
@@ -40,22 +49,13 @@ export interface WorkflowCountOptions extends Omit<WorkflowRunFilter, 'state'> {
 
 /** The result of {@link WorkflowRuns.find}. */
 export interface WorkflowRunPage<I = unknown, R = unknown> {
-  /** The runs, newest first. */
+  /** The runs, by default newest first. */
   readonly runs: readonly WorkflowRunSummary<I, R>[];
-  /** The cursor of the page with older runs, unless this is the last. */
+  /** The cursor of the following page, unless this is the last. */
   readonly next: string | undefined;
-  /** The cursor of the page with newer runs, unless this is the first. */
+  /** The cursor of the preceding page, unless this is the first. */
   readonly previous?: string;
 }
-
-/** The conditions other than the state. */
-export const CONDITIONS: Names<Omit<WorkflowRunFilter, 'state'>> = {
-  key: true,
-  tag: true,
-  idPrefix: true,
-  since: true,
-  until: true,
-};
 
 /** A filter as the index understands it. */
 export interface RunQuery {
@@ -67,6 +67,13 @@ export interface RunQuery {
   /** The bounds of the positions, as in a `JobIndexRange`. */
   readonly after?: string | undefined;
   readonly before?: string | undefined;
+  /** If set, only finished and stuck runs match. */
+  readonly finished?: Omit<FinishRange, 'isEarliestFirst'> | undefined;
+  /** Whether the runs are in the order of their ends. It requires `finished`. */
+  readonly isByFinish?: boolean | undefined;
+  /** With `isByFinish`: only the runs that follow this result of `finishPositionOf`. */
+  readonly lastFinish?: string | undefined;
+  /** Whether the latest run comes first. */
   readonly isReversed: boolean;
 }
 
@@ -87,15 +94,18 @@ export function inState(query: RunQuery, state: WorkflowRunState): RunQuery {
   return { ...query, phase, state: phase === 'open' ? JOB_STATES[state] : undefined };
 }
 
+/** A position starts with a time of this many hexadecimal digits. */
+export const TIME_DIGITS = 14;
+export const timeDigits = (ms: number): string => ms.toString(16).padStart(TIME_DIGITS, '0');
+
 function boundOf(what: string, time: Date | undefined): string | undefined {
-  if (time === undefined) return undefined;
-  if (!(time instanceof Date) || Number.isNaN(time.getTime()))
-    throw invalid(`${what} must be a valid Date, not ${shown(time)}`);
-  return Math.max(0, time.getTime()).toString(16).padStart(14, '0');
+  const ms = timeBoundOf(what, time);
+  return ms === undefined ? undefined : timeDigits(ms);
 }
 
 /** Validates a filter, and returns the query for its runs, newest first. */
-export function queryOf({ state, key, tag, idPrefix, since, until }: WorkflowRunFilter): RunQuery {
+export function queryOf(filter: WorkflowRunFilter): RunQuery {
+  const { state, key, tag, idPrefix, since, until } = filter;
   const terms: string[] = [];
   if (key !== undefined) terms.push(keyTerm(checkName(key, 'key')));
   if (tag !== undefined) terms.push(tagTerm(checkName(tag, 'tag')));
@@ -104,17 +114,28 @@ export function queryOf({ state, key, tag, idPrefix, since, until }: WorkflowRun
     idPrefix: idPrefix === undefined ? undefined : checkName(idPrefix, 'idPrefix') || undefined,
     after: boundOf('since', since),
     before: boundOf('until', until),
+    finished: finishRangeOf(filter),
     isReversed: true,
   };
   return state === undefined ? query : inState(query, checkState(state));
 }
 
+/** Like `queryOf`, in the order that the options ask for. */
+export function orderedQueryOf(options: WorkflowFindOptions): RunQuery {
+  const { orderBy = 'started', reverse } = options;
+  if (orderBy !== 'started' && orderBy !== 'finished')
+    throw invalid(`orderBy must be started or finished, not ${shown(orderBy)}`);
+  const query = { ...queryOf(options), isReversed: !checkReverse(reverse) };
+  return orderBy === 'started' ? query : { ...query, finished: query.finished ?? {}, isByFinish: true };
+}
+
 /** Whether the query selects every run. */
-export const isUnfiltered = ({ terms, phase, idPrefix, after, before }: RunQuery): boolean =>
-  terms.length === 0 && (phase ?? idPrefix ?? after ?? before) === undefined;
+export const isUnfiltered = ({ terms, phase, idPrefix, after, before, finished }: RunQuery): boolean =>
+  terms.length === 0 && (phase ?? idPrefix ?? after ?? before ?? finished) === undefined;
 
 /** Returns the query for the runs that follow a position in the query's order. */
 export function beyond(query: RunQuery, position: string): RunQuery {
+  if (query.isByFinish) return { ...query, lastFinish: position };
   const { after = position, before = position } = query;
   if (query.isReversed) return { ...query, before: before < position ? before : position };
   return { ...query, after: after > position ? after : position };

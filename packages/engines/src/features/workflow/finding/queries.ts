@@ -4,11 +4,12 @@ import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { JOB_STATES, type WorkflowRunState } from '../run-info.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { Backfills } from './backfill.ts';
-import { beyond, inState, isUnfiltered, phaseOf, RUN_STATES, type RunQuery } from './filter.ts';
+import { beyond, inState, isUnfiltered, phaseOf, RUN_STATES, type RunQuery, timeDigits } from './filter.ts';
+import { finishPositionOf } from './finished-jobs.ts';
 import { withValues } from './large-jobs.ts';
 import { matches, search } from './search.ts';
 
-const CURSOR = /^(older|newer)-([\da-f]{38,80})$/;
+const CURSOR = /^(finished-)?(older|newer)-([\da-f]{38,120})$/;
 /** Larger values are read only for the jobs that match. */
 const SCANNED_VALUE_MAX_BYTES = 2048;
 /** A page ends with the job that brings it to this many characters. */
@@ -30,12 +31,13 @@ export interface JobPage {
 
 function queryFrom(query: RunQuery, cursor: string | undefined): RunQuery {
   if (cursor === undefined) return query;
-  const [, direction, position] = (typeof cursor === 'string' && CURSOR.exec(cursor)) || [];
+  const [, order, direction, position] = (typeof cursor === 'string' && CURSOR.exec(cursor)) || [];
   if (position === undefined) throw invalid(`cursor must be the "next" value of a page, not ${shown(cursor)}`);
+  if ((order !== undefined) !== (query.isByFinish === true)) throw invalid('the cursor belongs to another orderBy');
   return beyond({ ...query, isReversed: direction === 'older' }, position);
 }
 
-/** Returns the jobs newest first, whichever way the cursor leads. */
+/** Returns the jobs in the wanted order, whichever way the cursor leads. */
 export async function findPage(store: RunStore, wanted: RunQuery, limit: number, cursor?: string): Promise<JobPage> {
   const query = queryFrom(wanted, cursor);
   const jobs: StoredQueueJob[] = [];
@@ -47,15 +49,21 @@ export async function findPage(store: RunStore, wanted: RunQuery, limit: number,
     jobs.push(job);
     length += job.data.length + (job.result?.length ?? 0);
   }
-  if (!query.isReversed) jobs.reverse();
-  const cursorAt = (direction: string, job: StoredQueueJob | undefined): string | undefined =>
-    job && `${direction}-${job.index!.position}`;
-  const hasOlder = !query.isReversed || hasMore;
-  const hasNewer = query.isReversed ? cursor !== undefined : hasMore;
+  const isForward = query.isReversed === wanted.isReversed;
+  if (!isForward) jobs.reverse();
+  const cursorAt = (isOlder: boolean, job: StoredQueueJob | undefined): string | undefined => {
+    const direction = isOlder ? 'older' : 'newer';
+    return (
+      job &&
+      (query.isByFinish ? `finished-${direction}-${finishPositionOf(job)}` : `${direction}-${job.index!.position}`)
+    );
+  };
+  const hasNext = !isForward || hasMore;
+  const hasPrevious = isForward ? cursor !== undefined : hasMore;
   return {
     jobs,
-    next: hasOlder ? cursorAt('older', jobs.at(-1)) : undefined,
-    previous: hasNewer ? cursorAt('newer', jobs[0]) : undefined,
+    next: hasNext ? cursorAt(wanted.isReversed, jobs.at(-1)) : undefined,
+    previous: hasPrevious ? cursorAt(!wanted.isReversed, jobs[0]) : undefined,
   };
 }
 
@@ -90,7 +98,7 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
     const counts = await countsOf(() => 0);
     const states = RUN_STATES.map((state) => ({ state, query: inState({ terms: [], isReversed: true }, state) }));
     let total = 0;
-    for await (const jobs of search(store, some, limit, 0)) {
+    for await (const jobs of search(store, { ...some, isByFinish: some.finished !== undefined }, limit, 0)) {
       for (const { state, query } of states) counts[state] += jobs.filter((job) => matches(query, job)).length;
       total += jobs.length;
       if (total >= limit) break;
@@ -111,8 +119,7 @@ export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerat
   if (!query.isReversed) {
     const { value: newest } = await jobsOf(store, { ...query, isReversed: true }, 1).next();
     if (newest === undefined) return;
-    const nextMs = (newest.addedAtMs + 1).toString(16).padStart(14, '0');
-    query = { ...query, before: nextMs };
+    query = { ...query, before: timeDigits(newest.addedAtMs + 1) };
   }
   let group: StoredQueueJob[] = [];
   for await (const job of jobsOf(store, query, VISITS_AT_ONCE)) {

@@ -5,15 +5,18 @@
  * page that reaches farthest. So the cost follows the most selective condition, without statistics.
  */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
+import { isInRange } from '../../queue/finish-range.ts';
 import type { RunStore } from '../storage/run-store.ts';
-import { beyond, type RunQuery } from './filter.ts';
+import { beyond, type RunQuery, TIME_DIGITS } from './filter.ts';
+import { finishedJobs, finishPositionOf, follows } from './finished-jobs.ts';
 import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
 
 const PAGE_MAX = 1000;
 /** The runs in an open state are not ordered by time. Up to this many are read whole and sorted. */
 const UNORDERED_MAX = 10_000;
-/** The same for a prefix, whose list is read from the index alone. Its runs are often all old, behind many others. */
-const PREFIXED_MAX = 120_000;
+/** The same for the other lists that lack the order of a query. Their runs are often all old, behind many others. */
+const SORTED_MAX = 120_000;
+const SORTED_PAGE = 200;
 const GROWTH = 4;
 const ID_LENGTH = 24;
 
@@ -23,9 +26,12 @@ interface Candidates {
   readonly isComplete: boolean;
 }
 
-export function matches({ terms, phase, state, idPrefix }: RunQuery, job: StoredQueueJob): boolean {
+export function matches(query: RunQuery, job: StoredQueueJob): boolean {
+  const { terms, phase, state, idPrefix, after = '', before = '~', finished } = query;
   const { index } = job;
   if (index === undefined || index.phase !== (phase ?? index.phase) || job.state !== (state ?? job.state)) return false;
+  if (index.position <= after || index.position >= before) return false;
+  if (finished !== undefined && !isInRange(finished, job)) return false;
   if (!terms.every((term) => index.terms.includes(term))) return false;
   if (idPrefix === undefined) return true;
   const prefix = idTerm(idPrefix);
@@ -46,7 +52,7 @@ function readOrdered(store: RunStore, query: RunQuery, limit: number): Promise<C
 /** Returns the lists that have fewer than `size` jobs, in the order of the query. */
 async function readUnordered(store: RunStore, query: RunQuery, size: number): Promise<(readonly string[])[]> {
   const { port, queue } = store;
-  const { idPrefix, state, isReversed } = query;
+  const { idPrefix, state, finished, isReversed } = query;
   const whole = async (max: number, read: (limit: number) => Promise<readonly string[]>): Promise<string[][]> => {
     // An earlier round has found that the list is too long.
     if (size >= max * GROWTH) return [];
@@ -64,8 +70,17 @@ async function readUnordered(store: RunStore, query: RunQuery, size: number): Pr
       if (positions.push(...jobs.map(({ index }) => index?.position ?? '')) >= limit) break;
     return positions;
   };
+  const inPeriod = async (limit: number): Promise<string[]> => {
+    const positions: string[] = [];
+    for await (const jobs of finishedJobs(store, query, limit, 0)) {
+      for (const { index } of jobs) positions.push(index!.position);
+      if (positions.length >= limit) break;
+    }
+    return positions;
+  };
   const lists = await Promise.all([
-    idPrefix === undefined ? [] : whole(PREFIXED_MAX, withPrefix),
+    idPrefix === undefined ? [] : whole(SORTED_MAX, withPrefix),
+    finished === undefined ? [] : whole(SORTED_MAX, inPeriod),
     state === undefined ? [] : whole(UNORDERED_MAX, inState),
   ]);
   return lists.flat();
@@ -83,6 +98,82 @@ function better(a: Candidates, b: Candidates, isReversed: boolean): Candidates {
   return a.positions.at(-1)! < b.positions.at(-1)! === isReversed ? a : b;
 }
 
+/** Reads the jobs at some positions of the index, in that order, and returns those that match. */
+async function matchesAt(
+  store: RunStore,
+  query: RunQuery,
+  positions: readonly string[],
+  valueMaxBytes: number | undefined,
+): Promise<StoredQueueJob[]> {
+  if (positions.length === 0) return [];
+  const ids = positions.map((position) => position.slice(-ID_LENGTH));
+  const found = await store.call(() => store.port.get(store.queue, ids, valueMaxBytes));
+  // A job with another position has taken the id of a deleted one.
+  const byPosition = new Map(found.map((job) => [job.index?.position, job]));
+  return positions.flatMap((position) => byPosition.get(position) ?? []).filter((job) => matches(query, job));
+}
+
+/** Returns the shortest list of the index that has all matches, if it has fewer than `limit` jobs. */
+async function shortestList(store: RunStore, query: RunQuery, limit: number): Promise<readonly string[] | undefined> {
+  const [ordered, unordered] = await Promise.all([
+    Promise.all(readOrdered(store, query, limit)),
+    readUnordered(store, { ...query, finished: undefined }, limit),
+  ]);
+  const lists = [...ordered.flatMap(({ positions, isComplete }) => (isComplete ? [positions] : [])), ...unordered];
+  return lists.sort((a, b) => a.length - b.length)[0];
+}
+
+/** Reads all jobs of a list to sort them by their ends, and then again page by page, so that few are in memory. */
+async function* sortedByFinish(
+  store: RunStore,
+  query: RunQuery,
+  positions: readonly string[],
+  valueMaxBytes: number | undefined,
+): AsyncGenerator<StoredQueueJob[], void> {
+  const neededBytes = valueMaxBytes === undefined ? undefined : 0;
+  const ends: string[] = [];
+  for (let start = 0; start < positions.length; start += PAGE_MAX) {
+    const jobs = await matchesAt(store, query, positions.slice(start, start + PAGE_MAX), neededBytes);
+    ends.push(...jobs.map(finishPositionOf).filter((end) => follows(query, end)));
+  }
+  ends.sort();
+  if (query.isReversed) ends.reverse();
+  while (ends.length > 0) {
+    const page = new Set(ends.splice(0, SORTED_PAGE));
+    const starts = Array.from(page, (end) => end.slice(TIME_DIGITS));
+    // A run that was redriven meanwhile has lost its place.
+    const jobs = (await matchesAt(store, query, starts, valueMaxBytes)).filter((job) =>
+      page.has(finishPositionOf(job)),
+    );
+    if (jobs.length > 0) yield jobs;
+  }
+}
+
+/**
+ * Checks the finished jobs in their order. Once it has read about as many as another condition has, it sorts those
+ * instead.
+ */
+async function* searchByFinish(
+  store: RunStore,
+  wanted: RunQuery,
+  expected: number,
+  valueMaxBytes: number | undefined,
+): AsyncGenerator<StoredQueueJob[], void> {
+  let query = wanted;
+  let read = 0;
+  let tried = 0;
+  for await (const page of finishedJobs(store, wanted, expected, valueMaxBytes)) {
+    const jobs = page.filter((job) => matches(wanted, job));
+    if (jobs.length > 0) yield jobs;
+    query = beyond(query, finishPositionOf(page.at(-1)!));
+    read += page.length;
+    if (read < Math.max(expected, tried) || tried === SORTED_MAX) continue;
+    tried = Math.min(read * GROWTH, SORTED_MAX);
+    const list = await shortestList(store, query, tried);
+    if (list !== undefined) return yield* sortedByFinish(store, query, list, valueMaxBytes);
+  }
+}
+
 /**
  * Yields the matching jobs in order, in pages that are not empty.
  *
@@ -96,6 +187,7 @@ export async function* search(
   valueMaxBytes: number,
 ): AsyncGenerator<StoredQueueJob[], void> {
   const maxBytes = isAmbiguous(wanted.idPrefix ?? '') ? undefined : valueMaxBytes;
+  if (wanted.isByFinish) return yield* searchByFinish(store, wanted, Math.min(expected, PAGE_MAX), maxBytes);
   let query = wanted;
   let sorted: (readonly string[])[] = [];
   for (let size = Math.min(expected, PAGE_MAX); ; size *= GROWTH) {
@@ -107,16 +199,8 @@ export async function* search(
     sorted = unordered;
     const lists = [...ordered, ...sorted.map((list) => pageOf(list, query, limit))];
     const { positions, isComplete } = lists.reduce((a, b) => better(a, b, wanted.isReversed));
-    if (positions.length > 0) {
-      const ids = positions.map((position) => position.slice(-ID_LENGTH));
-      const found = await store.call(() => store.port.get(store.queue, ids, maxBytes));
-      // A job with another position has taken the id of a deleted one.
-      const byPosition = new Map(found.map((job) => [job.index?.position, job]));
-      const jobs = positions
-        .flatMap((position) => byPosition.get(position) ?? [])
-        .filter((job) => matches(wanted, job));
-      if (jobs.length > 0) yield jobs;
-    }
+    const jobs = await matchesAt(store, wanted, positions, maxBytes);
+    if (jobs.length > 0) yield jobs;
     if (isComplete) return;
     query = beyond(query, positions.at(-1)!);
   }

@@ -1,0 +1,82 @@
+/**
+ * Reads the runs of a workflow in the order of their ends. The stores keep each finished state in that order for the
+ * sake of retention, so no further index is needed.
+ */
+import type { FinishedJobState, FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { FINISHED, PAGE_MAX } from '../../queue/bulk.ts';
+import { expectListsByFinish } from '../../queue/finish-range.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { type RunQuery, TIME_DIGITS, timeDigits } from './filter.ts';
+
+const GROWTH = 4;
+
+/** Orders finished runs by their ends, and those of one millisecond by their starts. */
+export const finishPositionOf = ({ finishedAtMs, index }: StoredQueueJob): string =>
+  timeDigits(finishedAtMs!) + index!.position;
+
+/** Whether a result of `finishPositionOf` follows the query's `lastFinish`. */
+export const follows = ({ lastFinish, isReversed }: RunQuery, position: string): boolean =>
+  lastFinish === undefined || (isReversed ? position < lastFinish : position > lastFinish);
+
+function statesOf({ phase }: RunQuery): readonly FinishedJobState[] {
+  if (phase === undefined) return FINISHED;
+  if (phase === 'open') return [];
+  return [phase === 'completed' || phase === 'dead' ? phase : 'cancelled'];
+}
+
+function rangeOf({ finished = {}, lastFinish, isReversed }: RunQuery): FinishRange {
+  const range = { ...finished, isEarliestFirst: !isReversed };
+  if (lastFinish === undefined) return range;
+  const lastMs = Number.parseInt(lastFinish.slice(0, TIME_DIGITS), 16);
+  if (isReversed) return { ...range, untilMs: Math.min(lastMs + 1, finished.untilMs ?? Number.POSITIVE_INFINITY) };
+  return { ...range, sinceMs: Math.max(lastMs, finished.sinceMs ?? 0) };
+}
+
+/** The listing of one state. */
+interface Source {
+  readonly state: FinishedJobState;
+  limit: number;
+  cursor: string | undefined;
+  /** The `progressOf` its last job, or infinity once it has ended. */
+  reached: number;
+}
+
+/**
+ * Yields the jobs within the query's period and phase, in pages that are not empty. It checks no other condition.
+ *
+ * @param expected How many the caller is likely to take.
+ */
+export async function* finishedJobs(
+  store: RunStore,
+  query: RunQuery,
+  expected: number,
+  valueMaxBytes: number | undefined,
+): AsyncGenerator<StoredQueueJob[], void> {
+  expectListsByFinish(store.context);
+  const range = rangeOf(query);
+  const progressOf = ({ finishedAtMs }: StoredQueueJob): number => (query.isReversed ? -finishedAtMs! : finishedAtMs!);
+  const sources = statesOf(query).map(
+    (state): Source => ({ state, limit: Math.min(expected + 1, PAGE_MAX), cursor: undefined, reached: -Infinity }),
+  );
+  let held: { readonly job: StoredQueueJob; readonly position: string }[] = [];
+  const readPage = async (source: Source): Promise<void> => {
+    const { state, limit, cursor } = source;
+    const { jobs, next } = await store.call(() =>
+      store.port.list(store.queue, state, limit, cursor, valueMaxBytes, range),
+    );
+    for (const job of jobs) if (job.index !== undefined) held.push({ job, position: finishPositionOf(job) });
+    source.limit = Math.min(limit * GROWTH, PAGE_MAX);
+    source.cursor = next;
+    if (next === undefined) source.reached = Infinity;
+    else if (jobs.length > 0) source.reached = progressOf(jobs.at(-1)!);
+  };
+  for (let reached = -Infinity; reached < Infinity;) {
+    await Promise.all(sources.filter((source) => source.reached === reached).map(readPage));
+    reached = Math.min(...sources.map((source) => source.reached));
+    // Each store has its own order within a millisecond, so the jobs of the last one wait until all are known.
+    const ready = held.filter(({ job, position }) => progressOf(job) < reached && follows(query, position));
+    held = held.filter(({ job }) => progressOf(job) >= reached);
+    ready.sort((a, b) => (a.position < b.position === query.isReversed ? 1 : -1));
+    if (ready.length > 0) yield ready.map(({ job }) => job);
+  }
+}
