@@ -38,6 +38,25 @@ export function healthProblem(member: Member, cluster: ClusterStatus): string | 
   return undefined;
 }
 
+/** Returns why requests fail whichever member receives them, such as a range without a quorum. */
+export const storeAlarms = ({ members }: ClusterStatus): string[] => [
+  ...new Set(
+    members
+      .flatMap((member) => (isUnreachable(member) ? [] : (member.health?.stores ?? [])))
+      .flatMap(({ store, problems }) => (store === 'core' ? [] : problems))
+      .flatMap(({ severity, message }) => (severity === 'alarm' ? message : [])),
+  ),
+];
+
+/** Whether every store is known to accept writes. */
+export function acceptsWrites(cluster: ClusterStatus): boolean {
+  const voters = cluster.members.filter(({ isLearner }) => !isLearner);
+  const reachable = voters.filter((member) => !isUnreachable(member));
+  // The health of a member is unknown from the moment at which it is slow to respond.
+  const isLed = reachable.some(({ id, health }) => id === cluster.leaderId && health !== null);
+  return isLed && reachable.length > voters.length / 2 && cluster.alarms.length + storeAlarms(cluster).length === 0;
+}
+
 /** Lists the dashboards of the other members. Only HTTP and HTTPS URLs become links, because members report them. */
 export const otherPages = ({ members, answeredBy }: ClusterStatus): { member: Member; url: string }[] =>
   members.toSorted(byName).flatMap((member) => {

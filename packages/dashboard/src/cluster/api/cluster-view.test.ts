@@ -94,3 +94,21 @@ test('a paused leader is not safe to restart once it is late, and is unreachable
   raft = { term: 5, leader: 3 } as never;
   expect(await leaderAt(2000)).toMatchObject({ problem: 'not responding' });
 });
+
+test('the advice of the others does not count if it was requested before the leader fell silent', async () => {
+  let nowMs = 0;
+  let areOthersWaiting = false;
+  const never = new Promise<never>(() => {});
+  const ask = async ({ id }: MemberStatus) => (id === 2 && nowMs > 0 ? never : status(id, id === 2 ? leading : {}));
+  const askHealth = async () => (areOthersWaiting ? never : ({ stores: [], stop: { isSafe: true } } as never));
+  const view = new ClusterView({ members }, ask, () => nowMs, askHealth);
+  expect((await view.read(1)).members[0]?.health?.stop.isSafe).toBe(true);
+  [nowMs, areOthersWaiting] = [1000, true];
+  await view.read(1);
+  nowMs = 2600;
+  expect((await view.read(1)).members).toMatchObject([
+    { health: { stop: { isSafe: false, reason: 'n2 has just stopped responding' } } },
+    { problem: 'not responding' },
+    { health: { stop: { isSafe: false } } },
+  ]);
+});

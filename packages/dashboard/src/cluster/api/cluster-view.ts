@@ -100,6 +100,16 @@ export class ClusterView {
     return { stop: await node.stopAdvice(), stores: node.health().stores };
   }
 
+  /** A member's advice counts on the others, so it no longer holds if one of them has fallen silent since. */
+  #currentHealth(id: number): MemberHealth | null {
+    const health = this.#healths.said(id);
+    const saidAtMs = this.#healths.saidAtMs(id);
+    const silent = this.#core.members.find((other) => (this.#answers.silentSinceMs(other.id) ?? saidAtMs) > saidAtMs);
+    if (health === undefined || silent === undefined) return health ?? null;
+    const reason = `${silent.name || `member ${silent.id}`} has just stopped responding`;
+    return { ...health, stop: { memberId: id, isSafe: false, cost: 'unknown', reason } };
+  }
+
   #summary(): ClusterStatus {
     const { status, members } = this.#core;
     const said = new Map<number, CoreStatus>(status && [[status.memberId, status]]);
@@ -132,7 +142,7 @@ export class ClusterView {
         isLearner,
         lag: lags.find((one) => one.id === id)?.lag ?? null,
         said: reportOf(said.get(id), members),
-        health: isInDoubt(id) ? null : (this.#healths.said(id) ?? null),
+        health: isInDoubt(id) ? null : this.#currentHealth(id),
         problem: problems.get(id) ?? null,
       })),
     };

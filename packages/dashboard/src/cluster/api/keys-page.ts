@@ -40,7 +40,7 @@ export async function keysPage(core: Pick<Core, 'range'>, query: KeysQuery): Pro
 
 const text = (key: Uint8Array): string => Buffer.from(key).toString('base64url');
 
-function keyOf(query: KeysQuery, name: 'under' | 'from'): Uint8Array {
+export function keyOf(query: KeysQuery, name: 'under' | 'from'): Uint8Array {
   const given = query[name] ?? '';
   if (typeof given !== 'string' || !BASE64URL.test(given) || given.length % 4 === 1)
     throw new TypeError(`${name}: expected base64url, got ${JSON.stringify(given)}`);

@@ -5,19 +5,41 @@ const QUERIED_MAX = 500;
 /** The number of keys listed per lease. */
 const KEYS_MAX = 20;
 
-/** Returns the response of `/leases`, in order of expiry. At most 500 leases are inspected; `count` is the total. */
-export async function leasesPage(core: Pick<Core, 'leases' | 'leaseStatus'>): Promise<unknown> {
-  const ids = await core.leases();
+/** Both are lease ids in hexadecimal. */
+type LeasesQuery = { readonly [name in 'id' | 'from']?: string };
+
+/**
+ * Returns the response of `/leases`: the lease `id`, or a page of those from the id `from`, in order of expiry. `count`
+ * is the total, and `next` the `from` of the following page.
+ */
+export async function leasesPage(
+  core: Pick<Core, 'leases' | 'leaseStatus'>,
+  query: LeasesQuery = {},
+): Promise<unknown> {
+  const [only, from = 0n] = [idIn(query, 'id'), idIn(query, 'from')];
+  const all = await core.leases();
+  const ids = all
+    .filter((id) => (only === undefined ? exactLeaseId(id) >= from : exactLeaseId(id) === only))
+    .sort((one, other) => (exactLeaseId(one) < exactLeaseId(other) ? -1 : 1));
+  const next = ids[QUERIED_MAX];
   const ask = (id: number) => core.leaseStatus(id, { keys: true }).catch(unlessForbidden);
   const asked = (await Promise.all(ids.slice(0, QUERIED_MAX).map(ask))).flat();
   return {
-    count: ids.length,
+    count: all.length,
+    next: next === undefined ? null : exactLeaseId(next).toString(16),
     leases: asked
       // Drop leases that expired after they were listed.
       .filter(({ remainingSeconds }) => remainingSeconds >= 0)
       .sort((one, other) => one.remainingSeconds - other.remainingSeconds)
       .map(shown),
   };
+}
+
+function idIn(query: LeasesQuery, name: keyof LeasesQuery): bigint | undefined {
+  const text = query[name];
+  if (text === undefined) return undefined;
+  if (/^[\da-f]{1,16}$/i.test(text)) return BigInt(`0x${text}`);
+  throw new TypeError(`${name}: expected a lease id in hexadecimal, got ${JSON.stringify(text)}`);
 }
 
 /** Skips a lease whose keys the user may not read, so that it does not hide the user's own leases. */

@@ -9,6 +9,7 @@ import { LiveCalls, queryOf } from '@quorate/gateways/internal';
 import { type BackupKind, Backups, type ToFile } from './backups.ts';
 import { type ClusterStatus, ClusterView } from './cluster-view.ts';
 import { DataView, type LiveData } from './data-view.ts';
+import { deletedKeys } from './deleted-keys.ts';
 import { bodyOf } from './json-body.ts';
 import { keysPage } from './keys-page.ts';
 import { leasesPage } from './leases-page.ts';
@@ -157,7 +158,10 @@ export class LivePages implements AsyncDisposable {
       ],
       ['/data', json((request) => this.#readData(request, data))],
       ['/ranges', json((request) => this.#readRanges(request, ranges))],
-      ['/leases', json(async (request) => leasesPage(await coreFor(request)))],
+      [
+        '/leases',
+        json(async (request) => leasesPage(await coreFor(request), Object.fromEntries(queryOf(request.url ?? '')))),
+      ],
       ['/locks', json(async (request) => locksPage(await coreFor(request)))],
       ['/services', json(async (request) => servicesPage(await coreFor(request)))],
       ['/copy', (request, response) => this.#copy(request, response, 'snapshot')],
@@ -168,6 +172,10 @@ export class LivePages implements AsyncDisposable {
       [
         '/keys',
         { isRead: true, respond: json(async (request) => keysPage(await coreFor(request), await bodyOf(request))) },
+      ],
+      [
+        '/deleted',
+        { isRead: true, respond: json(async (request) => deletedKeys(await coreFor(request), await bodyOf(request))) },
       ],
       ['/members', { isRead: false, respond: json((request) => this.#changeMembers(request)) }],
     ]);

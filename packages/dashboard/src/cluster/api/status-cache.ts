@@ -16,6 +16,10 @@ interface Asked<T> {
   said: T | undefined;
   problem: string | undefined;
   askedAtMs: number;
+  /** When the request was sent to which `said` is the response. */
+  saidAtMs: number;
+  /** When the first request was sent that has not succeeded since. */
+  unansweredAtMs: number | undefined;
   pending: Promise<void> | undefined;
 }
 
@@ -40,6 +44,16 @@ export class StatusCache<K, T> {
   /** Returns a peer's last response. */
   said(peer: K): T | undefined {
     return this.#asked.get(peer)?.said;
+  }
+
+  /** Returns when the request was sent that has produced a peer's last response. */
+  saidAtMs(peer: K): number {
+    return this.#asked.get(peer)?.saidAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
+  /** For a peer that is late or has failed, returns when it was first asked in vain. */
+  silentSinceMs(peer: K): number | undefined {
+    return this.isLate(peer) || this.hasFailed(peer) ? this.#asked.get(peer)?.unansweredAtMs : undefined;
   }
 
   /** Whether the last finished request to a peer has failed. */
@@ -67,14 +81,19 @@ export class StatusCache<K, T> {
       said: undefined,
       problem: undefined,
       askedAtMs: Number.NEGATIVE_INFINITY,
+      saidAtMs: Number.NEGATIVE_INFINITY,
+      unansweredAtMs: undefined,
       pending: undefined,
     };
     this.#asked.set(peer, asked);
     if (asked.pending !== undefined || nowMs - asked.askedAtMs < FRESH_MS) return asked;
     asked.askedAtMs = nowMs;
+    asked.unansweredAtMs ??= nowMs;
     asked.pending = ask(peer).then(
       (said) => {
         asked.said = said;
+        asked.saidAtMs = nowMs;
+        asked.unansweredAtMs = undefined;
         asked.problem = undefined;
         asked.pending = undefined;
       },

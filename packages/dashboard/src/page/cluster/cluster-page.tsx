@@ -72,7 +72,7 @@ function viewOf(route: Route, { problem, rates, activity }: ClusterPoll, status:
     case 'keys':
       return <KeysView route={route} mayWrite={mayWrite} />;
     case 'leases':
-      return <LeasesView mayWrite={mayWrite} />;
+      return <LeasesView route={route} mayWrite={mayWrite} />;
     case 'watch':
       return <WatchView key={route.under} route={route} />;
     case 'ranges':

@@ -8,9 +8,9 @@ export interface Route {
   readonly view: View;
   /** The prefix of the keys to show. */
   readonly under: Key;
-  /** The first key of the current page of the list. */
+  /** The first key or lease of the current page of the list. */
   readonly from?: Key;
-  /** The selected key. */
+  /** The selected key or lease. */
   readonly open?: Key;
   /** The revision to show. Default: the latest. */
   readonly revision?: number;
@@ -30,6 +30,9 @@ export function routeToKey(key: Key): Route {
   return { view: 'keys', under: key.slice(0, key.lastIndexOf('/') + 1), open: key };
 }
 
+/** @param id In hexadecimal. */
+export const hrefOfLease = (id: string): string => formatRoute({ view: 'leases', under: '', open: id });
+
 export function formatRoute({ view, under, from, open, revision }: Route): string {
   const parts: string[] = [view];
   if (under !== '') parts.push(`under=${encoded(under)}`);
@@ -41,7 +44,9 @@ export function formatRoute({ view, under, from, open, revision }: Route): strin
 
 /** Parses a URL fragment. Unknown parts are ignored. */
 export function parseRoute(hash: string): Route {
-  const [first = '', ...parts] = hash.replace(/^#/, '').split('&');
+  // A link in the view of a section has its parameters as a query.
+  const fragment = /^#\w+\?/.test(hash) ? hash.replace('?', '&').replaceAll('+', '%20') : hash;
+  const [first = '', ...parts] = fragment.replace(/^#/, '').split('&');
   const given = new Map(parts.map((part) => [part.slice(0, part.indexOf('=')), part.slice(part.indexOf('=') + 1)]));
   const [from, open, revision] = [given.get('from'), given.get('open'), Number(given.get('revision'))];
   return {

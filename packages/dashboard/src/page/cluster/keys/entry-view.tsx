@@ -6,7 +6,8 @@ import { usePolling } from '../../use-polling.ts';
 import { type Key, readable, textOf } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { Alert } from '../form.tsx';
-import { formatRoute, type Route } from '../route.ts';
+import { formatRoute, hrefOfLease, type Route } from '../route.ts';
+import { DeletedKeys } from './deleted-keys.tsx';
 import { drafts } from './drafts.ts';
 import { Editor } from './editor.tsx';
 import { type Entry, readEntry, remove } from './entry.ts';
@@ -85,6 +86,7 @@ export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Elemen
           </>
         )
       )}
+      {found !== undefined && entry === undefined && <DeletedKeys under={open} isExact />}
       {entry !== undefined && <Metadata entry={entry} />}
       {entry !== undefined && <HistoryView entry={entry} mayWrite={mayWrite && revision === 0} done={done} />}
     </section>
@@ -93,7 +95,7 @@ export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Elemen
 
 function Metadata({ entry }: { readonly entry: Entry }): JSX.Element {
   const lease = [
-    <a key="id" href="#leases">
+    <a key="id" href={hrefOfLease(entry.leaseHex ?? '')}>
       {entry.leaseHex}
     </a>,
     ' (the key is deleted when the lease expires)',

@@ -6,6 +6,7 @@ import { parseTypedKey, readable, truncate } from '../calls/key.ts';
 import { Alert, Field } from '../form.tsx';
 import { List } from '../list.tsx';
 import { formatRoute, type Route } from '../route.ts';
+import { DeletedKeys } from './deleted-keys.tsx';
 import { EntryView } from './entry-view.tsx';
 import { breadcrumbsTo, type FolderRow, type KeyRow, type Level, readLevel } from './level.ts';
 import { NewKey } from './new-key.tsx';
@@ -44,6 +45,7 @@ export function KeysView({ route, mayWrite }: Props): JSX.Element {
           </p>
         )}
         {level !== undefined && <Rows route={route} level={level} />}
+        {level !== undefined && route.revision === undefined && <DeletedKeys key={route.under} under={route.under} />}
         {mayWrite && route.revision === undefined && <NewKey under={route.under} done={refresh} />}
       </section>
       {route.open !== undefined && (

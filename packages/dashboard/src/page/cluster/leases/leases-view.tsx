@@ -4,7 +4,7 @@ import { call } from '../calls/calls.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { List, Polled } from '../list.tsx';
-import { formatRoute, routeToKey } from '../route.ts';
+import { formatRoute, type Route, routeToKey } from '../route.ts';
 import { formatLeaseId, TimeToLive } from './lease-cells.tsx';
 
 interface Lease {
@@ -20,35 +20,47 @@ interface Lease {
 interface Leases {
   readonly count: number;
   readonly leases: readonly Lease[];
+  readonly next: string | null;
 }
 
-const SHOWN_MAX = 100;
-/** The node inspects at most this many leases per request. */
-const INSPECTED_MAX = 500;
+interface Props {
+  /** Its `open` and `from` are lease ids. */
+  readonly route: Route;
+  readonly mayWrite: boolean;
+}
 
-/** Lists the leases with their keys, in order of expiry. */
-export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.Element {
+/** Shows one lease, or lists a page of leases in order of expiry. */
+export function LeasesView({ route: { open, from }, mayWrite }: Props): JSX.Element {
+  const query = new URLSearchParams({ ...(open !== undefined && { id: open }), ...(from !== undefined && { from }) });
+  const hrefFrom = (id?: string): string => formatRoute({ view: 'leases', under: '', ...(id && { from: id }) });
   return (
     <section class="card" aria-label="Leases">
       <p class="hint">
-        Locks, elections and service registrations use leases. The next lease to expire is listed first.
+        Locks, elections and service registrations use leases.
+        {open === undefined && ' On each page, the next lease to expire is listed first.'}
       </p>
-      <Polled<Leases> path="leases">
-        {({ count, leases }, refresh) => (
+      <Polled<Leases> path={query.size === 0 ? 'leases' : `leases?${query}`}>
+        {({ count, leases, next }, refresh) => (
           <>
-            {count === 0 && <p class="hint">There are no leases.</p>}
+            {count === 0 && open === undefined && <p class="hint">There are no leases.</p>}
+            {leases.length === 0 && open !== undefined && (
+              <p class="hint">Lease {open} has ended, or has keys that you may not read.</p>
+            )}
             {leases.length > 0 && (
               <List columns={['Lease ID', 'TTL remaining', 'Keys', ...(mayWrite ? ['Actions'] : [])]}>
-                {leases.slice(0, SHOWN_MAX).map((lease) => (
+                {leases.map((lease) => (
                   <LeaseRow key={lease.id} lease={lease} mayWrite={mayWrite} done={refresh} />
                 ))}
               </List>
             )}
-            {count > Math.min(leases.length, SHOWN_MAX) && (
-              <p class="hint">
-                Showing {Math.min(leases.length, SHOWN_MAX)} of {count.toLocaleString('en')} leases.
-                {count > INSPECTED_MAX && ` Only ${INSPECTED_MAX} were inspected, so others may expire sooner.`}
-              </p>
+            {(count > leases.length || query.size > 0) && (
+              <nav class="footer" aria-label="Pagination">
+                <span>
+                  Showing {leases.length} of {count.toLocaleString('en')} leases.
+                </span>
+                {query.size > 0 && <a href={hrefFrom()}>{open === undefined ? 'First page' : 'All leases'}</a>}
+                {next !== null && <a href={hrefFrom(next)}>Next page</a>}
+              </nav>
             )}
           </>
         )}

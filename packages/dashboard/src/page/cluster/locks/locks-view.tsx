@@ -3,7 +3,7 @@ import type { LocksPage, LockView } from '../../../cluster/api/locks-page.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { formatLeaseId, TimeToLive } from '../leases/lease-cells.tsx';
 import { List, Polled } from '../list.tsx';
-import { formatRoute, routeToKey } from '../route.ts';
+import { formatRoute, hrefOfLease, routeToKey } from '../route.ts';
 
 /** Longer than for leases, because the node reads every lock's queue for each poll. */
 const EVERY_MS = 2000;
@@ -14,7 +14,7 @@ export function LocksView(): JSX.Element {
     <section class="card" aria-label="Locks">
       <h3>All locks and elections in the cluster</h3>
       <p class="hint">
-        These include the locks of etcd clients. To force a release, <a href="#leases">revoke the holder’s lease</a>.
+        These include the locks of etcd clients. To force a release, open the holder’s lease and revoke it.
       </p>
       <Polled<LocksPage> path="locks" everyMs={EVERY_MS}>
         {({ locks, isComplete }) => (
@@ -50,7 +50,9 @@ function LockRow({ lock }: { readonly lock: LockView }): JSX.Element {
       </td>
       <td>{lock.token}</td>
       <td>{lock.waiters}</td>
-      <td class="id">{formatLeaseId(lock.lease)}</td>
+      <td class="id">
+        <a href={hrefOfLease(formatLeaseId(lock.lease))}>{formatLeaseId(lock.lease)}</a>
+      </td>
       <td>
         <TimeToLive remainingSeconds={lock.remainingSeconds} grantedSeconds={lock.grantedSeconds} />
       </td>

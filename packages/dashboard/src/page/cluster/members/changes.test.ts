@@ -18,6 +18,16 @@ test('a removal states the remaining fault tolerance, and is refused if it would
   expect(removed(n3, five).what).toContain('4 voting members remain, of which 1 may fail.');
 });
 
+test('the fault tolerance after a removal counts the members that are already down', () => {
+  const down = [gone, member('n4', { problem: 'gone' })];
+  const afterRemoval = (size: number): string => {
+    const others = Array.from({ length: size - 4 }, (_, index) => member(`n${index + 5}`));
+    return removal(gone, clusterOf([n1, n2, ...down, ...others])).what;
+  };
+  expect(afterRemoval(5)).toContain('4 voting members remain, but n4 is unreachable, so no other may fail.');
+  expect(afterRemoval(7)).toContain('so only 1 more may fail.');
+});
+
 test('leadership is not transferred to an unhealthy member', () => {
   const cluster = clusterOf([n1, n2, gone]);
   expect(leadershipTransfer(n2, cluster)).toEqual({

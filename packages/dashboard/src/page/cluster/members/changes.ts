@@ -15,10 +15,15 @@ export function leadershipTransfer(member: Member, cluster: ClusterStatus): Cons
   };
 }
 
-/** Describes how many failures a cluster of this many voters tolerates. */
-function faultTolerance(voters: number): string {
-  const spare = voters - (Math.floor(voters / 2) + 1);
+/** Describes how many further failures a cluster of this many voters tolerates, if `problems` keep some from voting. */
+function faultTolerance(voters: number, problems: readonly string[]): string {
+  const spare = voters - problems.length - (Math.floor(voters / 2) + 1);
   if (voters === 1) return 'One voting member remains, so the cluster stops if it fails';
+  if (problems.length > 0) {
+    const margin =
+      spare > 0 ? `only ${spare} more may fail` : spare === 0 ? 'no other may fail' : 'they have no quorum';
+    return `${voters} voting members remain, but ${problems.join(', and ')}, so ${margin}`;
+  }
   const all = voters === 2 ? 'both' : 'all';
   return `${voters} voting members remain, of which ${spare === 0 ? `${all} must run` : `${spare} may fail`}`;
 }
@@ -33,7 +38,7 @@ export function removal(member: Member, cluster: ClusterStatus): Consequence {
   const weak = rest.flatMap((other) => healthProblem(other, cluster) ?? []);
   const isEnough = rest.length - weak.length >= Math.floor(rest.length / 2) + 1;
   return {
-    what: `${goes} ${faultTolerance(rest.length)}.`,
+    what: `${goes} ${faultTolerance(rest.length, weak)}.`,
     refused: isEnough ? undefined : `The cluster would lose its quorum: ${weak.join(', and ')}.`,
   };
 }

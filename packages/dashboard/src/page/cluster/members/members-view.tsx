@@ -1,6 +1,14 @@
 import type { StoreHealth } from '@quorate/cluster/client';
 import type { JSX } from 'preact';
-import { byName, type ClusterStatus, isUnreachable, type Member, nameOf } from '../../../cluster/status.ts';
+import {
+  acceptsWrites,
+  byName,
+  type ClusterStatus,
+  isUnreachable,
+  type Member,
+  nameOf,
+  storeAlarms,
+} from '../../../cluster/status.ts';
 import { type Fact, Facts } from '../../facts.tsx';
 import type { TimedActivity } from '../status/cluster-poll.ts';
 import type { RequestRate } from '../status/request-rates.ts';
@@ -30,18 +38,25 @@ export function MembersView({ status, isStale, rates, activity, mayWrite: isUnlo
   const mayWrite = isUnlocked && !isStale;
   const advice = isStale ? UNKNOWN : clusterAdvice(status);
   const leader = status.members.find(({ id }) => id === status.leaderId);
+  const failures = storeAlarms(status);
   return (
     <>
       <section class="card state" aria-label="Cluster status" aria-live="polite">
-        <p class={`verdict ${leader === undefined ? 'broken' : 'kept'}`}>
+        <p class={`verdict ${leader === undefined || failures.length > 0 ? 'broken' : 'kept'}`}>
           <strong>
             {leader === undefined
               ? isStale
                 ? 'The cluster had no leader.'
                 : 'The cluster has no leader.'
               : `${nameOf(leader)} ${isStale ? 'was' : 'is'} the leader in term ${status.term}.`}
+            {failures.length > 0 && (isStale ? ' Some requests failed.' : ' Some requests fail.')}
           </strong>
         </p>
+        {failures.map((message) => (
+          <p key={message} class="trouble">
+            {message.replace(/^./, (first) => first.toUpperCase())}.
+          </p>
+        ))}
         <p class="none">
           {!isStale && describeAvailability(status)} {describeLeaderChanges(status)}
         </p>
@@ -87,11 +102,9 @@ function describeLeaderChanges({ members }: ClusterStatus): string {
 }
 
 /** Counts the reachable members, and states whether they can accept writes. */
-function describeAvailability({ members, leaderId, alarms }: ClusterStatus): string {
-  const reachable = members.filter((member) => !isUnreachable(member));
-  const voters = (among: readonly Member[]): number => among.filter(({ isLearner }) => !isLearner).length;
-  const acceptsWrites = leaderId !== null && alarms.length === 0 && voters(reachable) > voters(members) / 2;
-  return `Reachable members: ${reachable.length} of ${members.length}.${acceptsWrites ? ' The cluster accepts writes.' : ''}`;
+function describeAvailability(status: ClusterStatus): string {
+  const reachable = status.members.filter((member) => !isUnreachable(member));
+  return `Reachable members: ${reachable.length} of ${status.members.length}.${acceptsWrites(status) ? ' The cluster accepts writes.' : ''}`;
 }
 
 function roleOf(member: Member, { leaderId }: ClusterStatus): string {

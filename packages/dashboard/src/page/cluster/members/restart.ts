@@ -41,7 +41,7 @@ export function clusterAdvice(cluster: ClusterStatus): Advice {
   if (refused === undefined) {
     return {
       isSafe: true,
-      reason: 'Any one member can be restarted now. Wait until it is ready before you restart the next.',
+      reason: `Any one ${away.length === 0 ? '' : 'reachable '}member can be restarted now. Wait until it is ready before you restart the next.`,
     };
   }
   const some = advice.some(({ isSafe }) => isSafe)
