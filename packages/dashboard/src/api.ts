@@ -1,5 +1,6 @@
 import type { Client } from '@quorate/cluster/client';
 import { clusterReader } from './cluster/api/cluster-reader.ts';
+import { clusterSearches, type SearchedCore } from './cluster/search.ts';
 import type { ClusterStatus } from './cluster/status.ts';
 import { abridged, fullText } from './excerpts.ts';
 import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
@@ -16,6 +17,8 @@ const VIEW_TIMEOUT_MS = 35_000;
 
 interface Cluster {
   readonly kind: NonNullable<Session['cluster']>;
+  /** On a node, the core with the user's permissions. */
+  readonly core?: SearchedCore;
   read(waitMs?: number): Promise<ClusterStatus>;
 }
 
@@ -42,7 +45,8 @@ export class DashboardApi {
     const features = allSections().filter((section) => section.isSupported?.(shared) ?? true);
     const checks = featureChecks(shared);
     const overview = overviewSection(cluster ? [...checks, membersCheck(cluster.read)] : checks);
-    this.#sections = [overview, ...features, searchSection(features)];
+    const searched = cluster ? [...features, ...clusterSearches(cluster.read, cluster.core)] : features;
+    this.#sections = [overview, ...features, searchSection(searched)];
   }
 
   session(isReadOnly: boolean): Session {

@@ -18,7 +18,12 @@ export interface Section {
   readonly previews?: Readonly<Record<string, (shared: Shared, params: Params) => Promise<Preview>>>;
   /** Looks up an id, a key or a tag for the search box. It must not take longer as the data grows. */
   find?(shared: Shared, term: string): Promise<Matches>;
+  /** Tells the user what `find` compares, and what the pages list although it does not. */
+  readonly searches?: { readonly covered?: string; readonly omitted?: string };
 }
+
+/** A page, as far as the search box is concerned. */
+export type Searchable = Pick<Section, 'id' | 'title' | 'find' | 'searches'>;
 
 /** Something that the search box has found. */
 export interface Match {
@@ -55,6 +60,10 @@ export class HttpError extends Error {
 export const conflict = (message: string): HttpError => new HttpError(409, message);
 
 export const notFound = (message: string): HttpError => new HttpError(404, message);
+
+/** Says why a request has failed. Its message may hold credentials, which only the reply to a whole view removes. */
+export const failureOf = (error: unknown): string =>
+  [Object(error).reason, Object(error).code].includes('permission-denied') ? 'permission denied' : 'the request failed';
 
 export function required(params: Params, name: string): string {
   const value = params[name];

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, test } from 'vitest';
 import { ACTORS } from './actors.fixture.ts';
 import { BACKGROUND } from './background.fixture.ts';
 import { DETAILS } from './details.fixture.ts';
+import { FINDING } from './finding.fixture.ts';
 import { Operator } from './operator.fixture.ts';
 import { OUTBOXES } from './outboxes.fixture.ts';
 import { QUEUES } from './queues.fixture.ts';
@@ -23,6 +24,7 @@ export function describeDashboard(open: () => Promise<Coordinator<unknown>>, { h
     ...QUEUES,
     ...WORKFLOWS,
     ...STREAMS,
+    ...FINDING,
     ...BACKGROUND,
     ...ACTORS,
     ...DETAILS,

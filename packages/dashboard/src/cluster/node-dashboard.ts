@@ -31,7 +31,7 @@ export class NodeDashboard implements LiveDashboard {
     let state = this.#users.get(key);
     if (state === undefined) {
       const shared = quorate(coreClient(core), { onWarning() {} }) as Shared;
-      const api = new DashboardApi(shared, undefined, { kind: 'node', read: readCluster });
+      const api = new DashboardApi(shared, undefined, { kind: 'node', core, read: readCluster });
       state = { shared, api, idle: setTimeout(() => void this.#forget(key), IDLE_MS).unref() };
       this.#users.set(key, state);
     }

@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
+import { navigate } from './views/navigate.ts';
 import { formatRoute, parseRoute } from './views/route.ts';
 
 const LABEL = 'Find an id, key or tag';
@@ -15,7 +16,7 @@ export function GlobalSearch({ hash }: { readonly hash: string }): JSX.Element {
   }, [shown]);
   const submit = (event: Event): void => {
     event.preventDefault();
-    location.hash = formatRoute({ section: 'search', params: { search: text.value.trim() } });
+    navigate(formatRoute({ section: 'search', params: { search: text.value.trim() } }));
   };
   return (
     <form class="find" onSubmit={submit}>

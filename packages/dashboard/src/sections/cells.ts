@@ -2,6 +2,7 @@ import { type CellMove, type CellSetStatus, listCells } from '@quorate/services/
 import { notFound, type Section } from '../section.ts';
 import type { Block, Params, Table, Tone, View } from '../views.ts';
 import { pageBy, pageOf } from './paging.ts';
+import { findNames, merged } from './search.ts';
 import { badge, count, group, link } from './values.ts';
 
 const TITLE = 'Cells';
@@ -35,6 +36,25 @@ export const cellsSection: Section = {
     const set = sets.find((each) => each.name === name);
     if (set === undefined) throw notFound(`There is no set of cells named ${name}.`);
     return { ...setView(set, params), title: name, trail: [link(TITLE, {})] };
+  },
+  searches: { covered: 'Part of the name of a set, a cell or a pinned tenant' },
+  async find(shared, term) {
+    const found = (await listCells(shared)).flatMap(({ name: set, cells, pins }) => [
+      findNames([set], term, 'Set of cells', () => ({ set })),
+      findNames(
+        cells.map(({ name }) => name),
+        term,
+        'Cell',
+        () => ({ set }),
+      ),
+      findNames(
+        pins.map(({ tenant }) => tenant),
+        term,
+        'Pinned tenant',
+        (search) => ({ set, search }),
+      ),
+    ]);
+    return merged(...found);
   },
 };
 

@@ -11,6 +11,7 @@ import {
 import type { Section, Shared } from '../section.ts';
 import type { Link, Params, Table, View } from '../views.ts';
 import { pageOf } from './paging.ts';
+import { findNames } from './search.ts';
 import { badge, count, errorExcerpt, group, link, notice, time } from './values.ts';
 
 const TITLE = 'Instances';
@@ -33,6 +34,11 @@ export const instancesSection: Section = {
     if (process !== undefined) return processView(process, params);
     const blocks = [notice('This instance has stopped, or has not reported for 90 seconds.', 'neutral')];
     return { title: params['instance'], trail: [link(TITLE, {})], blocks };
+  },
+  searches: { covered: 'Part of a host and process id' },
+  async find(shared, term) {
+    const names = (await processesOf(shared)).map((process) => processLink(process).text);
+    return findNames(names, term, 'Instance', (search) => ({ search }));
   },
 };
 

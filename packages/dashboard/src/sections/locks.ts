@@ -41,6 +41,10 @@ export const locksSection: Section = {
     const held = await heldTable(shared, isInternal ? internal : own, isInternal, params);
     return { title: 'Locks', blocks: [{ kind: 'stats', stats }, held, losses] };
   },
+  searches: {
+    covered: 'Part of the name of a lock that an instance has reported',
+    omitted: 'Locks that were acquired in the last seconds, and lost locks',
+  },
   async find(shared, term) {
     // A listing by prefix would scan all keys on Redis, so this uses what the instances have reported.
     const tasks = (await processesOf(shared)).flatMap((process) => process.tasks);

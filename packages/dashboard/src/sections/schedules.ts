@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import { EngineError, type ScheduleInfo, type ScheduleOutcome, type Schedules } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
-import { conflict, expectSeen, notFound, required, type Section, type Shared } from '../section.ts';
+import { conflict, expectSeen, type Matches, notFound, required, type Section, type Shared } from '../section.ts';
 import type { Action, Badge, Params, Table, Value, View } from '../views.ts';
 import { cursorFooter, PAGE_ROWS, pageOf } from './paging.ts';
 import { scheduleText } from './schedule-text.ts';
-import { findInEach } from './search.ts';
+import { findInEach, MATCHES_MAX } from './search.ts';
 import {
   badge,
   capped,
@@ -23,6 +23,8 @@ import {
 const TITLE = 'Schedules';
 const COUNT_MAX = 10_000;
 const ID_MAX_BYTES = 256;
+/** No index has the keys and tags of schedules, so a search reads this many of each list. */
+const SEARCHED_MAX = 200;
 
 const OUTCOMES: Readonly<Record<ScheduleOutcome['outcome'], Badge>> = {
   started: badge('Started', 'good'),
@@ -80,20 +82,43 @@ export const schedulesSection: Section = {
     resume: change('resume', 'Resumed'),
     delete: change('delete', 'Deleted'),
   },
-  async find(shared, id) {
-    const owners = Buffer.byteLength(id) > ID_MAX_BYTES ? [] : await shared.schedules({ limit: 1 });
-    return findInEach(owners, 'lists of schedules', async (owner) => {
-      const schedule = await schedulesOf(shared, owner).get(id);
-      if (schedule === undefined) return { matches: [] };
-      const to = { ...paramsOf(owner), schedule: id };
-      return {
-        matches: [
-          { type: 'Schedule', name: id, to, within: owner.name, at: schedule.nextAt[0], detail: timesOf(schedule) },
-        ],
-      };
-    });
-  },
+  searches: { covered: 'The start of an id, or a whole key or tag', omitted: 'Inputs' },
+  find: async (shared, term) =>
+    findInEach(await shared.schedules({ limit: 1 }), 'lists of schedules', (owner) =>
+      findSchedules(shared, owner, term),
+    ),
 };
+
+async function findSchedules(shared: Shared, owner: Owner, term: string): Promise<Matches> {
+  const all = schedulesOf(shared, owner);
+  const { schedules, next } = await all.list({ limit: SEARCHED_MAX });
+  const mayBeLater = next !== undefined && Buffer.byteLength(term) <= ID_MAX_BYTES;
+  const later = mayBeLater ? (await all.list({ prefix: term, limit: MATCHES_MAX + 1 })).schedules : [];
+  const isMatch = ({ id, key, tags }: ScheduleInfo): boolean =>
+    id.startsWith(term) || key === term || tags?.includes(term) === true;
+  const found = [...new Map([...schedules.filter(isMatch), ...later].map((each) => [each.id, each])).values()];
+  const more: NonNullable<Matches['more']>[number][] = [];
+  if (found.length > MATCHES_MAX) {
+    const search = found.every(({ id }) => id.startsWith(term)) && { search: term };
+    more.push({ text: `More schedules of ${owner.name} match`, to: { ...paramsOf(owner), ...search } });
+  }
+  if (next !== undefined)
+    more.push({
+      text: `Only the first ${schedules.length} schedules of ${owner.name} were searched by key and tag`,
+      to: paramsOf(owner),
+    });
+  return {
+    matches: found.slice(0, MATCHES_MAX).map((schedule) => ({
+      type: 'Schedule',
+      name: schedule.id,
+      to: { ...paramsOf(owner), schedule: schedule.id },
+      within: owner.name,
+      at: schedule.nextAt[0],
+      detail: timesOf(schedule),
+    })),
+    more,
+  };
+}
 
 async function ownersTable(shared: Shared, params: Params): Promise<Table> {
   const { items, footer } = pageOf(await shared.schedules({ limit: COUNT_MAX + 1 }), params, ({ name }) => [name]);

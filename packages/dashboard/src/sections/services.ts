@@ -3,6 +3,7 @@ import type { Section } from '../section.ts';
 import type { Badge, Params, Table, View } from '../views.ts';
 import { pageOf } from './paging.ts';
 import { findNames } from './search.ts';
+import { unknownNameView } from './unknown-name.ts';
 import { badge, count, errorExcerpt, group, jsonExcerpt, link } from './values.ts';
 
 const TITLE = 'Services';
@@ -23,11 +24,25 @@ export const servicesSection: Section = {
     // Names are stored in lower case, as in DNS.
     const name = params['service']?.toLowerCase();
     if (name === undefined) return { title: TITLE, blocks: [servicesTable(services, params)] };
-    return serviceView(services.find((each) => each.name === name) ?? { name, instances: [] }, params);
+    const service = services.find((each) => each.name === name);
+    if (service !== undefined) return serviceView(service, params);
+    const known = services.map((each) => each.name);
+    return unknownNameView({ section: TITLE, noun: 'service', name, parts: 'instances', known });
   },
+  searches: { covered: 'Part of the name of a service, or of the id, address or tags of an instance' },
   async find(shared, term) {
-    const names = (await listServices(shared)).map(({ name }) => name);
-    return findNames(names, term, 'Service', (service) => ({ service }));
+    const textsOf = ({ name, instances }: ServiceListing): string[] => [
+      name,
+      ...instances.flatMap((instance) => [instance.id, addressOf(instance), ...instance.tags]),
+    ];
+    const services = new Map((await listServices(shared)).map((service) => [service.name, textsOf(service)]));
+    return findNames(
+      [...services.keys()],
+      term,
+      'Service',
+      (service) => ({ service }),
+      (name) => services.get(name)!,
+    );
   },
 };
 

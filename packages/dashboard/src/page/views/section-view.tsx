@@ -7,6 +7,7 @@ import { usePolling } from '../use-polling.ts';
 import { ActionButtons, useActions } from './actions.tsx';
 import { BlockView } from './block-view.tsx';
 import { FullValue } from './full-value.tsx';
+import { reloads } from './navigate.ts';
 import { formatRoute, type Route } from './route.ts';
 import { type Scope, ScopeContext } from './scope.ts';
 import { ValueView } from './value-view.tsx';
@@ -40,7 +41,7 @@ export function SectionView({ route, isReadOnly, children }: Props): JSX.Element
     route.section,
     (last) => (last?.view.isLive === true ? LIVE_POLL_MS : everyMs),
     async () => ({ hash, actionsDone: actionsDone.peek(), view: await fetchView(route) }),
-    hash,
+    `${reloads.value} ${hash}`,
   );
   const { start, isBusy, feedback } = useActions(route, () => {
     actionsDone.value++;

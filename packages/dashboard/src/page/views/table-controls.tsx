@@ -4,15 +4,16 @@ import type { JSX } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
 import type { Field, Table } from '../../views.ts';
 import { FieldInput, initialValues, submittedValues } from './fields.tsx';
+import { navigate } from './navigate.ts';
 import { useScope } from './scope.ts';
 
 export function Sorts({ sorts }: { readonly sorts: NonNullable<Table['sorts']> }): JSX.Element {
   const { route, hrefOf } = useScope();
-  const { sort = sorts[0]?.id, page: _page, ...others } = route.params;
+  const { sort, page: _page, ...others } = route.params;
   return (
     <select
       aria-label="Order"
-      value={sort}
+      value={(sorts.find(({ id }) => id === sort) ?? sorts[0])?.id}
       onChange={({ currentTarget }) => {
         location.hash = hrefOf({ ...others, sort: currentTarget.value });
       }}
@@ -35,7 +36,7 @@ export function SearchBox({ label }: { readonly label: string }): JSX.Element {
   }, [search]);
   const submit = (): void => {
     const term = text.value.trim();
-    location.hash = hrefOf(term === '' ? others : { ...others, search: term });
+    navigate(hrefOf(term === '' ? others : { ...others, search: term }));
   };
   return (
     <form

@@ -33,6 +33,10 @@ export const actorsSection: Section = {
     return { ...groupView(group, params), title: name, trail: [link(TITLE, {})] };
   },
   actions: actorActions,
+  searches: {
+    covered: 'The whole id of an actor, or part of the name of a type',
+    omitted: 'The start of an id, which the page of a type searches, and states',
+  },
   find: async (shared, term) => findActors(shared, await inspectActors(shared), term),
 };
 

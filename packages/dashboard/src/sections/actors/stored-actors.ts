@@ -15,7 +15,7 @@ import { conflict, expectSeen, HttpError, type Matches, required, type Section, 
 import type { Action, Badge, Block, Link, Params, Table, View } from '../../views.ts';
 import { processesRunning } from '../instances.ts';
 import { numberedFooter, PAGE_ROWS, pageBy } from '../paging.ts';
-import { findInEach } from '../search.ts';
+import { findInEach, findNames, merged } from '../search.ts';
 import {
   badge,
   count,
@@ -53,13 +53,25 @@ const seenOf = ({ state, alarms, messages }: ActorDetails): string =>
 /** An id has at most this many bytes. */
 const ID_MAX_BYTES = 256;
 
-export function findActors(shared: Shared, groups: readonly ActorGroup[], id: string): Promise<Matches> {
+export async function findActors(shared: Shared, groups: readonly ActorGroup[], id: string): Promise<Matches> {
   const types = groups.flatMap(({ name: group, types }) => types.map((type) => ({ group, type })));
-  return findInEach(Buffer.byteLength(id) > ID_MAX_BYTES ? [] : types, 'actor types', async ({ group, type }) => {
-    const actor = await actorAdmin(shared, { group }).get(type, id);
-    const match = { type: 'Actor', name: id, to: { group, type, id }, within: type, detail: jsonExcerpt(actor?.state) };
-    return { matches: actor === undefined ? [] : [match] };
-  });
+  const actors = await findInEach(
+    Buffer.byteLength(id) > ID_MAX_BYTES ? [] : types,
+    'actor types',
+    async ({ group, type }) => {
+      const actor = await actorAdmin(shared, { group }).get(type, id);
+      const match = {
+        type: 'Actor',
+        name: id,
+        to: { group, type, id },
+        within: type,
+        detail: jsonExcerpt(actor?.state),
+      };
+      return { matches: actor === undefined ? [] : [match] };
+    },
+  );
+  const named = groups.map(({ name: group, types }) => findNames(types, id, 'Actor type', (type) => ({ group, type })));
+  return merged(actors, ...named);
 }
 
 export const actorActions: NonNullable<Section['actions']> = {

@@ -1,10 +1,12 @@
 import type { DeadLetter } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
-import { notFound, required, type Section, type Shared } from '../../section.ts';
+import { type Matches, notFound, required, type Section, type Shared } from '../../section.ts';
 import type { Action, Block, Params, Table, View } from '../../views.ts';
 import { integerIn } from '../inputs.ts';
 import { processesRunning, processLink } from '../instances.ts';
 import { cursorFooter, matches, PAGE_ROWS, pageOf } from '../paging.ts';
+import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
+import { unknownNameView } from '../unknown-name.ts';
 import {
   badge,
   count,
@@ -36,17 +38,39 @@ export const outboxesSection: Section = {
   },
   previews: PREVIEWS,
   actions: ACTIONS,
-  async find(shared, search) {
-    const outboxes = (await shared.outboxes()).filter(({ parked }) => parked > 0);
-    return {
-      matches: [],
-      more: outboxes.map(({ name }) => ({
-        text: `The dead letters of the outbox ${name}`,
-        to: { outbox: name, search },
-      })),
-    };
+  searches: {
+    covered: 'Part of a name, or of the id, key, body or error of a dead letter',
+    omitted: 'Pending messages',
+  },
+  async find(shared, term) {
+    const outboxes = await shared.outboxes();
+    const withLetters = outboxes.filter(({ parked }) => parked > 0);
+    return merged(
+      await findInEach(withLetters, 'outboxes', ({ name }) => findDeadLetters(shared, name, term)),
+      findNames(
+        outboxes.map(({ name }) => name),
+        term,
+        'Outbox',
+        (outbox) => ({ outbox }),
+      ),
+    );
   },
 };
+
+async function findDeadLetters(shared: Shared, outbox: string, search: string): Promise<Matches> {
+  const { letters, next } = await readPage(shared, outbox, { search });
+  const isComplete = next === undefined && letters.length <= MATCHES_MAX;
+  return {
+    matches: letters.slice(0, MATCHES_MAX).map(({ id, position, why }) => ({
+      type: 'Dead letter',
+      name: id,
+      to: { outbox, position: String(position) },
+      within: outbox,
+      detail: errorExcerpt(why),
+    })),
+    more: isComplete ? [] : [{ text: `The other dead letters of the outbox ${outbox}`, to: { outbox, search } }],
+  };
+}
 
 async function outboxesTable(shared: Shared, params: Params): Promise<Table> {
   const { items, footer } = pageOf(await shared.outboxes(), params, ({ name }) => [name]);
@@ -66,9 +90,14 @@ async function outboxesTable(shared: Shared, params: Params): Promise<Table> {
 
 async function outboxView(shared: Shared, params: Params): Promise<View> {
   const outbox = required(params, 'outbox');
-  const { waiting = 0, parked = 0, since } = (await shared.outboxes()).find(({ name }) => name === outbox) ?? {};
+  const outboxes = await shared.outboxes();
+  const { waiting = 0, parked = 0, since } = outboxes.find(({ name }) => name === outbox) ?? {};
   const isRelay = ({ kind, name }: { kind: string; name: string }): boolean => kind === 'relay' && name === outbox;
   const relays = await processesRunning(shared, isRelay);
+  if (waiting + parked === 0 && relays?.length === 0) {
+    const known = outboxes.map(({ name }) => name).filter((name) => name !== outbox);
+    return unknownNameView({ section: TITLE, noun: 'outbox', name: outbox, parts: 'messages or a relay', known });
+  }
   const failure = relays?.flatMap(({ tasks }) => tasks.filter(isRelay)).find((task) => task.failure)?.failure;
   const blocks: Block[] = [
     {

@@ -1,7 +1,7 @@
 /** The first page, which answers whether anything is wrong. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attach, Inspection } from '@quorate/engines/internal';
-import type { Section } from '../../section.ts';
+import { failureOf, type Section } from '../../section.ts';
 import type { Block, Params, Row, Stat, Table } from '../../views.ts';
 import { pageBy } from '../paging.ts';
 import { badge, counted, errorExcerpt, link, notice } from '../values.ts';
@@ -54,8 +54,7 @@ async function update(result: Result, inspection: Inspection, after: Promise<voi
     result.failure = undefined;
   } catch (error) {
     result.findings = undefined;
-    // The message may hold credentials. The section's own view shows it without them.
-    result.failure = Object(error).reason === 'permission-denied' ? 'permission denied' : 'the request failed';
+    result.failure = failureOf(error);
   }
   result.pending = undefined;
 }

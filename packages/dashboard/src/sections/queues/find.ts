@@ -5,7 +5,7 @@ import { errorExcerpt, jsonExcerpt } from '../values.ts';
 import { stateBadge } from './jobs.ts';
 
 const VALUE_MAX_BYTES = 4096;
-/** No index has the keys of completed jobs, so only the latest of these are searched. */
+/** No index has the keys of completed or cancelled jobs, so only the latest of these are searched. */
 const FINISHED_JOBS_MAX = 500;
 
 /** Finds the job of a queue that has this id, and the jobs that have this key. */
@@ -13,8 +13,8 @@ export async function findJobs(queue: Queue, term: string): Promise<Matches> {
   const exact = await queue.get(term);
   const jobs: QueueJobInfo[] = exact === undefined ? [] : [exact];
   const more: NonNullable<Matches['more']>[number][] = [];
-  for (const state of ['running', 'waiting', 'delayed', 'dead', 'completed'] as const) {
-    const isIndexed = state !== 'completed';
+  for (const state of ['running', 'waiting', 'delayed', 'dead', 'completed', 'cancelled'] as const) {
+    const isIndexed = state !== 'completed' && state !== 'cancelled';
     const options = isIndexed
       ? { key: term, limit: MATCHES_MAX, valueMaxBytes: VALUE_MAX_BYTES }
       : { limit: FINISHED_JOBS_MAX, valueMaxBytes: 0 };

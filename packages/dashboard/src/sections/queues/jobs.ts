@@ -1,5 +1,6 @@
 /** The list of a queue's jobs, and the view of one job. */
 import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
+import type { Shared } from '../../section.ts';
 import type { Action, Badge, Block, Params, Row, Table, View } from '../../views.ts';
 import { cursorFooter, matches, PAGE_ROWS, pageBy } from '../paging.ts';
 import {
@@ -17,6 +18,8 @@ import {
   time,
 } from '../values.ts';
 import { HOUR_MS, seenOf } from './actions.ts';
+import { jobFilterIn, jobFilterParts } from './filter.ts';
+import { abandonedNotice } from './presence.ts';
 import { scan } from './scan.ts';
 import { isFinished, QUEUE_COUNT_MAX, STATES } from './states.ts';
 import { whyWaiting } from './waiting.ts';
@@ -77,6 +80,7 @@ export async function jobsTable(queue: Queue, list: JobList, params: Params): Pr
     // Next to search results, these would seem to apply only to the results.
     actions: isWholeList ? stateActions(queue.name, list) : [],
     selectionActions: selectionActions(queue.name, state),
+    ...(await jobFilterParts(queue, state, params)),
     ...cursorFooter(next),
     note,
   };
@@ -85,12 +89,18 @@ export async function jobsTable(queue: Queue, list: JobList, params: Params): Pr
 async function findJobs(queue: Queue, state: QueueJobState, params: Params): Promise<Found> {
   const { search, page: cursor } = params;
   if (search === undefined)
-    return queue.list(state, { limit: PAGE_ROWS, cursor, valueMaxBytes: LISTED_VALUE_MAX_BYTES });
+    return queue.list(state, {
+      ...jobFilterIn(state, params),
+      limit: PAGE_ROWS,
+      cursor,
+      valueMaxBytes: LISTED_VALUE_MAX_BYTES,
+    });
   const exact = Buffer.byteLength(search) <= ID_MAX_BYTES ? await queue.get(search) : undefined;
   const jobs: QueueJobInfo[] = exact !== undefined && cursor === undefined ? [exact] : [];
   let searched = 0;
   const next = await scan(queue, state, {
     cursor,
+    filter: jobFilterIn(state, params),
     jobsMax: SEARCH_JOBS_MAX,
     msMax: SEARCH_MS_MAX,
     visit(batch) {
@@ -106,7 +116,7 @@ async function findJobs(queue: Queue, state: QueueJobState, params: Params): Pro
   return { jobs, next, note: `Searched ${counted(searched, 'job')}.${rest}` };
 }
 
-export async function jobView(queue: Queue, id: string, params: Params): Promise<View> {
+export async function jobView(shared: Shared, queue: Queue, id: string, params: Params): Promise<View> {
   const job = await queue.get(id);
   const trail = [link('Queues', {}), link(queue.name, { queue: queue.name, ...(job && { state: job.state }) })];
   if (job === undefined) {
@@ -131,6 +141,7 @@ export async function jobView(queue: Queue, id: string, params: Params): Promise
     actions: [...jobActions(queue.name, job), ...otherActions(queue.name, job)],
     blocks: [
       ...(obstacle === undefined ? [] : [notice(obstacle, 'warning')]),
+      ...(job.state === 'running' ? await abandonedNotice(shared, queue, 'this job') : []),
       ...(job.holdsKey ? [notice(HOLDS_KEY, 'warning')] : []),
       { kind: 'facts', facts },
       ...errorBlock('Last error', job.error, job.errorDetails, job.state === 'completed'),

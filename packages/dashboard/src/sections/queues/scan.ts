@@ -1,4 +1,4 @@
-import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
+import type { Queue, QueueJobInfo, QueueJobState, QueueListFilter } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
 
 /** A payload can have a mebibyte, so the first request is small and shows how large they are. */
@@ -13,6 +13,7 @@ export interface ScannedJob extends QueueJobInfo {
 
 export interface Scan {
   readonly cursor?: string | undefined;
+  readonly filter?: QueueListFilter;
   readonly jobsMax: number;
   /** No further request is made after this time. */
   readonly msMax: number;
@@ -29,12 +30,12 @@ export interface Scan {
 export async function scan(
   queue: Pick<Queue, 'list'>,
   state: QueueJobState,
-  { cursor, jobsMax, msMax, valueMaxBytes, visit }: Scan,
+  { cursor, filter, jobsMax, msMax, valueMaxBytes, visit }: Scan,
 ): Promise<string | undefined> {
   const deadline = performance.now() + msMax;
   let [read, characters] = [0, 0];
   for (let limit = Math.min(FIRST_REQUEST_JOBS, jobsMax); ;) {
-    const { jobs, next } = await queue.list(state, { limit, cursor, valueMaxBytes });
+    const { jobs, next } = await queue.list(state, { ...filter, limit, cursor, valueMaxBytes });
     const batch = jobs.map((job) => ({ ...job, json: toJsonText(job.data) ?? '' }));
     read += batch.length;
     for (const { json, result, log, errors } of batch)

@@ -6,12 +6,14 @@ import { oneOf } from '../inputs.ts';
 import { matches, pageOf } from '../paging.ts';
 import { findInEach, findNames, merged } from '../search.ts';
 import { serverTime } from '../server-time.ts';
+import { unknownNameView } from '../unknown-name.ts';
 import { badge, capped, count, duration, group, link, time } from '../values.ts';
 import { ACTIONS, queueOf } from './actions.ts';
 import { QueueActivity } from './activity.ts';
 import { deleteQueueAction } from './deletion.ts';
 import { findJobs } from './find.ts';
 import { jobsTable, jobView } from './jobs.ts';
+import { abandonedNotice, isUnused } from './presence.ts';
 import { QUEUE_COUNT_MAX, STATE_NAMES, STATES } from './states.ts';
 
 const TITLE = 'Queues';
@@ -34,10 +36,14 @@ export function queuesSection(): Section {
     isSupported: ({ backend }) => backend.queues !== undefined,
     async view(shared, params) {
       if (params['queue'] === undefined) return listView(shared, params);
-      if (params['job'] !== undefined) return jobView(queueOf(shared, params), params['job'], params);
+      if (params['job'] !== undefined) return jobView(shared, queueOf(shared, params), params['job'], params);
       return isIntakeQueue(params['queue']) ? intakeView(shared, params) : queueView(shared, params, activity);
     },
     actions: ACTIONS,
+    searches: {
+      covered: 'The whole id or key of a job, or part of the name of a queue',
+      omitted: 'Payloads, errors and the start of an id, which the page of a queue searches',
+    },
     async find(shared, term) {
       const names = await queueNames(shared);
       const jobs = await findInEach(names, 'queues', (name) => findJobs(shared.queue(name), term));
@@ -107,6 +113,10 @@ async function listView(shared: Shared, params: Params): Promise<View> {
 
 async function queueView(shared: Shared, params: Params, activity: QueueActivity): Promise<View> {
   const queue = queueOf(shared, params);
+  if (await isUnused(shared, queue, queue)) {
+    const [parts, known] = ['jobs, workers, schedules or statistics', await queueNames(shared)];
+    return unknownNameView({ section: TITLE, noun: 'queue', name: queue.name, parts, known });
+  }
   const selected = oneOf(params, 'state', STATE_NAMES, 'waiting');
   const atMs = await serverTime(shared);
   const counts = await queue.counts({ limit: QUEUE_COUNT_MAX + 1 });
@@ -123,6 +133,7 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
     badges: badgesOf(counts),
     actions: [...actionsOf(queue.name, counts), await deleteQueueAction(queue, counts, facts)],
     blocks: [
+      ...(counts.running > 0 ? await abandonedNotice(shared, queue, 'the running jobs') : []),
       { kind: 'charts', charts: await activity.charts(shared, queue.name) },
       { kind: 'stats', stats },
       await jobsTable(queue, { state: selected, count: counts[selected], atMs }, params),

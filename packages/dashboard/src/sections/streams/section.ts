@@ -1,10 +1,10 @@
-import type { Matches, Section, Shared } from '../../section.ts';
+import type { Section, Shared } from '../../section.ts';
 import type { Params, Row, Table, View } from '../../views.ts';
 import { pageBy, pageOf } from '../paging.ts';
-import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
-import { count, duration, errorExcerpt, group, jsonExcerpt, link } from '../values.ts';
+import { count, duration, errorExcerpt, group, link } from '../values.ts';
 import { ACTIONS, PREVIEWS } from './actions.ts';
 import { eventBlocks, eventsTable } from './events.ts';
+import { findInStreams, STREAM_SEARCHES } from './find.ts';
 import { deadLettersView, groupBadges, groupView, isFailing } from './group.ts';
 import { groupIn, type SelectedStream, streamIn, TITLE } from './selection.ts';
 
@@ -19,34 +19,13 @@ export const streamsSection: Section = {
   },
   previews: PREVIEWS,
   actions: ACTIONS,
-  async find(shared, term) {
-    const names = await streamNames(shared);
-    const events = await findInEach(names, 'streams', (name) => findEvents(shared, name, term));
-    return merged(
-      events,
-      findNames(names, term, 'Stream', (stream) => ({ stream })),
-    );
-  },
+  searches: STREAM_SEARCHES,
+  find: async (shared, term) => findInStreams(shared, await streamNames(shared), term),
 };
 
 /** The dead letters of a group are a stream too, which is shown with that group. */
 const streamNames = async ({ admin }: Shared): Promise<string[]> =>
   (await admin.streamNames()).filter((name) => !name.includes('/dead/'));
-
-async function findEvents(shared: Shared, stream: string, key: string): Promise<Matches> {
-  const { events, next } = await shared.stream(stream).browse({ key, reverse: true, limit: MATCHES_MAX });
-  return {
-    matches: events.map(({ position, time, body }) => ({
-      type: 'Event',
-      name: `Position ${position}`,
-      to: { stream, event: String(position) },
-      within: stream,
-      at: time,
-      detail: jsonExcerpt(body),
-    })),
-    more: next === undefined ? [] : [{ text: `All events of ${stream} with this key`, to: { stream, key } }],
-  };
-}
 
 async function streamsTable(shared: Shared, params: Params): Promise<Table> {
   const { items, footer } = pageOf(await streamNames(shared), params, (name) => [name]);

@@ -3,6 +3,7 @@
 import type { WorkflowRunFilter } from '@quorate/engines';
 import { definedOnly } from '@quorate/patterns/base';
 import type { Fact, Field, Params } from '../../views.ts';
+import { FINISH_FILTERS, finishFilterIn } from '../finish-filter.ts';
 import { timeIn } from '../inputs.ts';
 
 export const FILTERS: readonly Field[] = [
@@ -11,6 +12,7 @@ export const FILTERS: readonly Field[] = [
   { name: 'key', label: 'Key' },
   { name: 'since', label: 'Started from', isTime: true },
   { name: 'until', label: 'Started before', isTime: true },
+  ...FINISH_FILTERS,
 ];
 
 /** Returns only the parameters that are conditions. */
@@ -23,6 +25,7 @@ export const conditionFacts = (params: Params): Fact[] =>
 export function filterIn(params: Params): Omit<WorkflowRunFilter, 'state'> {
   const { id: idPrefix, tag, key, since, until } = conditionsIn(params);
   return definedOnly({
+    ...finishFilterIn(params),
     idPrefix,
     tag,
     key,

@@ -1,8 +1,10 @@
 /** The view of one run. */
 import type { WorkflowRunInfo, WorkflowRunSummary } from '@quorate/engines';
+import { queueOfWorkflow } from '@quorate/engines/internal';
 import { required, type Shared } from '../../section.ts';
 import type { Action, Block, Fact, Field, Params, View } from '../../views.ts';
 import { pageBy } from '../paging.ts';
+import { abandonedNotice } from '../queues/presence.ts';
 import { serverTime } from '../server-time.ts';
 import { badge, count, errorBlock, group, jsonBlock, jsonExcerpt, link, notice, time } from '../values.ts';
 import { labelOf, rewindable, workflowOf } from './actions.ts';
@@ -35,6 +37,9 @@ export async function runView(shared: Shared, params: Params): Promise<View> {
     actions: [...redriveActions(name, run), ...rewindActions(name, run), ...otherActions(name, run)],
     isLive: run.state === 'running',
     blocks: [
+      ...(run.state === 'running'
+        ? await abandonedNotice(shared, shared.queue(queueOfWorkflow(name)), 'this run')
+        : []),
       { kind: 'facts', facts: factsOf(name, run) },
       ...errorBlock('Error', run.error, isStuck ? undefined : run.errorDetails),
       ...(isStuck ? errorBlock('Cause', run.errorDetails?.message, run.errorDetails) : []),

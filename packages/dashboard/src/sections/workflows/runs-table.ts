@@ -5,6 +5,7 @@ import type { Action, Params, Table, Value } from '../../views.ts';
 import { matches, PAGE_ROWS } from '../paging.ts';
 import { counted, elapsed, errorExcerpt, group, jsonExcerpt, link, time } from '../values.ts';
 import { conditionFacts, conditionsIn, FILTERS, filterIn } from './filter.ts';
+import { orderIn, sortsFor } from './order.ts';
 import { redriveActions } from './run.ts';
 import { isFinished, STATES, seenOf } from './states.ts';
 
@@ -17,7 +18,7 @@ const SEARCH_BATCH = 200;
 type Found = WorkflowRunPage & Pick<Table, 'note'>;
 
 async function findRuns(workflow: WorkflowRuns, state: WorkflowRunState | undefined, params: Params): Promise<Found> {
-  const filter = { ...filterIn(params), ...(state !== undefined && { state }) };
+  const filter = { ...filterIn(params), ...orderIn(state, params), ...(state !== undefined && { state }) };
   let next = params['page'];
   if (params['search'] === undefined)
     return workflow.find({ ...filter, cursor: next, limit: PAGE_ROWS, valueMaxBytes: LISTED_VALUE_MAX_BYTES });
@@ -52,6 +53,7 @@ export async function runsTable(
     ['Input', (run) => (run.isAbridged ? linkTo('Large: open the run', run) : jsonExcerpt(run.input))],
     ['Progress', (run) => (isFinished(run.state) ? null : jsonExcerpt(run.progress))],
     ['Started', ({ startedAt }) => time(startedAt)],
+    ['Finished', ({ finishedAt }) => time(finishedAt)],
     ['Duration', (run) => (isFinished(run.state) ? elapsed(run.startedAt, run.finishedAt) : null)],
     ['Error', ({ error }) => errorExcerpt(error)],
   ];
@@ -62,6 +64,7 @@ export async function runsTable(
     title: state === undefined ? 'All runs' : `${STATES[state].text} runs`,
     search: 'Search in ids, inputs and errors',
     filters: FILTERS,
+    sorts: sortsFor(state, params),
     columns: shown.map(([title]) => title),
     rows: runs.map((run) => ({
       id: run.id,

@@ -4,8 +4,10 @@ import type { Match, Matches, Section, Shared } from '../../section.ts';
 import type { Params, Stat, Table, Value, View } from '../../views.ts';
 import { oneOf } from '../inputs.ts';
 import { pageOf } from '../paging.ts';
+import { abandonedNotice, isUnused } from '../queues/presence.ts';
 import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
 import { serverTime } from '../server-time.ts';
+import { unknownNameView } from '../unknown-name.ts';
 import { badge, capped, errorExcerpt, jsonExcerpt, link, notice } from '../values.ts';
 import { ACTIONS, PREVIEWS, workflowOf } from './actions.ts';
 import { conditionsIn, filterIn } from './filter.ts';
@@ -29,6 +31,10 @@ export const workflowsSection: Section = {
   },
   previews: PREVIEWS,
   actions: ACTIONS,
+  searches: {
+    covered: 'The start of the id of a run, its whole key or tag, or part of the name of a workflow',
+    omitted: 'Inputs and errors, which the page of a workflow searches',
+  },
   async find(shared, term) {
     const names = await workflowNames(shared);
     const runs = await findInEach(names, 'workflows', (name) => findRuns(shared.admin.workflow(name), term));
@@ -57,10 +63,14 @@ async function findRuns(workflow: WorkflowRuns, term: string): Promise<Matches> 
   });
   const exact = await workflow.get(term);
   const found: Matches[] = [{ matches: exact === undefined ? [] : [matchOf(exact)] }];
-  for (const condition of ['key', 'tag'] as const) {
+  for (const [condition, param, label] of [
+    ['key', 'key', 'key'],
+    ['tag', 'tag', 'tag'],
+    ['idPrefix', 'id', 'prefix'],
+  ] as const) {
     const options = { [condition]: term, limit: MATCHES_MAX, valueMaxBytes: LISTED_VALUE_MAX_BYTES };
     const { runs, next } = await workflow.find(options);
-    const all = { text: `All runs of ${name} with this ${condition}`, to: { workflow: name, [condition]: term } };
+    const all = { text: `All runs of ${name} with this ${label}`, to: { workflow: name, [param]: term } };
     found.push({ matches: runs.map(matchOf), more: next === undefined ? [] : [all] });
   }
   return merged(...found);
@@ -92,6 +102,11 @@ async function listView(shared: Shared, params: Params): Promise<View> {
 
 async function workflowView(shared: Shared, params: Params): Promise<View> {
   const workflow = workflowOf(shared, params);
+  const queue = shared.queue(queueOfWorkflow(workflow.name));
+  if (await isUnused(shared, queue, workflow)) {
+    const [parts, known] = ['runs, workers, schedules or statistics', await workflowNames(shared)];
+    return unknownNameView({ section: TITLE, noun: 'workflow', name: workflow.name, parts, known });
+  }
   const selected = params['state'] === undefined ? undefined : oneOf(params, 'state', STATE_NAMES);
   const conditions = conditionsIn(params);
   const filteredMax = 'id' in conditions ? PREFIX_COUNT_MAX : FILTERED_COUNT_MAX;
@@ -110,7 +125,6 @@ async function workflowView(shared: Shared, params: Params): Promise<View> {
       isSelected: state === selected,
     })),
   ];
-  const queue = shared.queue(queueOfWorkflow(workflow.name));
   const { isPaused } = await queue.counts({ limit: 1 });
   const lacksWorker = !isPaused && counts.queued > 0 && (await queue.workers()).length === 0;
   return {
@@ -119,6 +133,7 @@ async function workflowView(shared: Shared, params: Params): Promise<View> {
     badges: isPaused ? [badge('Paused', 'warning')] : [],
     actions: isPaused ? [{ label: 'Resume', name: 'resume', params: { workflow: workflow.name } }] : [],
     blocks: [
+      ...(counts.running > 0 ? await abandonedNotice(shared, queue, 'the running runs') : []),
       ...(lacksWorker ? [notice('No worker of this workflow has reported. Start one with work().', 'warning')] : []),
       { kind: 'stats', stats },
       await runsTable(workflow, selected, atMs, params),

@@ -1,0 +1,40 @@
+/** What the pages of queues and workflows can tell about their workers, and about their existence. */
+import type { Queue, Schedules, Stats, StatsOptions } from '@quorate/engines';
+import type { Shared } from '../../section.ts';
+import type { Block } from '../../views.ts';
+import { serverTime } from '../server-time.ts';
+import { notice } from '../values.ts';
+
+const DAY_MS = 86_400_000;
+const STATISTICS_DAYS = 30;
+/** A new worker reports after a second, and may have claimed jobs before. */
+const FIRST_REPORT_MS = 5000;
+
+interface Owner {
+  readonly schedules: Schedules;
+  stats(options: StatsOptions): Promise<Stats>;
+}
+
+/** Whether a queue or workflow has no jobs, pause, workers, schedules or statistics. */
+export async function isUnused(shared: Shared, queue: Queue, owner: Owner): Promise<boolean> {
+  if (Object.values(await queue.counts({ limit: 1 })).some(Boolean)) return false;
+  if ((await queue.workers()).length > 0 || (await owner.schedules.list({ limit: 1 })).schedules.length > 0)
+    return false;
+  const since = new Date((await serverTime(shared)) - STATISTICS_DAYS * DAY_MS);
+  const { added, completed, retried, failed } = (await owner.stats({ since, intervalMs: DAY_MS })).total;
+  return added + completed + retried + failed === 0;
+}
+
+/**
+ * Warns if the queue has running jobs, but no worker. Only a worker takes back the jobs of one that has crashed, so they
+ * stay in that state.
+ *
+ * @param subject Such as `this job`.
+ */
+export async function abandonedNotice(shared: Shared, queue: Queue, subject: string): Promise<Block[]> {
+  const [job] = (await queue.list('running', { limit: 1, valueMaxBytes: 0 })).jobs;
+  if (job === undefined || (await queue.workers()).length > 0) return [];
+  if ((await serverTime(shared)) - Number(job.startedAt) < FIRST_REPORT_MS) return [];
+  const text = `No worker is reporting, so the one that had ${subject} has probably crashed. Start a worker to take over.`;
+  return [notice(text, 'bad')];
+}
