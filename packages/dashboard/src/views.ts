@@ -20,6 +20,8 @@ export interface Badge {
   readonly kind: 'badge';
   readonly text: string;
   readonly tone: Tone;
+  /** Makes it a link. */
+  readonly to?: Params;
 }
 
 /** An input of a dialog or a filter. */

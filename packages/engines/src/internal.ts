@@ -12,7 +12,7 @@ export {
 } from './features/inspection/process-directory.ts';
 export { listSagaIds, readSagas } from './features/inspection/sagas.ts';
 export { Lock } from './features/lock/lock.ts';
-export { type Check, Inspection, type Symptom } from './features/problems/check.ts';
+export { type Check, Inspection, type Symptom, tally } from './features/problems/check.ts';
 export { checksFor } from './features/problems/problems.ts';
 export { storedIdsOf } from './features/queue/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';

@@ -35,6 +35,24 @@ export const FINDING: Scenarios = {
     expect(await ids({})).toBe('b');
   },
 
+  async 'the failed runs of the overview link to exactly those runs'({ shared, operator, name, expect }) {
+    const workflow = shared.workflow(name, async (_, fails: boolean) => fails && fail());
+    await using _ = workflow.work();
+    for (const id of ['a', 'b', 'good']) await workflow.start(id, id !== 'good');
+    await expect
+      .poll(() => operator.problems(name), WAIT)
+      .toEqual([expect.stringContaining('2 failed runs in the last hour')]);
+    const list = await (await operator.open('overview', { figure: 'Failed runs' })).follow(name, 'Problems');
+    expect(
+      list
+        .table('Failed runs')
+        .rows.map(({ id }) => id)
+        .sort(),
+    ).toEqual(['a', 'b']);
+    const { finishedSince } = list.button('Delete all').action.params;
+    expect(Date.now() - Date.parse(finishedSince!)).toBeCloseTo(HOUR_MS, -5.5);
+  },
+
   async 'dead letters are filtered and sorted by their end'({ shared, operator, name, expect }) {
     const queue = shared.queue(name);
     for (const id of ['a', 'b', 'c']) {

@@ -25,7 +25,12 @@ export function ValueView({ value, isDetailed = false }: Props): JSX.Element {
         </a>
       );
     case 'badge':
-      return <span class={`badge ${value.tone}`}>{value.text}</span>;
+      if (value.to === undefined) return <span class={`badge ${value.tone}`}>{value.text}</span>;
+      return (
+        <a class={`badge ${value.tone}`} href={hrefOf(value.to)}>
+          {value.text}
+        </a>
+      );
     case 'count':
       return (
         <span class={`count ${value.count === 0 ? 'none' : (value.tone ?? '')}`}>

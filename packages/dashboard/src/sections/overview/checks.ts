@@ -1,22 +1,26 @@
 /** Adapts the checks of the features to the first page, and adds that of a cluster's members. */
 import type { Problem } from '@quorate/engines';
-import { checksFor, INTAKE_PREFIX, type Inspection, signalQueueOf } from '@quorate/engines/internal';
+import { checksFor, INTAKE_PREFIX, type Inspection, signalQueueOf, tally } from '@quorate/engines/internal';
 import { byName, type ClusterStatus, healthProblem, nameOf } from '../../cluster/status.ts';
 import type { Shared } from '../../section.ts';
-import type { Params } from '../../views.ts';
+import type { Params, Value } from '../../views.ts';
+import { group, link } from '../values.ts';
+import { keptOf } from './kept.ts';
 
 /** A problem of a feature, or of a member. */
 export interface Symptom extends Pick<Problem, 'severity' | 'count' | 'isCapped' | 'message' | 'error'> {
   readonly kind: Problem['kind'] | 'unhealthy';
   /** The view in which it can be resolved. */
   readonly to: Params;
+  /** How many of the counted items that view lists, if some are gone. */
+  readonly kept?: number | undefined;
 }
 
 /** The state of one queue, workflow, consumer group, cron job or member. */
 export interface Finding {
   readonly name: string;
   readonly to: Params;
-  readonly state: string;
+  readonly state: Value;
   readonly symptoms: readonly Symptom[];
 }
 
@@ -69,19 +73,36 @@ const PLACES: Readonly<Record<Problem['feature'], Place>> = {
   lock: { section: 'locks', noun: 'Lock', to: () => ({}) },
 };
 
-export const featureChecks = ({ backend }: Shared): Check[] =>
-  checksFor(backend).map(({ feature, run }) => {
+/** Links each number of a summary to what it counts. */
+function linkedState(state: string, counts: Readonly<Record<string, number>> | undefined, to: Params): Value {
+  if (counts === undefined) return link(state, to);
+  const links = Object.entries(counts).map(([name, count]) => link(tally({ [name]: count }), { ...to, state: name }));
+  const prefix = state.replace(tally(counts), '').trim();
+  return prefix === '' ? group(...links) : group(prefix, ...links);
+}
+
+export const featureChecks = (shared: Shared): Check[] =>
+  checksFor(shared.backend).map(({ feature, run }) => {
     const { section, noun, to } = PLACES[feature];
     return {
       section,
       noun,
-      run: async (inspection) =>
-        (await run(inspection)).map(({ name, part, state, symptoms }) => ({
-          name: part === undefined ? name : `${name}: ${part}`,
-          to: to(name, part ?? ''),
-          state,
-          symptoms: symptoms.map((symptom) => ({ ...symptom, to: to(name, part ?? '', symptom.kind) })),
-        })),
+      async run(inspection) {
+        const findings: Finding[] = [];
+        for (const { name, part, state, counts, symptoms } of await run(inspection)) {
+          const linked: Symptom[] = [];
+          for (const symptom of symptoms)
+            linked.push({ ...symptom, ...(await keptOf(shared, symptom, to(name, part ?? '', symptom.kind))) });
+          const place = to(name, part ?? '');
+          findings.push({
+            name: part === undefined ? name : `${name}: ${part}`,
+            to: place,
+            state: state === '' ? null : linkedState(state, counts, { section, ...place }),
+            symptoms: linked,
+          });
+        }
+        return findings;
+      },
     };
   });
 

@@ -2,15 +2,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attach, Inspection } from '@quorate/engines/internal';
 import { failureOf, type Section } from '../../section.ts';
-import type { Block, Params, Row, Stat, Table } from '../../views.ts';
+import type { Block, Params, Row, Stat, Table, Value } from '../../views.ts';
 import { pageBy } from '../paging.ts';
-import { badge, counted, errorExcerpt, link, notice } from '../values.ts';
+import { badge, counted, errorExcerpt, group, link, notice } from '../values.ts';
 import type { Check, Finding, Symptom } from './checks.ts';
 
 /** A request waits this long for the checks. Slower ones continue, and a later request shows their result. */
 const WAIT_MS = 4000;
 
-/** Each adds up the problems of some kinds, and links to the first of them. */
+/** Each adds up the problems of some kinds. It links to the only one, or to the list of them. */
 const FIGURES: readonly { readonly label: string; readonly kinds: readonly Symptom['kind'][] }[] = [
   { label: 'Dead letters', kinds: ['dead-letters'] },
   { label: 'Stuck', kinds: ['stuck', 'stalled'] },
@@ -83,11 +83,16 @@ function blocksOf(results: readonly Result[], params: Params): Block[] {
   }
   if (blocks.length === 0) blocks.push(notice('Nothing needs attention.', 'good'));
   const figures = results.some(({ check }) => check.section === 'members') ? [...FIGURES, MEMBERS_FIGURE] : FIGURES;
-  const stats = figures.map(({ label, kinds }) => {
-    const included = problems.filter(({ symptom }) => kinds.some((kind) => kind === symptom.kind));
-    return statOf(label, included, unchecked.length > 0);
-  });
+  const problemsOf = ({ kinds }: (typeof figures)[number]): Listed[] =>
+    problems.filter(({ symptom }) => kinds.some((kind) => kind === symptom.kind));
+  const selected = figures.find(({ label }) => label === params['figure']);
+  const stats = figures.map((figure) => ({
+    ...statOf(figure.label, problemsOf(figure), unchecked.length > 0),
+    ...(figure === selected && { isSelected: true, to: {} }),
+  }));
   blocks.push({ kind: 'stats', stats });
+  if (selected !== undefined)
+    return [...blocks, { ...problemsTable(problemsOf(selected), params), title: `Problems: ${selected.label}` }];
   if (problems.length > 0) blocks.push(problemsTable(problems, params));
   const healthy = healthyTable(results, params);
   // An empty table would claim that nothing is in use.
@@ -101,8 +106,15 @@ function statOf(label: string, problems: readonly Listed[], isIncomplete: boolea
   if (first === undefined) return { label, value: isIncomplete ? null : { kind: 'count', count: 0 } };
   const count = problems.reduce((sum, { symptom }) => sum + symptom.count, 0);
   const isCapped = problems.some(({ symptom }) => symptom.isCapped === true);
-  const to = { section: first.check.section, ...first.symptom.to };
+  const to = problems.length > 1 ? { figure: label } : { section: first.check.section, ...first.symptom.to };
   return { label, value: { kind: 'count', count, isCapped, tone: toneOf(first.symptom) }, to };
+}
+
+function problemCell(section: string, symptom: Symptom): Value {
+  const { message, count, isCapped, kept = count } = symptom;
+  const problem = { ...badge(message, toneOf(symptom)), to: { section, ...symptom.to } };
+  if (kept >= count) return problem;
+  return group(problem, `${(count - kept).toLocaleString('en')}${isCapped ? '+' : ''} deleted or redriven since`);
 }
 
 function problemsTable(problems: readonly Listed[], params: Params): Table {
@@ -116,7 +128,7 @@ function problemsTable(problems: readonly Listed[], params: Params): Table {
       id: JSON.stringify([section, name, symptom.kind]),
       cells: [
         link(name, { section, ...symptom.to }),
-        badge(symptom.message, toneOf(symptom)),
+        problemCell(section, symptom),
         noun,
         errorExcerpt(symptom.error) ?? state,
       ],

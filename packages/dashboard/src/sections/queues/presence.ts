@@ -1,18 +1,15 @@
 /** What the pages of queues and workflows can tell about their workers, and about their existence. */
-import type { Queue, Schedules, Stats, StatsOptions } from '@quorate/engines';
+import type { Queue, Schedules } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Block } from '../../views.ts';
 import { serverTime } from '../server-time.ts';
 import { notice } from '../values.ts';
 
-const DAY_MS = 86_400_000;
-const STATISTICS_DAYS = 30;
 /** A new worker reports after a second, and may have claimed jobs before. */
 const FIRST_REPORT_MS = 5000;
 
 interface Owner {
   readonly schedules: Schedules;
-  stats(options: StatsOptions): Promise<Stats>;
 }
 
 /** Whether a queue or workflow has no jobs, pause, workers, schedules or statistics. */
@@ -20,9 +17,7 @@ export async function isUnused(shared: Shared, queue: Queue, owner: Owner): Prom
   if (Object.values(await queue.counts({ limit: 1 })).some(Boolean)) return false;
   if ((await queue.workers()).length > 0 || (await owner.schedules.list({ limit: 1 })).schedules.length > 0)
     return false;
-  const since = new Date((await serverTime(shared)) - STATISTICS_DAYS * DAY_MS);
-  const { added, completed, retried, failed } = (await owner.stats({ since, intervalMs: DAY_MS })).total;
-  return added + completed + retried + failed === 0;
+  return true;
 }
 
 /**

@@ -31,6 +31,8 @@ export interface Problem {
   readonly count: number;
   /** Set if counting has stopped. */
   readonly isCapped?: true;
+  /** Set if `count` covers a period, which begins at this time. `find()` takes it as `finishedSince`. */
+  readonly since?: Date;
   /** A short description, such as `3 dead letters`. */
   readonly message: string;
   /** The latest error, if one is known. */
@@ -43,6 +45,8 @@ export type Symptom = Omit<Problem, 'feature' | 'name' | 'part'>;
 export interface Finding extends Pick<Problem, 'name' | 'part'> {
   /** A summary, for when nothing is wrong. */
   readonly state: string;
+  /** The numbers in `state`, by the state of the jobs or runs that they count. */
+  readonly counts?: Readonly<Record<string, number>>;
   readonly symptoms: readonly Symptom[];
 }
 

@@ -18,6 +18,8 @@ import {
 
 /** This many running jobs are read to learn how long ago their workers went away. */
 const RUNNING_SAMPLE = 100;
+/** A worker that has started a job this long ago has had two chances to report. */
+const REPORTED_MS = 60_000;
 
 export const queuesCheck: Check = {
   feature: 'queue',
@@ -29,6 +31,7 @@ export const queuesCheck: Check = {
       findings.push({
         name,
         state: `${isPaused ? 'Paused: ' : ''}${tally({ waiting, running, completed })}`,
+        counts: { waiting, running, completed },
         symptoms: [
           ...(await givenUp(inspection, queue, 'dead-letters', 'dead letter')),
           ...(await heldKeys(inspection, queue)),
@@ -86,7 +89,7 @@ export async function givenUp(
 /** Only a worker takes back the jobs of one that has crashed. Without any, they stay in the state `running`. */
 async function abandoned(inspection: Inspection, { name, running }: QueueStatus): Promise<number> {
   if (running === 0 || (await hasWorker(inspection, name))) return 0;
-  const lateMs = (await inspection.now()) - LATE_MS;
+  const lateMs = (await inspection.now()) - REPORTED_MS;
   const jobs = await firstJobs(inspection, name, 'running', RUNNING_SAMPLE);
   return jobs.some(({ startedAtMs = lateMs }) => startedAtMs < lateMs) ? running : 0;
 }
@@ -96,7 +99,7 @@ export async function backlog(inspection: Inspection, queue: QueueStatus, noun: 
   const { name, isPaused, waiting, oldestWaitingMs = 0 } = queue;
   const interrupted = await abandoned(inspection, queue);
   if (isPaused) return symptom('warning', 'paused', waiting + interrupted, [noun, 'waiting while paused']);
-  if (oldestWaitingMs <= LATE_MS && interrupted === 0) return [];
+  if (oldestWaitingMs <= LATE_MS) return symptom('error', 'late', interrupted, [noun, 'running without a worker']);
   return (await hasWorker(inspection, name))
     ? symptom('warning', 'late', waiting, [noun, `waiting, the oldest ${LATE}`])
     : symptom('error', 'late', waiting + interrupted, [noun, `without a worker, the oldest ${LATE}`]);

@@ -27,14 +27,16 @@ export const workflowsCheck: Check = {
     const findings: Finding[] = [];
     for (const queue of queues.filter(({ name }) => name.startsWith(QUEUE_PREFIX))) {
       const name = queue.name.slice(QUEUE_PREFIX.length);
+      const counts = {
+        queued: queue.waiting,
+        running: queue.running,
+        waiting: queue.delayed,
+        completed: queue.completed,
+      };
       findings.push({
         name,
-        state: tally({
-          queued: queue.waiting,
-          running: queue.running,
-          waiting: queue.delayed,
-          completed: queue.completed,
-        }),
+        state: tally(counts),
+        counts,
         symptoms: [
           ...(await givenUp(inspection, queue, 'stuck', 'stuck run')),
           ...(await failures(inspection, name, queue)),
@@ -78,7 +80,9 @@ async function failures(inspection: Inspection, name: string, queue: QueueStatus
   const count = failed.length;
   const latest = count === 0 ? undefined : await store.job(failed[0]!);
   const error = latest && summaryOf(context.values, name, latest).error;
-  return completedMs < recentMs
-    ? symptom('error', 'failed', count, ['failed run', 'and no recent success'], error)
-    : symptom('warning', 'failed', count, ['failed run', 'in the last hour'], error);
+  const symptoms =
+    completedMs < recentMs
+      ? symptom('error', 'failed', count, ['failed run', 'and no recent success'], error)
+      : symptom('warning', 'failed', count, ['failed run', 'in the last hour'], error);
+  return symptoms.map((each) => ({ ...each, since: new Date(Math.ceil(sinceMs)) }));
 }
