@@ -75,8 +75,7 @@ describe.skipIf(path === undefined)('the dashboard of a cluster of five', { time
     await client.kv().set(['a'], 1);
     const replicas = async () => (await client.ranges.status()).ranges.at(-1)!.replicas;
     await expect.poll(replicas, { timeout: 60_000 }).toHaveLength(3);
-    const members = await client.cluster.members();
-    const names = (await replicas()).slice(0, 2).map((id) => members.find((member) => member.id === id)!.name);
+    const names = (await replicas()).slice(0, 2);
     const killed = cluster.nodes.filter(({ name }) => names.includes(name));
     await using page = await open(cluster.nodes.find((node) => !killed.includes(node))!, 'members');
     const status = page.getByRole('region', { name: 'Cluster status' });

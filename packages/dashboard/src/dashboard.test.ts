@@ -103,6 +103,7 @@ test.each<[Params, number]>([
   [{ ...PAUSE, queue: 'workflow/orders' }, 404],
   [{ api: 'action', section: 'cron', action: 'run', job: 'gone', seen: '0' }, 404],
 ])('bad request %# is refused with a message', async (params, status) => {
+  await shared.queue('a').add(1);
   const response = await send(params);
   expect([response.status, await response.json()]).toMatchObject([status, { message: expect.any(String) }]);
 });

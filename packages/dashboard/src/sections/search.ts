@@ -56,7 +56,7 @@ export const searchSection = (sections: readonly Searchable[]): Section => ({
 /** Asks one section at a time, because the pool is the application's. */
 async function searchAll(shared: Shared, sections: readonly Searchable[], term: string): Promise<Outcome[]> {
   const { promise: expired, resolve: expire } = Promise.withResolvers<undefined>();
-  using _ = setTimeout(expire, SEARCH_MS_MAX);
+  const timer = setTimeout(() => expire(undefined), SEARCH_MS_MAX);
   let isLate = false;
   const outcomes: Outcome[] = [];
   for (const section of sections) {
@@ -75,6 +75,7 @@ async function searchAll(shared: Shared, sections: readonly Searchable[], term: 
     isLate = answer === undefined;
     outcomes.push({ section, ...(answer?.found ?? { matches: [], failure }) });
   }
+  clearTimeout(timer);
   return outcomes;
 }
 

@@ -8,7 +8,15 @@ import { parseTime } from '../support/times.ts';
 import type { ListingFlags } from './engine-command.ts';
 
 export const FINISH_FLAGS = ['finishedSince', 'finishedUntil'] as const;
-export const FILTER_FLAGS = ['state', 'key', 'tag', 'idPrefix', 'since', 'until', ...FINISH_FLAGS] as const;
+export const FILTER_FLAGS: readonly (keyof ListingFlags)[] = [
+  'state',
+  'key',
+  'tag',
+  'idPrefix',
+  'since',
+  'until',
+  ...FINISH_FLAGS,
+];
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 

@@ -8,16 +8,10 @@ import { notice } from '../values.ts';
 /** A new worker reports after a second, and may have claimed jobs before. */
 const FIRST_REPORT_MS = 5000;
 
-interface Owner {
-  readonly schedules: Schedules;
-}
-
-/** Whether a queue or workflow has no jobs, pause, workers, schedules or statistics. */
-export async function isUnused(shared: Shared, queue: Queue, owner: Owner): Promise<boolean> {
-  if (Object.values(await queue.counts({ limit: 1 })).some(Boolean)) return false;
-  if ((await queue.workers()).length > 0 || (await owner.schedules.list({ limit: 1 })).schedules.length > 0)
-    return false;
-  return true;
+/** Whether a queue or workflow has no jobs, pause, workers or schedules. */
+export async function isUnused(queue: Queue, owner: { readonly schedules: Schedules }): Promise<boolean> {
+  if (Object.values(await queue.counts({ limit: 1 })).some(Boolean) || (await queue.workers()).length > 0) return false;
+  return (await owner.schedules.list({ limit: 1 })).schedules.length === 0;
 }
 
 /**

@@ -113,8 +113,8 @@ async function listView(shared: Shared, params: Params): Promise<View> {
 
 async function queueView(shared: Shared, params: Params, activity: QueueActivity): Promise<View> {
   const queue = queueOf(shared, params);
-  if (await isUnused(shared, queue, queue)) {
-    const [parts, known] = ['jobs, workers, schedules or statistics', await queueNames(shared)];
+  if (await isUnused(queue, queue)) {
+    const [parts, known] = ['jobs, workers or schedules', await queueNames(shared)];
     return unknownNameView({ section: TITLE, noun: 'queue', name: queue.name, parts, known });
   }
   const selected = oneOf(params, 'state', STATE_NAMES, 'waiting');

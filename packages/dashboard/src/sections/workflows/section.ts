@@ -103,8 +103,8 @@ async function listView(shared: Shared, params: Params): Promise<View> {
 async function workflowView(shared: Shared, params: Params): Promise<View> {
   const workflow = workflowOf(shared, params);
   const queue = shared.queue(queueOfWorkflow(workflow.name));
-  if (await isUnused(shared, queue, workflow)) {
-    const [parts, known] = ['runs, workers, schedules or statistics', await workflowNames(shared)];
+  if (await isUnused(queue, workflow)) {
+    const [parts, known] = ['runs, workers or schedules', await workflowNames(shared)];
     return unknownNameView({ section: TITLE, noun: 'workflow', name: workflow.name, parts, known });
   }
   const selected = params['state'] === undefined ? undefined : oneOf(params, 'state', STATE_NAMES);

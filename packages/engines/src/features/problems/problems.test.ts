@@ -46,14 +46,14 @@ test('runs without a worker are healthy at first, and an error after five minute
   expect(await problems()).toEqual(['error orders: 30 runs without a worker, the oldest for over 5 minutes']);
 });
 
-test('a job whose only worker was killed is an error after five minutes, and a long job is none', async () => {
+test('a job whose only worker was killed is an error after a minute, and a long job is none', async () => {
   for (const name of ['exports', 'imports']) await shared.queue(name).add(1);
   const claim = { claimId: '0'.repeat(24), isRepeat: false, limit: 1, ttlMs: 30_000, acceptsSuspect: false };
   await shared.backend.queues!.exchange('exports', [], claim);
   shared.queue('imports').work(() => new Promise((resolve) => setTimeout(resolve, 7 * MINUTE_MS)));
   expect(await problems()).toEqual([]);
-  await vi.advanceTimersByTimeAsync(6 * MINUTE_MS);
-  expect(await problems()).toEqual(['error exports: 1 job without a worker, the oldest for over 5 minutes']);
+  await vi.advanceTimersByTimeAsync(2 * MINUTE_MS);
+  expect(await problems()).toEqual(['error exports: 1 job running without a worker']);
 });
 
 test('dead letters and stuck runs are reported with their latest error', async () => {

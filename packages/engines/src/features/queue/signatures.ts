@@ -11,7 +11,10 @@ import { TRIGGER_OPTIONS } from './triggers.ts';
 const BULK = { onProgress: true, signal: true } as const;
 const DELAY = { delayMs: true, runAt: true } as const;
 export const PAGE_OPTIONS = { limit: true, cursor: true, valueMaxBytes: true } as const;
-export const FINISH_FILTER = { finishedSince: FILTER, finishedUntil: FILTER } as const;
+export const FINISH_FILTER: Readonly<Record<'finishedSince' | 'finishedUntil', typeof FILTER>> = {
+  finishedSince: FILTER,
+  finishedUntil: FILTER,
+};
 export const RESULT_OPTIONS = { waitMaxMs: true, signal: true } as const;
 const WORK = {
   concurrentMax: true,
