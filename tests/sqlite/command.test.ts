@@ -148,6 +148,19 @@ describe('SQLite by URL', () => {
     expect(groups).toMatch(/\(trigger of workflow orders\).*\(waits of workflow orders\)/s);
   });
 
+  test('the command names an event that is being retried, and skips it by its position', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url, { onWarning: () => {} });
+    const events = shared.stream('parcels');
+    await events.append([{ key: '7', body: 'lost' }]);
+    events.consume('mail', () => Promise.reject(new Error('HTTP 503')), { retryDelayMs: () => 3_600_000 });
+    await expect.poll(() => events.blocked('mail'), { timeout: 20_000 }).toMatchObject([{ state: 'retrying' }]);
+    const skip = ['streams', 'skip', 'parcels', 'mail', '--engine', url];
+    await expect(quorate(...skip)).rejects.toThrow('pass --position 1');
+    expect(await quorate(...skip, '--position', '1')).toContain('continues in 1 partition');
+    expect(await events.deadLetters('mail').status()).toMatchObject({ events: 1 });
+  });
+
   test('a command with a mistyped path fails, and creates no file', async () => {
     const path = newPath();
     await expect(quorate('locks', '--engine', `sqlite:${path}`)).rejects.toThrow(`${path} does not exist`);

@@ -10,6 +10,29 @@ function refuseSecond({ body }: { readonly body: string }): void {
 }
 
 export const streamLifeCycleCases: readonly EngineCase[] = [
+  streamCase('an event that is being retried is skipped by its position', async ({ stream, until }) => {
+    await stream.append(['waits', 'runs', 'good'].map((body) => ({ key: 'a', body })));
+    const calls: string[] = [];
+    const attempt = Promise.withResolvers<void>();
+    const handle = async ({ body }: { readonly body: string }): Promise<void> => {
+      const isRetry = calls.includes(body);
+      calls.push(body);
+      if (isRetry) await attempt.promise;
+      if (body !== 'good') throw Object.assign(new Error('no'), { retryAfterMs: body === 'waits' ? 3_600_000 : 1 });
+    };
+    await stream.seek('g', 'earliest');
+    stream.consume('g', handle, QUICK);
+    await until('the first failure', async () => (await stream.blocked('g')).length === 1);
+    const skip = (position: number): Promise<number> => stream.skip('g', { position });
+    expectEqual([await stream.skip('g'), await skip(2), await skip(1)], [0, 0, 1], 'skipping between attempts');
+    await until('the retry of the second event', () => calls.length === 3);
+    expectEqual([await skip(2), await skip(2)], [1, 0], 'skipping during an attempt');
+    attempt.resolve();
+    await until('the last event', () => calls.includes('good'));
+    expectEqual(calls, ['waits', 'runs', 'runs', 'good'], 'the calls');
+    expectEqual(await bodiesOf(stream.deadLetters('g').read()), ['waits', 'runs'], 'the dead letters');
+  }),
+
   streamCase('reading and inspecting create nothing', async ({ stream, store, name }) => {
     const found = [
       await bodiesOf(stream.read()),

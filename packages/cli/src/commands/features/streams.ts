@@ -94,6 +94,14 @@ const tail: Action = {
   },
 };
 
+/** Names the events that only `--position` skips. */
+async function retryingHint(stream: Pick<Stream, 'blocked'>, group: string): Promise<string> {
+  const positions = (await stream.blocked(group)).flatMap(({ event }) => event?.position ?? []);
+  return positions.length === 0
+    ? ''
+    : `: to skip an event that is being retried, pass --position ${positions.join(' or ')}`;
+}
+
 function resuming(name: 'redrive' | 'skip', description: string, state: string): Action {
   return {
     name,
@@ -106,7 +114,10 @@ function resuming(name: 'redrive' | 'skip', description: string, state: string):
       const group = args[1]!;
       const count = await stream[name](group, definedOnly({ position }));
       const where = position === undefined ? '' : ` at position ${position}`;
-      if (count === 0) throw new Error(`group ${group} of stream ${stream.name} has no ${state} partition${where}`);
+      if (count === 0) {
+        const hint = name === 'skip' && position === undefined ? await retryingHint(stream, group) : '';
+        throw new Error(`group ${group} of stream ${stream.name} has no ${state} partition${where}${hint}`);
+      }
       const message = `stream ${stream.name}: group ${group} continues in ${count} partition${count === 1 ? '' : 's'}`;
       return { message, object: { name: stream.name, group, count } };
     },
@@ -171,7 +182,7 @@ const actions: readonly Action[] = [
     },
   },
   resuming('redrive', 'retry the failed events of a group now', 'stopped or retrying'),
-  resuming('skip', 'dead-letter the events that have stopped a group, and continue', 'stopped'),
+  resuming('skip', 'dead-letter the events that have stopped a group, or the failing one at --position', 'stopped'),
   {
     name: 'remove-group',
     arguments: ['<name>', '<group>'],

@@ -142,7 +142,10 @@ export async function redrive<Tx>(log: Log<Tx>, name: string, options: StreamBlo
   });
 }
 
-/** Moves each stopped partition past its failed event, or past the events that were deleted. Returns their number. */
+/**
+ * Moves each stopped partition past its failed event, or past the events that were deleted. Returns their number. An
+ * event that is still being retried is skipped only by its position, because its next attempt may succeed.
+ */
 export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockOptions): Promise<number> {
   const isChosen = await chooser(log, options);
   await log.changeHeader((snapshot) => {
@@ -151,14 +154,21 @@ export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockO
       ? withGroup(log, snapshot, { ...group, skipped: snapshot.state.head })
       : undefined;
   });
+  // A consumer that retries also writes the cursor, so the change may be repeated.
+  const lettered = new Set<number>();
   return changeCursors(log, name, async (cursor, snapshot) => {
     const { slot: partition, value } = cursor;
     if (!isChosen(cursor, snapshot)) return undefined;
     if (snapshot.isBehind(cursor)) return movedTo(value, snapshot.header.value.floors[partition]!);
-    if (!value.isStopped) return undefined;
+    if (!value.isStopped && (options.position === undefined || value.failures === undefined)) return undefined;
     const [event] = await log.read([{ partition, after: value.offset, limit: 1 }]);
-    if (event !== undefined) await deadLetter(log, name, event, unpackFailure(log.context.values, value.error!));
-    return movedTo(value, value.offset + 1);
+    if (event !== undefined && !lettered.has(event.position)) {
+      await deadLetter(log, name, event, unpackFailure(log.context.values, value.error!));
+      lettered.add(event.position);
+    }
+    // As after a seek, the next event waits for an attempt that is in flight, which can no longer commit.
+    const claim = value.claim && { renewedAs: cursor.version, ...value.claim };
+    return { ...movedTo(value, value.offset + 1), claim };
   });
 }
 

@@ -323,7 +323,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /**
    * Continues the stopped partitions of a group: a failed event becomes a dead letter, and events that `keepMaxMs` has
-   * deleted are passed over. Returns the number of partitions.
+   * deleted are passed over. With `position`, it also skips an event that is still being retried. Returns the number of
+   * partitions.
    */
   async skip(group: string, options: StreamBlockOptions = {}): Promise<number> {
     return skip(this.#handle.log, checkShortName(group, 'group'), checkBlockOptions(options));
