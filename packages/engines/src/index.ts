@@ -251,6 +251,7 @@ export type {
 } from './ports/backend.ts';
 export type { Capability } from './ports/capabilities.ts';
 export type { DueAnswer, DueQuery, DueWork } from './ports/due-work.ts';
+export type { JobCondition } from './ports/job-condition.ts';
 export type {
   JobIndex,
   JobIndexEntry,

@@ -10,13 +10,20 @@ export {
   type ProcessInfo,
   type ProcessTask,
 } from './features/inspection/process-directory.ts';
+export { cronResumption, type Resumption, scheduleResumption } from './features/inspection/resumption.ts';
 export { listSagaIds, readSagas } from './features/inspection/sagas.ts';
 export { Lock } from './features/lock/lock.ts';
+export { unblockKey } from './features/outbox/dead-letters.ts';
 export { type Check, Inspection, type Symptom, tally } from './features/problems/check.ts';
 export { checksFor } from './features/problems/problems.ts';
 export { storedIdsOf } from './features/queue/job-ids.ts';
+export { deleteJobsAddedUntil, type JobChange, type Seen, SeenJobs } from './features/queue/seen-jobs.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
+export { deleteSeenEvents } from './features/stream/storage/removal.ts';
 export { isContract } from './features/workflow/contract.ts';
+export { SeenRuns } from './features/workflow/finding/seen-runs.ts';
+export { type OperatorSignal, signalAsOperator } from './features/workflow/operator-signals.ts';
+export { JOB_STATES } from './features/workflow/run-info.ts';
 export { queueOf as queueOfWorkflow, signalQueueOf } from './features/workflow/storage/format.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
 export { OpenError, parseBackendUrl, withoutSecrets } from './open/url.ts';

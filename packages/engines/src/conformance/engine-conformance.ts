@@ -5,6 +5,7 @@ import { eventWaitCases } from './event-waits.ts';
 import { failureCases } from './failures.ts';
 import { finishTimeCases } from './finish-times.ts';
 import { fullCases } from './full-backend.ts';
+import { jobConditionCases } from './job-conditions.ts';
 import { jobCases } from './jobs.ts';
 import { kvCases } from './kv.ts';
 import { limitCases } from './limits.ts';
@@ -74,6 +75,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueIdentityCases,
     ...queueFailureCases,
     ...queueManagementCases,
+    ...jobConditionCases,
     ...finishTimeCases,
     ...queueCases,
     ...queueOperationCases,

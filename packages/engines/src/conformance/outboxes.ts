@@ -2,7 +2,14 @@
 import type { Delivery, Outbox } from '../features/outbox/outbox.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
-import { type EngineCase, type EngineClient, type EngineSubject, hasOneWriter, withClients } from './subject.ts';
+import {
+  type EngineCase,
+  type EngineClient,
+  type EngineSubject,
+  hasOneWriter,
+  waitUntil,
+  withClients,
+} from './subject.ts';
 
 type Sent = Outbox<unknown, number>;
 let count = 0;
@@ -54,6 +61,18 @@ async function until({ env, ttlMs }: EngineSubject, what: string, condition: () 
 const refusal = (retryable: boolean): Error => Object.assign(new Error('no'), { retryable });
 
 export const outboxCases: readonly EngineCase[] = [
+  outboxCase('a key with a later dead letter than was seen stays as it is', 1, async ({ subject, outbox }, first) => {
+    await send(first!, outbox, 'a1', 'a2');
+    const controller = new AbortController();
+    const options = { signal: controller.signal, pollMs: 50, whenPoisoned: 'skip' } as const;
+    const relaying = outbox.relay(() => Promise.reject(refusal(false)), options);
+    await waitUntil(subject, 'the dead letters', async () => (await outbox.deadLetters()).length === 2);
+    controller.abort();
+    await relaying;
+    const drop = (through: number) => first!.shared.backend.outboxes!.unpark(outbox.name, 'a', true, through);
+    const [earlier, later] = await outbox.deadLetters();
+    expectEqual([await drop(earlier!.position), await drop(later!.position)], [0, 2], 'the dropped dead letters');
+  }),
   outboxCase('a message body can be any JSON value', 1, async ({ subject, outbox }, first) => {
     const bodies = [{ text: 'a\0b', odd: '😀"\\u0000\ud800' }, '\0', '', null, [], { '': 1 }] as unknown as number[];
     const messages = bodies.map((body) => ({ key: 'a', body }));

@@ -1,4 +1,5 @@
 /** The storage of workflows: three lists that belong to a queue's job. See docs/decisions/0040-workflows.md. */
+import type { JobCondition } from './job-condition.ts';
 import type { JobIndex } from './job-index.ts';
 
 /** One record for the journal of a job. */
@@ -41,7 +42,8 @@ export interface InboxSignals {
  *
  * - `stored`: the record is in the inbox.
  * - `stuck`: likewise, and the job is a dead letter.
- * - `ended`: the job does not exist, is completed or cancelled, or has closed its inbox to signals.
+ * - `ended`: the job does not exist, is completed or cancelled, has closed its inbox to signals, or does not meet the
+ *   condition of the call.
  * - `full`: the signals would exceed a limit.
  * - `locked`: another transaction has locked the job. Repeat the write, although it may have been stored.
  * - `behind`: the write's `behind` has refused it.
@@ -181,7 +183,7 @@ export interface JournalStore<Tx = never> extends JobIndex {
    * Appends each record to the inbox of its job, and atomically ends the job's delay if it has been claimed before.
    * It does not wait for a locked job, which would delay the other writes.
    */
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]>;
+  post(queue: string, writes: readonly InboxWrite[], condition?: JobCondition): Promise<readonly InboxResult[]>;
   /**
    * Stores each record if its job is running under that claim, and the output has had the record before it. A position
    * that is taken stays as it is, so the call can be repeated. Returns for each write whether it was accepted.
@@ -197,9 +199,9 @@ export interface JournalStore<Tx = never> extends JobIndex {
    * Makes a completed, cancelled or dead job wait again as `redrive` does, unless its payload has changed. It loses its
    * result and its error, keeps its lists, and its inbox accepts signals again. Returns whether it was changed.
    */
-  reopen(queue: string, reopening: JobReopening): Promise<boolean>;
+  reopen(queue: string, reopening: JobReopening, condition?: JobCondition): Promise<boolean>;
   /** Like `reopen`, for distinct jobs with payloads of up to 48 kB, in one request. Returns how many were changed. */
-  reopenEach?(queue: string, reopenings: readonly JobReopening[]): Promise<number>;
+  reopenEach?(queue: string, reopenings: readonly JobReopening[], condition?: JobCondition): Promise<number>;
   /** Like `cancel` with `unclaimed`, for distinct jobs that each store a result of their own, of up to 48 kB. */
   cancelEach?(queue: string, ends: readonly UnclaimedEnd[]): Promise<number>;
   /** Reads lists in order, until the page has a few megabytes. */

@@ -98,8 +98,12 @@ export interface OutboxStore<Tx> {
   parked(outbox: string, limit: number, sizeMax?: number, after?: number): Promise<readonly AsideMessage[]>;
   /** Lists the outboxes that contain messages, sorted by name. */
   list?(): Promise<readonly OutboxStatus[]>;
-  /** Unblocks a key. Its dead letters are requeued in order, or deleted if `drops` is set. Returns their number. */
-  unpark(outbox: string, key: string, drops: boolean): Promise<number>;
+  /**
+   * Unblocks a key. Its dead letters are requeued in order, or deleted if `drops` is set. Returns their number.
+   *
+   * @param through Nothing is changed if one of them has a greater position. That is checked atomically with the change.
+   */
+  unpark(outbox: string, key: string, drops: boolean, through?: number): Promise<number>;
   /** Yields when messages may have been committed, until `signal` aborts. These are hints, and the relay also polls. */
   wakeups?(outbox: string, signal: AbortSignal): AsyncIterable<void>;
 }

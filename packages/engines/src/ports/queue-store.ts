@@ -2,24 +2,14 @@
  * The storage of job queues. Retries, prefetching, timeouts and shutdown are the worker's job, so that they behave the
  * same on every backend. See docs/decisions/0023-job-queue-port.md.
  */
+
+import type { JobCondition } from './job-condition.ts';
 import type { JobIndexEntry } from './job-index.ts';
+import type { FinishedJobState, QueueJobState } from './job-states.ts';
 import type { JobRestart, JournalStore } from './journal-store.ts';
 import type { ClaimedQueueJob, ClaimWaiter, QueueClaimRequest, QueueExchange, WakeupListener } from './queue-claims.ts';
 
-export type { ClaimedQueueJob, QueueClaimRequest, QueueExchange };
-
-/**
- * The state of a job in a queue.
- *
- * - `waiting`: it is due, and waits for a worker or for its key.
- * - `delayed`: its delay, or the delay before its next attempt, has not passed yet.
- * - `running`: a worker has claimed it.
- * - `completed`, `dead`, `cancelled`: it has finished. A `dead` job is a dead letter, which can be redriven.
- */
-export type QueueJobState = 'waiting' | 'delayed' | 'running' | FinishedJobState;
-
-/** The states of a job that will not run again by itself. */
-export type FinishedJobState = 'completed' | 'dead' | 'cancelled';
+export type { ClaimedQueueJob, FinishedJobState, QueueClaimRequest, QueueExchange, QueueJobState };
 
 /** Of an `expired` job, only the id is left. See {@link QueueRetention.keepIdsMs}. */
 export type EndedJobState = FinishedJobState | 'expired';
@@ -344,21 +334,24 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   /**
    * Cancels unfinished jobs, and returns their number. A running job is only marked, and keeps its key's slot until its
    * claim ends.
+   *
+   * @param condition Never set together with an `UnclaimedCancellation`.
    */
-  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number>;
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs, condition?: JobCondition): Promise<number>;
   /**
    * Makes dead letters wait again, with no attempts or crashes, and returns their number. In an ordered key they go
    * ahead of later jobs that do not have the slot yet.
    *
    * @param which Their ids, or the maximum number to take from the oldest.
+   * @param condition Set only together with ids.
    */
-  redrive(queue: string, which: readonly string[] | number): Promise<number>;
+  redrive(queue: string, which: readonly string[] | number, condition?: JobCondition): Promise<number>;
   /** Deletes up to `limit` of the oldest jobs in a state, and returns their number. Long lists may make it fewer. */
   purge(queue: string, state: EndedJobState, limit: number): Promise<number>;
   /** Changes those of the jobs that are waiting or delayed, and returns their number. */
   update?(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number>;
   /** Deletes those of the jobs that have finished or expired, or only those in `state`. Returns their number. */
-  delete?(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number>;
+  delete?(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number>;
   /** Stops or resumes claims for all workers. */
   setPaused(queue: string, isPaused: boolean): Promise<void>;
   /**

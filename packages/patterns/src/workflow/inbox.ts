@@ -14,6 +14,8 @@ export interface Letter<E, Kind = 'signal' | 'result'> {
 interface Topic<E> {
   readonly letters: SortedList<Letter<E>>;
   readonly receivers: SortedList<Call<E>>;
+  /** The first letter that one of the receivers may take. */
+  ready?: Letter<E> | undefined;
 }
 
 type Ordered = Pick<Letter<unknown>, 'orderMs' | 'position'>;
@@ -25,6 +27,22 @@ const compareCalls = <E>(a: Call<E>, b: Call<E>): number => a.sequence - b.seque
 const topicOf = (id: WorkflowCallId): string => (takesSignal(id) ? `signal ${id.name}` : workflowCallKey(id));
 const addressOf = <E>({ message }: Letter<E>): string =>
   topicOf(message.kind === 'result' ? message.call : { type: 'receive', name: message.name });
+
+const waitOf = <E>({ message }: Letter<E>): string | undefined =>
+  message.kind === 'signal' ? message.wait : undefined;
+
+const receiverOf = <E>(wait: string, { receivers }: Topic<E>): Call<E> | undefined =>
+  Iterator.from(receivers).find(({ id }) => workflowCallKey(id) === wait);
+
+function firstReady<E>(topic: Topic<E>): Letter<E> | undefined {
+  const { letters, receivers } = topic;
+  if (letters.first === undefined || receivers.first === undefined) return undefined;
+  if (waitOf(letters.first) === undefined) return letters.first;
+  return Iterator.from(letters).find((letter) => {
+    const wait = waitOf(letter);
+    return wait === undefined || receiverOf(wait, topic) !== undefined;
+  });
+}
 
 /** The latest turn's receive gets a signal, because earlier ones may have lost a race, unless only it may have. */
 export function receiverAmong<E>(receivers: Iterable<Call<E>>): Call<E> {
@@ -56,7 +74,7 @@ export class WorkflowInbox<E> {
   readonly #consumed = new Set<number>();
   readonly #topics = new Map<string, Topic<E>>();
   readonly #signals = new SortedList<Letter<E>>(compareLetters);
-  /** The first letter of each topic that has a receiver. */
+  /** The `ready` letter of each topic. */
   readonly #ready = new SortedList<Letter<E>>(compareLetters);
 
   /** The earliest message for which a call is listening. */
@@ -122,7 +140,9 @@ export class WorkflowInbox<E> {
 
   /** Returns the call that gets the {@link next} message. */
   addresseeOf(letter: Letter<E>): Call<E> {
-    return receiverAmong(this.#topics.get(addressOf(letter))!.receivers);
+    const topic = this.#topics.get(addressOf(letter))!;
+    const wait = waitOf(letter);
+    return wait === undefined ? receiverAmong(topic.receivers) : receiverOf(wait, topic)!;
   }
 
   /** Consumes the {@link next} message, and returns its addressee. */
@@ -150,9 +170,10 @@ export class WorkflowInbox<E> {
       receivers: new SortedList(compareCalls<E>),
     };
     const { letters, receivers } = topic;
-    if (letters.first !== undefined) this.#ready.delete(letters.first);
+    if (topic.ready !== undefined) this.#ready.delete(topic.ready);
     change(topic);
-    if (letters.first !== undefined && receivers.first !== undefined) this.#ready.add(letters.first);
+    topic.ready = firstReady(topic);
+    if (topic.ready !== undefined) this.#ready.add(topic.ready);
     if (letters.first === undefined && receivers.first === undefined) this.#topics.delete(name);
     else this.#topics.set(name, topic);
   }

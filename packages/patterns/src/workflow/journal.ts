@@ -150,6 +150,8 @@ export type WorkflowMessage<E = unknown> = { readonly id: string; readonly atMs:
       readonly carriedBy?: string | undefined;
       /** Where its sender expects a reply. */
       readonly replyTo?: string | undefined;
+      /** The {@link workflowCallKey} of the only receive that may take it. If that ends without it, it stays unread. */
+      readonly wait?: string | undefined;
     }
   /** Takes the position of a message that the run must not see. */
   | { readonly kind: 'ignored' }

@@ -101,9 +101,15 @@ export class MemoryOutboxes implements OutboxStore<never> {
     return all.filter(({ waiting, parked }) => waiting + parked > 0).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  async unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+  async unpark(
+    outbox: string,
+    key: string,
+    drops: boolean,
+    through: number = Number.MAX_SAFE_INTEGER,
+  ): Promise<number> {
     const stored = this.#outbox(outbox);
     const entries = stored.parked.get(key)?.entries ?? [];
+    if (entries.some(({ message, position }) => position > through && this.#aside.has(message.id))) return 0;
     const ids = new Set(entries.map(({ message }) => message.id).filter((id) => this.#aside.delete(id)));
     const count = stored.unpark(key);
     if (drops)

@@ -252,11 +252,11 @@ from ${tables.outbox} group by name order by name ${ALL}`;
   }
 
   /** This can deadlock with the relay, which locks the same rows in a different order. It is then repeated. */
-  unpark(outbox: string, key: string, drops: boolean): Promise<number> {
-    return repeatOnConflict(() => this.#unpark(outbox, key, drops));
+  unpark(outbox: string, key: string, drops: boolean, through: number = Number.MAX_SAFE_INTEGER): Promise<number> {
+    return repeatOnConflict(() => this.#unpark(outbox, key, drops, through));
   }
 
-  async #unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+  async #unpark(outbox: string, key: string, drops: boolean, through: number): Promise<number> {
     const { tables, within, transactions } = this.#parts;
     const ofKey = `select seq from ${tables.outbox} force index (held) where name = ? and holds in (0, 1) and word = ?`;
     const values = [bytes(outbox), bytes(key)];
@@ -264,8 +264,10 @@ from ${tables.outbox} group by name order by name ${ALL}`;
     if (found.length === 0) return 0;
     return transactions.run(async (tx) => {
       const query = within(tx);
-      const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null ${ALL} for update`;
+      const lock = (rows: string): string =>
+        `select seq, holds, pos from ${rows} where why is not null ${ALL} for update`;
       const { rows: aside } = await this.#each(query, found, lock);
+      if (aside.some(({ pos }) => Number(pos) > through)) return 0;
       // Messages behind a dead letter that held their key have positions but were never read, so they get new ones.
       const isHeld = aside.some(({ holds }) => Number(holds) === 1);
       const again = isHeld ? (await query(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;

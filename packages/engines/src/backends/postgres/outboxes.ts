@@ -116,8 +116,10 @@ where name = $1 and why is not null and pos > $3::bigint order by pos limit $2::
   ${MICROSECONDS('min(sent_at)')} as since
 from ${outbox} group by name order by name`;
     // Messages behind a dead letter that held their key have positions but were never read, so they get new ones.
-    this.#unpark = `with aside as materialized (
-  select seq, holds from ${outbox} where name = $1 and key = $2 and why is not null for update
+    this.#unpark = `with locked as materialized (
+  select seq, holds, pos from ${outbox} where name = $1 and key = $2 and why is not null for update
+), aside as materialized (
+  select seq, holds from locked where not exists (select from locked where pos > $4::bigint)
 ), dropped as (
   delete from ${outbox} where $3::boolean and seq in (select seq from aside)
 ), again as (
@@ -236,8 +238,13 @@ select count(*)::int as count from aside`;
     }));
   }
 
-  async unpark(outbox: string, key: string, drops: boolean): Promise<number> {
-    const [row] = await this.#query(this.#unpark, [outbox, key, drops]);
+  async unpark(
+    outbox: string,
+    key: string,
+    drops: boolean,
+    through: number = Number.MAX_SAFE_INTEGER,
+  ): Promise<number> {
+    const [row] = await this.#query(this.#unpark, [outbox, key, drops, through]);
     this.#wakeups.notify(topicOf(outbox));
     return Number(row?.['count'] ?? 0);
   }

@@ -1,4 +1,5 @@
 /** The rules of a job's journal, inbox and output. See `JournalStore`. */
+import type { JobCondition } from '../../ports/job-condition.ts';
 import type {
   InboxResult,
   InboxWrite,
@@ -78,17 +79,17 @@ export function appendOutput({ table }: QueueModel, write: OutputWrite): boolean
   return true;
 }
 
-export function reopen(model: QueueModel, reopening: JobReopening): boolean {
+export function reopen(model: QueueModel, reopening: JobReopening, condition?: JobCondition): boolean {
   const { id, before, data } = reopening;
   if (payload(model, id) !== before) return false;
-  const [job] = model.change(model.load([id]), (found, at) => reopened(found, reopening, at));
+  const [job] = model.change(model.loadIf([id], condition), (found, at) => reopened(found, reopening, at));
   // It may have been given a slot since.
   if (job !== undefined) model.table.put(model.table.get(id)!, { data, result: null });
   return job !== undefined;
 }
 
-export function post(model: QueueModel, write: InboxWrite): InboxResult {
-  const found = model.load([write.id]);
+export function post(model: QueueModel, write: InboxWrite, condition?: JobCondition): InboxResult {
+  const found = model.loadIf([write.id], condition);
   const [job] = model.change(found, (before, at) => posted(before, write, at));
   if (job !== undefined) model.table.putRecord(job.id, 'inbox', job.inbox! - 1, write.record);
   return inboxResultOf(found[0] && inboxStateOf(found[0]), write);

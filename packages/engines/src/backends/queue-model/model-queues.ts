@@ -1,3 +1,4 @@
+import type { JobCondition } from '../../ports/job-condition.ts';
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../ports/job-index.ts';
 import type {
   InboxResult,
@@ -82,12 +83,12 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.write(queue, (model) => model.maintain(retention));
   }
 
-  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
-    return this.write(queue, (model) => model.cancel(ids, only));
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs, condition?: JobCondition): Promise<number> {
+    return this.write(queue, (model) => model.cancel(ids, only, condition));
   }
 
-  redrive(queue: string, which: readonly string[] | number): Promise<number> {
-    return this.write(queue, (model) => model.redrive(which));
+  redrive(queue: string, which: readonly string[] | number, condition?: JobCondition): Promise<number> {
+    return this.write(queue, (model) => model.redrive(which, condition));
   }
 
   purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
@@ -98,8 +99,8 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.write(queue, (model) => model.update(ids, change));
   }
 
-  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
-    return this.write(queue, (model) => model.delete(ids, state));
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number> {
+    return this.write(queue, (model) => model.delete(ids, state, condition));
   }
 
   setPaused(queue: string, isPaused: boolean): Promise<void> {
@@ -146,8 +147,8 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     );
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    return this.write(queue, (model) => writes.map((write) => journals.post(model, write)));
+  post(queue: string, writes: readonly InboxWrite[], condition?: JobCondition): Promise<readonly InboxResult[]> {
+    return this.write(queue, (model) => writes.map((write) => journals.post(model, write, condition)));
   }
 
   async appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
@@ -160,8 +161,8 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     this.#emitted.notify(queue);
   }
 
-  reopen(queue: string, reopening: JobReopening): Promise<boolean> {
-    return this.write(queue, (model) => journals.reopen(model, reopening));
+  reopen(queue: string, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
+    return this.write(queue, (model) => journals.reopen(model, reopening, condition));
   }
 
   async search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {

@@ -5,6 +5,7 @@
  * It reads no clock and does no I/O of its own. Stores that cannot run it are compared with it on random operations.
  */
 
+import type { JobCondition } from '../../ports/job-condition.ts';
 import type {
   AddedIds,
   CancelledJobs,
@@ -24,6 +25,7 @@ import { listsOf } from '../support/claimed-lists.ts';
 import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queue-limits.ts';
 import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queue-stages.ts';
 import { admit, idsToAdmit } from './admission.ts';
+import { isMet } from './condition.ts';
 import { hex, type Job } from './job.ts';
 import { dedupePrefix, type JobValues, rangeOf, turnPrefix } from './job-table.ts';
 import { dueBy, fitting, inStage, QueueReader } from './reading.ts';
@@ -91,18 +93,20 @@ export class QueueModel extends QueueReader {
     return ENDED_STATES.map((state) => this.#deleteOld(state, retention)).includes(MAINTAIN_MAX);
   }
 
-  cancel(ids: readonly string[], only?: CancelledJobs): number {
+  cancel(ids: readonly string[], only?: CancelledJobs, condition?: JobCondition): number {
     if (typeof only !== 'object')
-      return this.change(this.load(ids), only === 'queued' ? transitions.cancelledQueued : transitions.cancelled)
-        .length;
+      return this.change(
+        this.loadIf(ids, condition),
+        only === 'queued' ? transitions.cancelledQueued : transitions.cancelled,
+      ).length;
     const { result } = only;
     const jobs = this.change(this.load(ids), (job, at) => transitions.cancelledUnclaimed(job, result, at));
     for (const job of jobs) this.table.put(job, { result });
     return jobs.length;
   }
 
-  redrive(which: readonly string[] | number): number {
-    const jobs = typeof which === 'number' ? this.table.scan(inStage('dead'), which) : this.load(which);
+  redrive(which: readonly string[] | number, condition?: JobCondition): number {
+    const jobs = typeof which === 'number' ? this.table.scan(inStage('dead'), which) : this.loadIf(which, condition);
     return this.change(jobs.sort(bySeq), transitions.redriven).length;
   }
 
@@ -114,8 +118,10 @@ export class QueueModel extends QueueReader {
     return this.#delete(this.table.scan(inStage(state), limit));
   }
 
-  delete(ids: readonly string[], state?: FinishedJobState): number {
-    return this.#delete(this.load(ids).filter(({ stage }) => hasEnded(stage) && stage === (state ?? stage)));
+  delete(ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): number {
+    return this.#delete(
+      this.loadIf(ids, condition).filter(({ stage }) => hasEnded(stage) && stage === (state ?? stage)),
+    );
   }
 
   setPaused(isPaused: boolean): void {
@@ -130,6 +136,12 @@ export class QueueModel extends QueueReader {
     const changed = jobs.flatMap((job) => this.save(job, transition(job, this.moment())) ?? []);
     this.assignSlots();
     return changed;
+  }
+
+  /** Like `load`, without the jobs that do not meet a condition. */
+  loadIf(ids: readonly string[], condition: JobCondition | undefined): Job[] {
+    const jobs = this.load(ids);
+    return condition === undefined ? jobs : jobs.filter((job) => isMet(condition, job, this));
   }
 
   /** The time of this call, with a new position. */

@@ -64,9 +64,9 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
     update: async (ids, ...rest) => sumOf(await byId(ids, (name, own) => queues.update(name, own, ...rest))),
     delete: async (ids, ...rest) => sumOf(await byId(ids, (name, own) => queues.delete(name, own, ...rest))),
     get: async (ids, ...rest) => (await byId(ids, (name, own) => queues.get(name, own, ...rest))).flat(),
-    async redrive(which) {
+    async redrive(which, ...rest) {
       if (typeof which === 'number') return inTurn(shards, which, (name, limit) => queues.redrive(name, limit));
-      return sumOf(await byId(which, (name, own) => queues.redrive(name, own)));
+      return sumOf(await byId(which, (name, own) => queues.redrive(name, own, ...rest)));
     },
     async purge(state, limit) {
       const count = await inTurn(shards, limit, (name, left) => queues.purge(name, state, left));
@@ -88,11 +88,12 @@ export function shardedQueue(shards: ShardSet): ShardedQueue {
       shards.map(writes, await claims.shardsOf(writes), (name, own) => queues.append(name, own, ttlMs)),
     appendOutput: async (writes, ...rest) =>
       shards.map(writes, await claims.shardsOf(writes), (name, own) => queues.appendOutput(name, own, ...rest)),
-    post: async (writes) => shards.map(writes, await shardsOf(writes), (name, own) => queues.post(name, own)),
+    post: async (writes, ...rest) =>
+      shards.map(writes, await shardsOf(writes), (name, own) => queues.post(name, own, ...rest)),
     load: async (reads) => load(shards, reads, await claims.shardsOf(reads)),
-    async reopen(reopening) {
+    async reopen(reopening, ...rest) {
       const [shard] = await shardsOf([reopening]);
-      return queues.reopen(shards.names[shard!]!, reopening);
+      return queues.reopen(shards.names[shard!]!, reopening, ...rest);
     },
 
     async search(search, limit) {

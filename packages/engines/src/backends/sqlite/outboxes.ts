@@ -134,13 +134,14 @@ export class SqliteOutboxes implements OutboxStore<SqliteDatabase> {
     return this.#database.run((sql) => sql.all<OutboxStatus>(text).map((row) => ({ ...row })));
   }
 
-  unpark(outbox: string, key: string, drops: boolean): Promise<number> {
+  unpark(outbox: string, key: string, drops: boolean, through: number = Number.MAX_SAFE_INTEGER): Promise<number> {
     const text = `select position, why is not null as isDead, holds from quorate_outbox
       where name = ? and key = ? order by position`;
     const requeue = `insert into quorate_outbox (name, id, key, sent, body)
       select name, id, key, ?, body from quorate_outbox where position = ?`;
     return this.#database.write((sql) => {
       const rows = sql.all<{ position: number; isDead: number; holds: number }>(text, outbox, key);
+      if (rows.some(({ position, isDead }) => isDead === 1 && position > through)) return 0;
       const wasBlocked = rows.some(({ holds }) => holds === 1);
       for (const { position, isDead } of rows) {
         if (isDead === 0 && !wasBlocked) continue;

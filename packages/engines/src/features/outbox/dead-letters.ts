@@ -14,20 +14,25 @@ export function outboxStoreOf<Tx>({ backend }: Context<Tx>): OutboxStore<Tx> {
   throw new EngineError('unsupported', message);
 }
 
-/** Requeues or deletes the dead letters of `key`, and unblocks the messages behind them. Returns their number. */
+/**
+ * Requeues or deletes the dead letters of `key`, and unblocks the messages behind them. Returns their number.
+ *
+ * @param through Does nothing if one of them has a greater position.
+ */
 export async function unblockKey(
   context: Context<unknown>,
   outbox: string,
   key: string,
   action: 'retry' | 'drop',
   timeoutMs: number = REQUEST_TIMEOUT_MS,
+  through?: number,
 ): Promise<number> {
   checkName(key, 'key');
   const store = withTimeouts(context.env, outboxStoreOf(context), timeoutMs);
   const unpark = async (): Promise<number> => {
     const forgetErrors = await prepareToForget(context, outbox, key, timeoutMs);
-    const count = await store.unpark(outbox, key, action === 'drop');
-    await forgetErrors();
+    const count = await store.unpark(outbox, key, action === 'drop', through);
+    if (count > 0 || through === undefined) await forgetErrors();
     return count;
   };
   const count = await context.limiters

@@ -1,10 +1,12 @@
 /** Changes to many jobs. Each request is atomic and bounded, so they can be interrupted and repeated. */
+
 import { callListener } from '@quorate/patterns/base';
-import type { FinishedJobState, QueueCounts, QueueJobState } from '../../ports/queue-store.ts';
+import { type JobCondition, meets } from '../../ports/job-condition.ts';
+import type { FinishedJobState, FinishRange, QueueCounts, QueueJobState } from '../../ports/queue-store.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { boundOption, checkFunction } from '../../runtime/validation/arguments.ts';
-import { keyedIds, readKeyed, type Selection, type Target } from './keyed-jobs.ts';
+import { keyedIds, readKeyed, type Selection, type Target, UNFINISHED } from './keyed-jobs.ts';
 import { FOREVER_MS, type QueueBulkOptions } from './options.ts';
 
 /** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
@@ -13,6 +15,7 @@ export const PAGE_MAX = 1000;
 export const FINISHED: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
 /** Delayed jobs come first, because they may become due meanwhile. */
 export const QUEUED: readonly ('delayed' | 'waiting')[] = ['delayed', 'waiting'];
+const STATES: readonly QueueJobState[] = [...UNFINISHED, ...FINISHED];
 
 /** How often `deleteAll` looks whether the running jobs have ended. */
 const RUNNING_POLL_MS = 100;
@@ -60,37 +63,90 @@ export class BulkChange {
     if (key !== undefined) return this.#cancelKey(states, key);
     await this.#begin(states);
     let cancelled = 0;
-    for (const state of states) cancelled += await this.#cancelIn(state, (count) => this.#report(count));
+    for (const state of states) cancelled += await this.#cancelIn(state, { states }, true);
     return cancelled;
   }
 
-  /** The queue is paused meanwhile, so that no job starts only to be cancelled. */
-  async deleteAll(waitMaxMs: number): Promise<number> {
+  /**
+   * The queue is paused meanwhile, so that no job starts only to be cancelled.
+   *
+   * @param addedUntilMs Leaves the jobs that were added later. If there are any, the queue also keeps its pause.
+   */
+  async deleteAll(waitMaxMs: number, addedUntilMs?: number): Promise<number> {
     const { env, name, store } = this.#target;
-    const { isPaused } = await this.#begin([...QUEUED, 'running', ...FINISHED]);
+    const { isPaused } = await this.#begin(STATES);
+    const condition = addedUntilMs === undefined ? undefined : { states: STATES, addedUntilMs };
+    let staysPaused = isPaused;
     await this.#request(() => store.setPaused(name, true));
     try {
       // A running job may be queued again meanwhile, and a claim that was in flight may still start a queued one.
-      for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state);
+      for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state, condition, false);
       const deadline = env.clock.monotonic() + waitMaxMs;
       for (;;) {
         await this.#request(() => store.maintain(name, { keepMs: FOREVER_MS, keepDeadMs: FOREVER_MS }));
-        const counts = await this.#counts();
-        // A purge skips the jobs that are locked, if only for a moment.
-        let left = counts.running;
-        for (const state of FINISHED)
-          left += counts[state] - (await this.#inPages(counts[state], (limit) => store.purge(name, state, limit)));
+        const left = await (condition === undefined ? this.#purgeFinished() : this.#deleteFinished(condition));
         if (left === 0) break;
         if (env.clock.monotonic() >= deadline) throw stillRunning(name, left, waitMaxMs);
         await sleep(env, RUNNING_POLL_MS, this.#signal);
       }
-      await this.#forgetIds();
+      if (condition === undefined || (await this.isEmpty())) {
+        await this.#forgetIds();
+        staysPaused = false;
+      }
     } catch (error) {
       await this.#target.request(() => store.setPaused(name, isPaused)).catch(() => {});
       throw error;
     }
-    await this.#target.request(() => store.setPaused(name, false));
+    await this.#target.request(() => store.setPaused(name, staysPaused));
     return this.#done;
+  }
+
+  async isEmpty(): Promise<boolean> {
+    const { name, store } = this.#target;
+    const counts = await this.#request(() => store.counts(name, 1));
+    return STATES.every((state) => counts[state] === 0);
+  }
+
+  /** Yields the ids of the jobs in a state that meet a condition. A page may be empty. */
+  async *idsIn(
+    state: QueueJobState,
+    condition: JobCondition | undefined,
+    range?: FinishRange,
+  ): AsyncGenerator<string[], void> {
+    const { name, store } = this.#target;
+    let cursor: string | undefined;
+    // Finished jobs come latest first, so their listing ends by itself.
+    let left = UNFINISHED.includes(state) ? (await this.#counts())[state] : Number.POSITIVE_INFINITY;
+    while (left > 0) {
+      const { jobs, next } = await this.#request(() => store.list(name, state, PAGE_MAX, cursor, 0, range));
+      yield jobs.filter((job) => meets(job, condition)).map(({ id }) => id);
+      left = next === undefined ? 0 : left - jobs.length;
+      cursor = next;
+    }
+  }
+
+  /** Returns how many jobs are left, because they are running or locked, if only for a moment. */
+  async #purgeFinished(): Promise<number> {
+    const { name, store } = this.#target;
+    const counts = await this.#counts();
+    let left = counts.running;
+    for (const state of FINISHED)
+      left += counts[state] - (await this.#inPages(counts[state], (limit) => store.purge(name, state, limit)));
+    return left;
+  }
+
+  /** Like `#purgeFinished`, for the jobs that meet a condition. */
+  async #deleteFinished(condition: JobCondition): Promise<number> {
+    const { name, store } = this.#target;
+    let left = 0;
+    for await (const ids of this.idsIn('running', condition)) left += ids.length;
+    for (const state of FINISHED)
+      for await (const ids of this.idsIn(state, condition)) {
+        const count = ids.length === 0 ? 0 : await this.#request(() => store.delete!(name, ids, state, condition));
+        this.#report(count);
+        left += ids.length - count;
+      }
+    return left;
   }
 
   async #redriveSelected(selection: Selection): Promise<number> {
@@ -117,26 +173,20 @@ export class BulkChange {
     while (left.length > 0) {
       const page = left.splice(0, PAGE_MAX);
       const ids = (await readKeyed(target, { key, states }, page, 0)).map(({ id }) => id);
-      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids, 'queued'));
+      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids, 'queued', { states }));
       this.#report(page.length);
     }
     return cancelled;
   }
 
-  async #cancelIn(state: QueueJobState, onPage?: (count: number) => void): Promise<number> {
+  async #cancelIn(state: QueueJobState, condition: JobCondition | undefined, isProgress: boolean): Promise<number> {
     const { name, store } = this.#target;
+    // A job that has started since it was listed may complete, so it must not count.
+    const only = state === 'running' ? undefined : 'queued';
     let cancelled = 0;
-    let cursor: string | undefined;
-    let left = (await this.#counts())[state];
-    while (left > 0) {
-      const { jobs, next } = await this.#request(() => store.list(name, state, PAGE_MAX, cursor, 0));
-      const ids = jobs.map(({ id }) => id);
-      // A job that has started since it was listed may complete, so it must not count.
-      const only = state === 'running' ? undefined : 'queued';
-      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids, only));
-      onPage?.(jobs.length);
-      left = next === undefined ? 0 : left - jobs.length;
-      cursor = next;
+    for await (const ids of this.idsIn(state, condition)) {
+      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids, only, condition));
+      if (isProgress) this.#report(ids.length);
     }
     return cancelled;
   }

@@ -128,6 +128,8 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
     readonly sentAt: Date;
     /** Set if it was sent with `request()`. */
     readonly isRequest?: true;
+    /** Why the run will not receive it. Known only for a signal from the dashboard. */
+    readonly error?: string;
   }[];
   /** When it was continued after it had failed or finished. */
   readonly redrivenAt: readonly Date[];
@@ -188,10 +190,27 @@ export function stateOf({ state, result }: Pick<StoredQueueJob, 'state' | 'resul
 
 type Step = { -readonly [Field in keyof WorkflowStepInfo]: WorkflowStepInfo[Field] };
 
+type Lists = Pick<Snapshot, 'job' | 'journal' | 'inbox'>;
+
+const WAIT_ENDED = 'the wait that it was sent to has ended';
+
+/** Returns the signals that a run has been sent and has not received. */
+export function unreadOf({ job, journal, inbox }: Lists): Signal[] {
+  const data: Partial<RunData> = JSON.parse(job.data) ?? {};
+  const unread = new UnreadSignals();
+  for (const entry of continuedJournal(journal).entries) unread.addEntry(entry);
+  for (const [position, message] of inbox.entries()) unread.addMessage(message, isObsolete(data, message, position));
+  const signals = Array.from(unread.positions, (position) => inbox[position] as Signal);
+  // A restart may have copied older signals behind a new one.
+  return data.restart === undefined ? signals : signals.sort((a, b) => a.atMs - b.atMs);
+}
+
+/** @param rejections From `rejectionsOf`. */
 export function timelineOf(
   workflow: string,
   { id, state }: WorkflowRunSummary,
-  { job, journal, inbox }: Pick<Snapshot, 'job' | 'journal' | 'inbox'>,
+  { job, journal, inbox }: Lists,
+  rejections?: ReadonlyMap<string, string>,
 ): Pick<WorkflowRunInfo, 'steps' | 'signals' | 'cancelledAt' | 'redrivenAt'> {
   const timeline: Step[] = [];
   const redrivenAt: Date[] = [];
@@ -233,15 +252,12 @@ export function timelineOf(
   }
   if (JOB_STATES[state] === 'completed' || JOB_STATES[state] === 'cancelled') abandonOpen();
   const data: Partial<RunData> = JSON.parse(job.data) ?? {};
-  const unread = new UnreadSignals();
-  for (const entry of continuedJournal(journal).entries) unread.addEntry(entry);
-  for (const [position, message] of inbox.entries()) unread.addMessage(message, isObsolete(data, message, position));
-  const signals = Array.from(unread.positions, (position) => {
-    const { name, value, atMs, replyTo } = inbox[position] as Signal;
-    return { name, value, sentAt: new Date(atMs), ...(replyTo !== undefined && { isRequest: true as const }) };
+  const signals = unreadOf({ job, journal, inbox }).map(({ id, name, value, atMs, replyTo, wait }) => {
+    const hasEnded = wait !== undefined && steps.get(wait)?.finishedAt !== undefined;
+    const error = rejections?.get(id) ?? (hasEnded ? WAIT_ENDED : undefined);
+    const signal = { name, value, sentAt: new Date(atMs), ...(error !== undefined && { error }) };
+    return replyTo === undefined ? signal : { ...signal, isRequest: true as const };
   });
-  // A restart may have copied older signals behind a new one.
-  if (data.restart !== undefined) signals.sort((a, b) => a.sentAt.getTime() - b.sentAt.getTime());
   const cancel = inbox.find((message, position) => message.kind === 'cancel' && !isObsolete(data, message, position));
   return { steps: timeline, signals, redrivenAt, cancelledAt: cancel && new Date(cancel.atMs) };
 }

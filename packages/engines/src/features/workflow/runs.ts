@@ -7,6 +7,7 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import type { Reading } from '../../runtime/values/values.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
+import type { Seen } from '../queue/seen-jobs.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { startAnyVersion } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
@@ -36,6 +37,7 @@ import {
   JOB_STATES,
   summaryOf,
   timelineOf,
+  unreadOf,
   type WorkflowRunInfo,
   type WorkflowRunState,
   type WorkflowRunSummary,
@@ -51,12 +53,11 @@ import type {
 import { SignalSender } from './signal-sender.ts';
 import { cancelMessage, jobIdOf } from './storage/format.ts';
 import type { PostResult } from './storage/inbox-writer.ts';
-import { type RunStore, RunStores } from './storage/run-store.ts';
-import { snapshotOf } from './storage/snapshot.ts';
+import { rejectionsOf } from './storage/replies.ts';
+import { RunStore, RunStores } from './storage/run-store.ts';
+import { READ_MAX_LENGTH, snapshotOf } from './storage/snapshot.ts';
 import { terminate } from './terminate.ts';
 
-/** `get()` reads this many characters of a journal, and as many of an inbox. */
-const READ_MAX_LENGTH = 64 * 2 ** 20;
 /** How long `result()` looks for the reason after its wait has timed out. */
 const EXPLAIN_MAX_MS = 250;
 /** The ids of children contain that of their parent, so they may be longer than those that `start()` accepts. */
@@ -89,13 +90,15 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     name: string,
     timeoutMs: number = REQUEST_TIMEOUT_MS,
     definition?: Definition | CheckedSchemas,
+    seen?: Seen,
   ) {
     this.name = checkWorkflowName(name);
     this.#context = context;
     this.#reading = definition === undefined ? 'inspect' : 'decode';
     this.#signals = definition?.signals;
     this.#schema = definition?.schema;
-    this.store = context.state(RunStores).of(name, checkAbove('timeoutMs', timeoutMs, 0));
+    checkAbove('timeoutMs', timeoutMs, 0);
+    this.store = seen ? new RunStore(context, name, timeoutMs, seen) : context.state(RunStores).of(name, timeoutMs);
     this.#sender = new SignalSender(this.store, definition);
   }
 
@@ -244,7 +247,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
       hasInbox: true,
     });
     const summary = await this.#summaryOf(snapshot.job);
-    return { ...summary, ...timelineOf(this.name, summary, snapshot), isTruncated: snapshot.isTruncated };
+    const rejections = await rejectionsOf(this.#context, job.id, unreadOf(snapshot));
+    return { ...summary, ...timelineOf(this.name, summary, snapshot, rejections), isTruncated: snapshot.isTruncated };
   }
 
   /**
@@ -383,8 +387,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
    */
   async delete(id: string): Promise<boolean> {
     const job = await this.#job(id);
-    if (job !== undefined) await deleteRuns(this.store, [job]);
-    return job !== undefined;
+    return job !== undefined && this.store.isSeen(job) && (await deleteRuns(this.store, [job])) > 0;
   }
 
   /** @internal */

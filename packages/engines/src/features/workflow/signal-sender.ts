@@ -20,7 +20,14 @@ import type { RelayedSignal, RunStore } from './storage/run-store.ts';
 import { committedTwinsOf } from './storage/signal-relay.ts';
 import { signalOrStart } from './storage/start-with.ts';
 
-type Options = Omit<WorkflowSignalOptions, 'tx'>;
+/** The key of an internal option: the id of a signal, and the only wait that may take it. */
+export const ADDRESS: unique symbol = Symbol('address');
+
+export interface Addressed {
+  readonly [ADDRESS]?: Pick<Signal, 'id' | 'wait' | 'generation'>;
+}
+
+type Options = Omit<WorkflowSignalOptions, 'tx'> & Addressed;
 
 export class SignalSender {
   readonly #store: RunStore;
@@ -79,6 +86,7 @@ export class SignalSender {
       name: checkName(name, 'the name of a signal'),
       value: storableInput('the value of a signal', value),
       atMs: Math.round(serverClock.now()),
+      ...options[ADDRESS],
       ...(startWith !== undefined && {
         start: { input: storableInput('startWith', startWith), context: hooks.capture() },
       }),

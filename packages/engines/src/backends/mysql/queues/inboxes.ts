@@ -3,12 +3,15 @@
  * lock. The job's `inbox` is then raised to the new length, which also wakes the job. Only then is the message
  * acknowledged.
  */
+
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { InboxResult, InboxWrite } from '../../../ports/journal-store.ts';
 import { inboxResultOf, isStored } from '../../support/inbox-results.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 import { type Result, type Row, returnedId } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
 import { ALL, BY_KEY, bytes, INSERT, SELECT_BY_KEYS } from '../expressions.ts';
+import { meeting } from './condition.ts';
 import { byId, type Given, type JobTable } from './job-table.ts';
 import { HAS_STOPPED, inboxEnd, inParts, isLarge, recordAt } from './journals.ts';
 import { POSTED } from './transitions.ts';
@@ -24,10 +27,14 @@ interface Planned extends InboxWrite {
   readonly isNext?: true;
 }
 
-export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<InboxResult[]> {
-  const next = writes.length === 1 ? await insertNext(table, writes[0]!) : undefined;
+export async function post(
+  table: JobTable,
+  writes: readonly InboxWrite[],
+  condition?: JobCondition,
+): Promise<InboxResult[]> {
+  const next = writes.length === 1 && condition === undefined ? await insertNext(table, writes[0]!) : undefined;
   if (next !== undefined) return [(await acknowledge(table, [next])).length > 0 ? 'stored' : 'locked'];
-  const found = await readInboxes(table, writes);
+  const found = await readInboxes(table, writes, meeting('true', condition));
   const results = new Map<string, InboxResult>();
   const planned: Planned[] = [];
   for (const write of writes) {
@@ -47,7 +54,7 @@ export async function post(table: JobTable, writes: readonly InboxWrite[]): Prom
   }
   const inserted: Planned[] = [];
   for (const part of inParts(planned, ({ record }) => isLarge(record)))
-    inserted.push(...(await insertMessages(table, part)));
+    inserted.push(...(await insertMessages(table, part, meeting(ACCEPTS, condition))));
   const acknowledged = new Set(await acknowledge(table, inserted));
   for (const write of planned) if (!acknowledged.has(write)) results.set(write.id, 'locked');
   return writes.map(({ id }) => results.get(id)!);
@@ -92,19 +99,19 @@ for update skip locked`;
 }
 
 /** Each message that is not acknowledged yet counts as a signal. */
-async function readInboxes(table: JobTable, writes: readonly InboxWrite[]): Promise<Map<string, Row>> {
+async function readInboxes(table: JobTable, writes: readonly InboxWrite[], where: string): Promise<Map<string, Row>> {
   const given = byId(writes.map(({ id }) => id));
   const pending = (total: string): string =>
     `(select ${total} from ${table.tables.queueList} ${BY_KEY} where job = id and list = 'inbox' and position >= inbox)`;
   const end = inboxEnd(table);
   const sql = `${SELECT_BY_KEYS} id, stage, inbox_closed + 0 as is_closed, ${end} as free,
 signal_count + ${end} - inbox as signals, dropped_count, dropped_size,
-signal_bytes + if(${end} > inbox, ${pending('sum(length(record))')}, 0) as size from ${table.joined(given)} ${ALL}`;
+signal_bytes + if(${end} > inbox, ${pending('sum(length(record))')}, 0) as size from ${table.joined(given)} and ${where} ${ALL}`;
   return new Map((await table.query(sql, table.parameters(given))).rows.map((row) => [String(row['id']), row]));
 }
 
 /** Returns those that it has inserted. The jobs of the others are locked, or have changed since they were read. */
-async function insertMessages(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
+async function insertMessages(table: JobTable, writes: readonly Planned[], where: string): Promise<readonly Planned[]> {
   const only = writes.length === 1 ? writes[0] : undefined;
   const rows = writes.map(({ id, position, record, signals }) => [
     id,
@@ -114,7 +121,7 @@ async function insertMessages(table: JobTable, writes: readonly Planned[]): Prom
     only ? '' : record,
   ]);
   const given: Given = { by: 'id', columns: ['new_position', 'has_signals', 'is_late', 'new_record'], rows };
-  const { count } = await insert(table, given, 'new_position', ACCEPTS, only?.record);
+  const { count } = await insert(table, given, 'new_position', where, only?.record);
   if (count === 0 || count === writes.length) return writes.slice(0, count);
   return matching(
     table,

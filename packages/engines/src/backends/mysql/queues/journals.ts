@@ -1,4 +1,6 @@
 /** Journals in MySQL. The records of all lists share one table, and a foreign key deletes them with their job. */
+
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { JobReopening, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueSettlement } from '../../../ports/queue-store.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
@@ -15,6 +17,7 @@ import {
   withoutSafeUpdates,
 } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
+import { meeting } from './condition.ts';
 import { byId, GIVEN_MAX_BYTES, type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
 import { HAS_SLOT, IN_LINE, reopened } from './transitions.ts';
 
@@ -188,19 +191,27 @@ export async function dropRecords(
   }
 }
 
-export async function reopen(table: JobTable, { id, before, data, version }: JobReopening): Promise<boolean> {
-  const where = `${HAS_STOPPED} and data = ?`;
+export async function reopen(
+  table: JobTable,
+  { id, before, data, version }: JobReopening,
+  condition?: JobCondition,
+): Promise<boolean> {
+  const where = meeting(`${HAS_STOPPED} and data = ?`, condition);
   const selection = { given: byId([id]), where, values: [bytes(before)] };
   return (
     (await table.update(selection, reopened(`${Buffer.byteLength(data)}`, `${version ?? 'version'}`), { data })) > 0
   );
 }
 
-export function reopenEach(table: JobTable, reopenings: readonly JobReopening[]): Promise<number> {
+export function reopenEach(
+  table: JobTable,
+  reopenings: readonly JobReopening[],
+  condition?: JobCondition,
+): Promise<number> {
   const rows = reopenings.map(({ id, before, data, version = 0 }) => [id, before, data, version]);
   const given = { by: 'id', columns: ['old_data', 'new_data', 'new_version'], rows } as const;
   const set = { ...reopened('length(new_data)', 'if(new_version = 0, version, new_version)'), data: 'new_data' };
-  return table.update({ given, where: `${HAS_STOPPED} and data = old_data` }, set);
+  return table.update({ given, where: meeting(`${HAS_STOPPED} and data = old_data`, condition) }, set);
 }
 
 export async function jobsOfKey(table: JobTable, key: string, limit: number): Promise<string[]> {

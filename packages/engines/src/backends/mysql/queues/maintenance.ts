@@ -1,9 +1,12 @@
 /** The work that becomes due by itself. Only this file gives a job a slot of its key. */
+
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { ENDED_STATES, hasEnded, type JobStage, retentionOf } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
+import { meeting } from './condition.ts';
 import { byId, bySeq, type Given, type JobTable, type Selection } from './job-table.ts';
 import { endOf } from './journals.ts';
 import { EXPIRED, GIVEN_SLOT, HAS_SLOT, IN_LINE, ONLY_ID, PROMOTED, SLOT_FREED } from './transitions.ts';
@@ -77,9 +80,10 @@ export async function deleteFinished(
   table: JobTable,
   ids: readonly string[],
   state?: FinishedJobState,
+  condition?: JobCondition,
 ): Promise<number> {
   if (ids.length === 0) return 0;
-  const where = state === undefined ? HAS_ENDED : `stage = '${state}'`;
+  const where = meeting(state === undefined ? HAS_ENDED : `stage = '${state}'`, condition);
   const given = byId(ids);
   const sql = `${SELECT_BY_KEYS} ${HINT} from ${table.joined(given)} and ${where} ${ALL}`;
   return deleteRows(table, (await table.query(sql, table.parameters(given))).rows, where);

@@ -2,6 +2,7 @@
  * Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking.
  */
 
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type {
   InboxResult,
@@ -43,6 +44,7 @@ import { queryWithin } from '../driver/in-transaction.ts';
 import { ALL, INSERT } from '../expressions.ts';
 import { LocalWakeups } from '../wakeups.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
+import { meeting } from './condition.ts';
 import { mergedSelects } from './counting.ts';
 import { post } from './inboxes.ts';
 import * as index from './job-index.ts';
@@ -144,8 +146,8 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return journals.appendWithin(await this.#table(queue, queryWithin(tx)).forJob(write.id), write);
   }
 
-  async post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    const posted = await post(this.#table(queue), writes);
+  async post(queue: string, writes: readonly InboxWrite[], condition?: JobCondition): Promise<readonly InboxResult[]> {
+    const posted = await post(this.#table(queue), writes, condition);
     this.#local.notify(queue);
     return posted;
   }
@@ -154,14 +156,14 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return appendOutput(this.#table(queue, this.#workerQuery), writes, ttlMs);
   }
 
-  async reopen(queue: string, reopening: JobReopening): Promise<boolean> {
-    const isReopened = await journals.reopen(this.#table(queue), reopening);
+  async reopen(queue: string, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
+    const isReopened = await journals.reopen(this.#table(queue), reopening, condition);
     this.#local.notify(queue);
     return isReopened;
   }
 
-  async reopenEach(queue: string, reopenings: readonly JobReopening[]): Promise<number> {
-    const count = await journals.reopenEach(this.#table(queue), reopenings);
+  async reopenEach(queue: string, reopenings: readonly JobReopening[], condition?: JobCondition): Promise<number> {
+    const count = await journals.reopenEach(this.#table(queue), reopenings, condition);
     this.#local.notify(queue);
     return count;
   }
@@ -194,13 +196,13 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return maintain(this.#table(queue, this.#workerQuery), retention);
   }
 
-  async cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
+  async cancel(queue: string, ids: readonly string[], only?: CancelledJobs, condition?: JobCondition): Promise<number> {
     const table = this.#table(queue);
     const given = byId(ids);
     const count = await (typeof only === 'object'
       ? table.update({ given, where: IS_UNCLAIMED }, CANCELLED_UNCLAIMED, { result: only.result })
       : table.update(
-          { given, where: only === 'queued' ? IS_QUEUED : `(${IS_QUEUED} or stage = 'running')` },
+          { given, where: meeting(only === 'queued' ? IS_QUEUED : `(${IS_QUEUED} or stage = 'running')`, condition) },
           CANCELLED,
         ));
     this.#local.notify(queue);
@@ -215,14 +217,14 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return count;
   }
 
-  async redrive(queue: string, which: readonly string[] | number): Promise<number> {
+  async redrive(queue: string, which: readonly string[] | number, condition?: JobCondition): Promise<number> {
     const table = this.#table(queue);
     const oldest = `select seq from ${table.inStage('dead')} order by due_at, seq limit ?`;
     const given =
       typeof which === 'number'
         ? bySeq((await table.query(oldest, [table.queue, which])).rows.map(({ seq }) => Number(seq)))
         : byId(which);
-    const count = await table.update({ given, where: `stage = 'dead'` }, REDRIVEN);
+    const count = await table.update({ given, where: meeting(`stage = 'dead'`, condition) }, REDRIVEN);
     this.#local.notify(queue);
     return count;
   }
@@ -237,8 +239,8 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return count;
   }
 
-  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
-    return deleteFinished(this.#table(queue), ids, state);
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number> {
+    return deleteFinished(this.#table(queue), ids, state, condition);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {

@@ -5,6 +5,8 @@
  * The length of an inbox and the totals of its signals are in its job's row, so that the row's lock orders a message
  * against the settlement that would otherwise miss it.
  */
+
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type {
   InboxResult,
   InboxWrite,
@@ -19,6 +21,7 @@ import type { BatchQuery } from '../driver/automatic-prepares.ts';
 import { notifiedColumn } from '../notifications.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
+import { meets } from './condition.ts';
 import {
   after,
   ascii,
@@ -177,13 +180,15 @@ export class PostgresJournals {
     return `select position from ${this.#tables.queueList} where id = ${id} and list = ${list} order by position desc limit 1`;
   }
 
-  async post(queue: string, writes: readonly InboxWrite[]): Promise<InboxResult[]> {
+  async post(queue: string, writes: readonly InboxWrite[], condition?: JobCondition): Promise<InboxResult[]> {
     const terms = Object.fromEntries(
-      writes.map(({ id, isUrgent, signals, behind }) => [id, { isUrgent, behind, ...signals }]),
+      writes.map(({ id, isUrgent, signals, behind }) => [id, { isUrgent, behind, condition, ...signals }]),
     );
     const records = writes.map(({ id, record }) => ({ id, record: ascii(record) }));
     const query = this.#queries.applicationBatch(writes.length);
-    const statement = writes.some(({ behind }) => behind !== undefined) ? this.#sql.postBehind : this.#sql.post;
+    const checksIntake = writes.some(({ behind }) => behind !== undefined);
+    const usual = checksIntake ? this.#sql.postBehind : this.#sql.post;
+    const statement = condition === undefined ? usual : this.#posting(checksIntake, true);
     const rows = await query(statement, [
       queue,
       JSON.stringify(terms),
@@ -196,7 +201,7 @@ export class PostgresJournals {
     return writes.map(({ id }) => results.get(id) ?? 'ended');
   }
 
-  #posting(checksIntake: boolean): string {
+  #posting(checksIntake: boolean, hasCondition: boolean = false): string {
     const { queueJob, queueList, queueHint } = this.#tables;
     const ids = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}`;
     const term = (name: string, type: string): string => `(${GIVEN} -> id ->> '${name}')::${type}`;
@@ -204,8 +209,9 @@ export class PostgresJournals {
     const sizeBytes = `signal_bytes + coalesce(${term('sizeBytes', 'int')}, 0)`;
     const wakes = `state > 'waiting' and (last_start is not null or ${term('isUrgent', 'boolean')})`;
     const isBehind = `not ${lacksKeyJobs(this.#tables, 'job.id', `(${GIVEN} -> job.id ->> 'behind')`)}`;
+    const unmet = hasCondition ? `when not ${meets(`(${GIVEN} -> id -> 'condition')`)} then 'ended' ` : '';
     return `with locked as materialized (
-  select id, case ${checksIntake ? `when ${isBehind} then 'behind'` : ''}
+  select id, case ${unmet}${checksIntake ? `when ${isBehind} then 'behind'` : ''}
     when (state in ('completed', 'cancelled') or (inbox_closed and ${term('count', 'int')} is not null))
       and ${term('isLate', 'boolean')} is not true then 'ended'
     when ${count} > ${term('countMax', 'bigint')} or ${sizeBytes} > ${term('sizeMaxBytes', 'bigint')} then 'full'

@@ -1,4 +1,6 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
+
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type {
   InboxResult,
@@ -53,6 +55,7 @@ import { notifiedColumn } from '../notifications.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { PostgresClaims } from './claims.ts';
+import { parameterOf } from './condition.ts';
 import { mergedByQueue } from './counting.ts';
 import { ENDINGS, ExchangeStatements } from './exchange.ts';
 import { ScanFloors } from './floors.ts';
@@ -227,8 +230,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return this.#journals.appendWithin(queryWithin(tx, this.#warnings), queue, write, idleMaxMs);
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    return this.#journals.post(queue, writes);
+  post(queue: string, writes: readonly InboxWrite[], condition?: JobCondition): Promise<readonly InboxResult[]> {
+    return this.#journals.post(queue, writes, condition);
   }
 
   appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
@@ -239,13 +242,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#wakeups.notify(OUTPUTS + queue);
   }
 
-  async reopen(queue: string, reopening: JobReopening): Promise<boolean> {
-    return (await this.reopenEach(queue, [reopening])) > 0;
+  async reopen(queue: string, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
+    return (await this.reopenEach(queue, [reopening], condition)) > 0;
   }
 
-  reopenEach(queue: string, reopenings: readonly JobReopening[]): Promise<number> {
+  reopenEach(queue: string, reopenings: readonly JobReopening[], condition?: JobCondition): Promise<number> {
     const given = Object.fromEntries(reopenings.map((each) => [each.id, each]));
-    return this.#change(this.#sql.reopen(), queue, JSON.stringify(Object.keys(given)), JSON.stringify(given));
+    const parameters = [JSON.stringify(Object.keys(given)), JSON.stringify(given), ...parameterOf(condition)];
+    return this.#change(this.#sql.reopen(condition !== undefined), queue, ...parameters);
   }
 
   search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {
@@ -285,8 +289,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return row?.['more'] === true;
   }
 
-  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
-    if (typeof only !== 'object') return this.#cancel(this.#sql.cancel(only === 'queued'), queue, ids);
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs, condition?: JobCondition): Promise<number> {
+    if (typeof only !== 'object')
+      return this.#cancel(
+        this.#sql.cancel(only === 'queued', condition !== undefined),
+        queue,
+        ids,
+        ...parameterOf(condition),
+      );
     const ends = ids.map((id) => ({ id, ...only }));
     return this.cancelEach(queue, ends);
   }
@@ -302,8 +312,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return count;
   }
 
-  redrive(queue: string, which: readonly string[] | number): Promise<number> {
-    return this.#change(this.#sql.redrive(typeof which !== 'number'), queue, JSON.stringify(which));
+  redrive(queue: string, which: readonly string[] | number, condition?: JobCondition): Promise<number> {
+    const statement = this.#sql.redrive(typeof which !== 'number', condition !== undefined);
+    return this.#change(statement, queue, JSON.stringify(which), ...parameterOf(condition));
   }
 
   update(queue: string, ids: readonly string[], { priority, due }: QueueJobChange): Promise<number> {
@@ -321,12 +332,13 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return this.#delete(this.#sql.purge(state), queue, limit);
   }
 
-  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
-    return this.#delete(this.#sql.delete(state), queue, JSON.stringify(ids));
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number> {
+    const statement = this.#sql.delete(state, condition !== undefined);
+    return this.#delete(statement, queue, JSON.stringify(ids), ...parameterOf(condition));
   }
 
-  async #delete(statement: string, queue: string, which: number | string): Promise<number> {
-    const [row] = await this.#query(statement, [queue, which]);
+  async #delete(statement: string, queue: string, ...parameters: unknown[]): Promise<number> {
+    const [row] = await this.#query(statement, [queue, ...parameters]);
     if (row?.['freed'] === true) this.#wakeups.notify(queue);
     return Number(row?.['count']);
   }

@@ -7,11 +7,13 @@
  * locks nothing.
  * The statements that make and end claims are in `exchange.ts`.
  */
+
 import type { EndedJobState, FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { DELETED_ROWS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { batchExpiry, firstExpiry, heldJobs, keptRunning, lockedJobs } from './batches.ts';
+import { andMeets, LOCKED_STATE } from './condition.ts';
 import { DEBOUNCE, LIMITED_DEBOUNCE } from './debounce.ts';
 import type { Floors } from './floors.ts';
 import {
@@ -325,13 +327,13 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
 )`;
   }
 
-  cancel(isQueuedOnly: boolean): string {
+  cancel(isQueuedOnly: boolean, hasCondition: boolean): string {
     const unlessRunning = (column: string, value: string): string =>
       `${column} = case when state = 'running' or id in (table batched) then ${column} else ${value} end`;
     return this.#counting(
       `update ${this.#tables.queueJob}
   set cancelling = true, dedupe_key = null, ${unlessRunning('state', `'cancelled'`)}, ${unlessRunning('due_at', NOW)}
-  where ${isQueuedOnly ? IS_UNBATCHED : idIn('locked')}`,
+  where ${isQueuedOnly ? IS_UNBATCHED : idIn('locked')}${andMeets(hasCondition, 3, LOCKED_STATE)}`,
       `${IDS} and state >= '${isQueuedOnly ? 'waiting' : 'running'}'`,
     );
   }
@@ -347,19 +349,19 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   }
 
   /** `$2` is a list of ids, or a limit. */
-  redrive(byId: boolean): string {
+  redrive(byId: boolean, hasCondition: boolean): string {
     return this.#counting(`update ${this.#tables.queueJob}
-  set ${REDRIVEN} where ${byId ? `${IDS} and state = 'dead'` : `id = any (${this.#oldest('dead')})`}`);
+  set ${REDRIVEN} where ${byId ? `${IDS} and state = 'dead'` : `id = any (${this.#oldest('dead')})`}${andMeets(hasCondition, 3)}`);
   }
 
   /** `$3` has the `JobReopening` for each id. */
-  reopen(): string {
+  reopen(hasCondition: boolean): string {
     const given = (field: string): string => `((select $3::text::jsonb) -> id ->> '${field}')`;
     return this.#counting(`update ${this.#tables.queueJob}
   set ${REDRIVEN}, data = ${given('data')}::json, size = octet_length(${given('data')}),
     version = coalesce(${given('version')}::bigint, version),
     result = null, error = null, ending = null, cancelling = false, inbox_closed = false
-  where ${IDS} and state in ('completed', 'cancelled', 'dead') and data::text = ${given('before')}`);
+  where ${IDS} and state in ('completed', 'cancelled', 'dead') and data::text = ${given('before')}${andMeets(hasCondition, 4)}`);
   }
 
   /** `$3` is the priority, and `$4` and `$5` are the delay and the earliest time. Null leaves a value unchanged. */
@@ -388,8 +390,10 @@ select (select cardinality(outdated.ids) >= least(${MAINTAIN_MAX}, cardinality(a
   }
 
   /** `$2` is a list of ids. */
-  delete(state: FinishedJobState | undefined): string {
-    return this.#deleting(`${IDS} and state ${state === undefined ? `< 'running'` : `= '${state}'`}`);
+  delete(state: FinishedJobState | undefined, hasCondition: boolean): string {
+    return this.#deleting(
+      `${IDS} and state ${state === undefined ? `< 'running'` : `= '${state}'`}${andMeets(hasCondition, 3)}`,
+    );
   }
 
   #deleting(which: string): string {

@@ -1,7 +1,9 @@
 /** The jobs of one queue. A job is changed by compare-and-set, together with its index keys. */
 
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { isMet } from '../../queue-model/condition.ts';
 import { type Job, timeKey } from '../../queue-model/job.ts';
 import type { Moment } from '../../queue-model/transitions.ts';
 import { parseTagged } from '../../support/format-tag.ts';
@@ -194,13 +196,15 @@ export class JobTable {
   }
 
   /** Deletes the jobs that are still in one of the stages, and returns their number. */
-  async delete(stages: readonly JobStage[], ids: readonly string[]): Promise<number> {
+  async delete(stages: readonly JobStage[], ids: readonly string[], condition?: JobCondition): Promise<number> {
     let deleted = 0;
     let left = ids;
     // A job can lose without having changed, if another call has split its bundle.
     for (let conflicts = 0; left.length > 0; conflicts++) {
       if (conflicts === CONFLICTS_MAX) throw contended();
-      const jobs = (await this.load(left)).filter(({ job }) => stages.includes(job.stage));
+      const jobs = (await this.load(left)).filter(
+        ({ job, at }) => stages.includes(job.stage) && isMet(condition, job, at),
+      );
       left = await this.tryDelete(jobs);
       deleted += jobs.length - left.length;
     }

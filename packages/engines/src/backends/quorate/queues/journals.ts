@@ -2,6 +2,7 @@
  * Journals, inboxes and outputs. Each record is the key `list/<id>/<list>/<position>`, written together with its job.
  */
 
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type {
   InboxResult,
   InboxWrite,
@@ -13,6 +14,7 @@ import type {
   OutputWrite,
 } from '../../../ports/journal-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { onlyIf } from '../../queue-model/condition.ts';
 import { hex, type Job } from '../../queue-model/job.ts';
 import { appended, emitted, inboxStateOf, posted } from '../../queue-model/journals.ts';
 import { reopened } from '../../queue-model/transitions.ts';
@@ -96,7 +98,7 @@ export const restarting = ({ directory }: JobTable, id: string, restart: JobRest
 ];
 
 /** A payload changes only together with its job, so it is current if the job is unchanged since before it was read. */
-export async function reopen(table: JobTable, reopening: JobReopening): Promise<boolean> {
+export async function reopen(table: JobTable, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
   const { directory } = table;
   const { id, before, data } = reopening;
   const also = (): Operation[] => [
@@ -107,19 +109,24 @@ export async function reopen(table: JobTable, reopening: JobReopening): Promise<
   for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
     const jobs = await table.load([id]);
     if ((await directory.get(`data/${id}`))?.value !== before) return false;
-    const { won, lost } = await table.tryUpdate(jobs, (job, at) => reopened(job, reopening, at), { wakes: true, also });
+    const transition = onlyIf(condition, (job, at) => reopened(job, reopening, at));
+    const { won, lost } = await table.tryUpdate(jobs, transition, { wakes: true, also });
     if (lost.length === 0) return won.length > 0;
   }
   throw contended();
 }
 
-export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<InboxResult[]> {
+export async function post(
+  table: JobTable,
+  writes: readonly InboxWrite[],
+  condition?: JobCondition,
+): Promise<InboxResult[]> {
   const byId = new Map(writes.map((write) => [write.id, write]));
   const results = new Map<string, InboxResult>();
-  const transition: Transition = (job, at) => {
+  const transition: Transition = onlyIf(condition, (job, at) => {
     results.set(job.id, inboxResultOf(inboxStateOf(job), byId.get(job.id)!));
     return posted(job, byId.get(job.id)!, at);
-  };
+  });
   const also = ({ id, inbox }: Job): Operation[] => [
     table.directory.put(recordKey(id, 'inbox', inbox! - 1), byId.get(id)!.record),
   ];

@@ -5,6 +5,8 @@
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong
  * clock can end a claim early. It cannot break the fence.
  */
+
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type {
   InboxResult,
@@ -38,6 +40,7 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { onlyIf } from '../../queue-model/condition.ts';
 import type { Job } from '../../queue-model/job.ts';
 import {
   cancelled,
@@ -134,10 +137,12 @@ export class QuorateQueues implements QueueStore {
     return maintain(this.#table(queue), retention);
   }
 
-  async cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
+  async cancel(queue: string, ids: readonly string[], only?: CancelledJobs, condition?: JobCondition): Promise<number> {
     const table = this.#table(queue);
-    if (typeof only !== 'object')
-      return (await table.update(ids, only === 'queued' ? cancelledQueued : cancelled, { wakes: true })).length;
+    if (typeof only !== 'object') {
+      const transition = onlyIf(condition, only === 'queued' ? cancelledQueued : cancelled);
+      return (await table.update(ids, transition, { wakes: true })).length;
+    }
     const { result } = only;
     const jobs = await table.update(ids, (job, at) => cancelledUnclaimed(job, result, at), {
       wakes: true,
@@ -146,10 +151,10 @@ export class QuorateQueues implements QueueStore {
     return jobs.length;
   }
 
-  async redrive(queue: string, which: readonly string[] | number): Promise<number> {
+  async redrive(queue: string, which: readonly string[] | number, condition?: JobCondition): Promise<number> {
     const table = this.#table(queue);
     const ids = typeof which === 'number' ? idsIn(await table.first('dead', which)) : which;
-    return (await table.update(ids, redriven, { wakes: true })).length;
+    return (await table.update(ids, onlyIf(condition, redriven), { wakes: true })).length;
   }
 
   async purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
@@ -161,8 +166,8 @@ export class QuorateQueues implements QueueStore {
     return (await this.#table(queue).update(ids, (job, at) => updated(job, change, at), { wakes: true })).length;
   }
 
-  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
-    return this.#table(queue).delete(state === undefined ? ENDED_STATES : [state], [...new Set(ids)]);
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number> {
+    return this.#table(queue).delete(state === undefined ? ENDED_STATES : [state], [...new Set(ids)], condition);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {
@@ -205,8 +210,8 @@ export class QuorateQueues implements QueueStore {
     return journals.append(this.#table(queue), writes);
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    return journals.post(this.#table(queue), writes);
+  post(queue: string, writes: readonly InboxWrite[], condition?: JobCondition): Promise<readonly InboxResult[]> {
+    return journals.post(this.#table(queue), writes, condition);
   }
 
   load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
@@ -217,8 +222,8 @@ export class QuorateQueues implements QueueStore {
     return journals.appendOutput(this.#table(queue), writes);
   }
 
-  reopen(queue: string, reopening: JobReopening): Promise<boolean> {
-    return journals.reopen(this.#table(queue), reopening);
+  reopen(queue: string, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
+    return journals.reopen(this.#table(queue), reopening, condition);
   }
 
   search(queue: string, search: JobIndexSearch, limit: number): Promise<readonly string[]> {

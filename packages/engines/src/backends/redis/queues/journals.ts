@@ -2,8 +2,10 @@
  * The scripts of journals, inboxes and outputs. The hash `lists` has their records, and a job's record has their
  * lengths.
  */
+
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
 import { type Script, scriptOf } from '../client.ts';
+import { MEETS } from './condition.ts';
 import { LIBRARY, OUTPUTS } from './library.ts';
 
 const journalScript = (body: string): Script =>
@@ -50,9 +52,9 @@ announce(ARGV[1] .. '${OUTPUTS}')
 return cjson.encode(accepted)`);
 
 /** Input: a list of one reopening. Returns 1 if the job was changed. */
-export const REOPEN: Script = journalScript(`
+export const REOPEN: Script = journalScript(`${MEETS}
 local job, new = jobs[1], input[1]
-if not job or not hasEnded(job) or readField(DATA, new.id) ~= new.before then return 0 end
+if not meets(job, new.condition) or not hasEnded(job) or readField(DATA, new.id) ~= new.before then return 0 end
 allowWhenFull()
 write(DATA, new.id, new.data)
 write(RESULTS, new.id, false)
@@ -63,7 +65,7 @@ commit()
 return 1`);
 
 /** Input: the writes. Returns their results. A full server accepts them, because runs need them to finish. */
-export const POST: Script = journalScript(`
+export const POST: Script = journalScript(`${MEETS}
 local function resultOf(job, signals)
   if not job then return 'ended' end
   local hasEnded = job.stage == 'completed' or job.stage == 'cancelled' or (signals and job.closed)
@@ -77,7 +79,7 @@ allowWhenFull()
 local results = {}
 for i, job in ipairs(jobs) do
   local new = input[i]
-  results[i] = resultOf(job, new.signals)
+  results[i] = resultOf(meets(job, new.condition) and job, new.signals)
   if results[i] == 'stored' or results[i] == 'stuck' then
     write(LISTS, recordField(new.id, 'inbox', job.inbox or 0), textOf(new.record))
     job.inbox, changed[job] = (job.inbox or 0) + 1, true

@@ -1,5 +1,6 @@
 /** Job queues in Redis. Each call is one script. `layout.ts` has the stored format. */
 
+import type { JobCondition } from '../../../ports/job-condition.ts';
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import type {
   InboxResult,
@@ -190,16 +191,17 @@ export class RedisQueues implements QueueStore {
     return lengths.map((length) => (length < 0 ? undefined : length));
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    return this.#change(journals.POST, queue, (attach) => inputOfRecords(writes, attach));
+  post(queue: string, writes: readonly InboxWrite[], condition?: JobCondition): Promise<readonly InboxResult[]> {
+    const all = condition === undefined ? writes : writes.map((write) => ({ ...write, condition }));
+    return this.#change(journals.POST, queue, (attach) => inputOfRecords(all, attach));
   }
 
   appendOutput(queue: string, writes: readonly OutputWrite[]): Promise<readonly boolean[]> {
     return this.#call(journals.APPEND_OUTPUT, queue, (attach) => inputOfRecords(writes, attach));
   }
 
-  async reopen(queue: string, reopening: JobReopening): Promise<boolean> {
-    const input = { ...reopening, version: reopening.version && versionText(reopening.version) };
+  async reopen(queue: string, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
+    const input = { ...reopening, condition, version: reopening.version && versionText(reopening.version) };
     return (await this.#change(journals.REOPEN, queue, [input])) === 1;
   }
 
@@ -227,15 +229,16 @@ export class RedisQueues implements QueueStore {
     return hasMore;
   }
 
-  cancel(queue: string, ids: readonly string[], only?: CancelledJobs): Promise<number> {
+  cancel(queue: string, ids: readonly string[], only?: CancelledJobs, condition?: JobCondition): Promise<number> {
     return this.#change(scripts.CANCEL, queue, {
       ids: [...new Set(ids)],
+      condition,
       ...(only === 'queued' ? { isQueuedOnly: true } : only),
     });
   }
 
-  redrive(queue: string, which: readonly string[] | number): Promise<number> {
-    const input = typeof which === 'number' ? { limit: which } : { ids: [...new Set(which)] };
+  redrive(queue: string, which: readonly string[] | number, condition?: JobCondition): Promise<number> {
+    const input = typeof which === 'number' ? { limit: which } : { ids: [...new Set(which)], condition };
     return this.#change(scripts.REDRIVE, queue, input);
   }
 
@@ -248,8 +251,8 @@ export class RedisQueues implements QueueStore {
     return this.#change(scripts.UPDATE, queue, input);
   }
 
-  delete(queue: string, ids: readonly string[], state?: FinishedJobState): Promise<number> {
-    return this.#call(scripts.DELETE, queue, { ids: [...new Set(ids)], state });
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number> {
+    return this.#call(scripts.DELETE, queue, { ids: [...new Set(ids)], state, condition });
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {

@@ -4,6 +4,7 @@
 import type { FinishRange } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES, DELETED_RECORDS_MAX, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
+import { MEETS } from './condition.ts';
 import { ENCODE_JOB } from './job-record.ts';
 import { PART_AT, SEQ_DIGITS, STAGES } from './layout.ts';
 import { ANNOUNCE, DECLARED_KEYS, MARK_FORMAT, NAMED, PRIORITY_WEIGHT, queueScript, READ_META } from './library.ts';
@@ -215,11 +216,11 @@ local count = deleteOldest(input.state, input.limit)
 commitAndDeleteIfUnused()
 return count`);
 
-/** Input: `ids`, and optionally the only `state` to delete. */
-export const DELETE: Script = queueScript(`${DELETION}
+/** Input: `ids`, and optionally the only `state` to delete and a `condition`. */
+export const DELETE: Script = queueScript(`${DELETION}${MEETS}
 local count = 0
 for _, job in ipairs(load(input.ids)) do
-  if job and hasEnded(job) and job.stage == (input.state or job.stage) then count = count + delete(job.stage, {job.ref}) end
+  if meets(job, input.condition) and hasEnded(job) and job.stage == (input.state or job.stage) then count = count + delete(job.stage, {job.ref}) end
 end
 commitAndDeleteIfUnused()
 return count`);
@@ -258,12 +259,15 @@ write(META, 'paused', paused and '1')
 commitAndDeleteIfUnused()
 return 0`);
 
-/** Input: `ids`, and either `isQueuedOnly` or a `result`, with which only jobs that were never claimed are cancelled. */
-export const CANCEL: Script = queueScript(`
+/**
+ * Input: `ids`, optionally a `condition`, and either `isQueuedOnly` or a `result`, with which only jobs that were never
+ * claimed are cancelled.
+ */
+export const CANCEL: Script = queueScript(`${MEETS}
 allowWhenFull()
 local count = 0
 for _, job in ipairs(load(input.ids)) do
-  if job and not hasEnded(job) and not (input.result and job.started) and not (input.isQueuedOnly and job.stage == 'running') then
+  if meets(job, input.condition) and not hasEnded(job) and not (input.result and job.started) and not (input.isQueuedOnly and job.stage == 'running') then
     count = count + 1
     if input.result then write(RESULTS, idOf(job.ref), input.result) end
     if job.stage == 'running' then job.cancelling, changed[job] = true, true
@@ -273,12 +277,12 @@ end
 commit()
 return count`);
 
-/** Input: `ids` or a `limit`. */
-export const REDRIVE: Script = queueScript(`
+/** Input: `ids` and optionally a `condition`, or a `limit`. */
+export const REDRIVE: Script = queueScript(`${MEETS}
 allowWhenFull()
 local jobs = {}
 for _, job in ipairs(input.ids and load(input.ids) or firstUpTo('dead', '+inf', input.limit)) do
-  if job and job.stage == 'dead' then jobs[#jobs + 1] = job end
+  if meets(job, input.condition) and job.stage == 'dead' then jobs[#jobs + 1] = job end
 end
 table.sort(jobs, function(a, b) return seqOf(a) < seqOf(b) end)
 for _, job in ipairs(jobs) do

@@ -1,5 +1,8 @@
 /** Removes groups and streams. Every step can be repeated, so a call that was interrupted is completed by the next. */
+import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
+import type { Context } from '../../../runtime/context.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { streamSettings } from '../options.ts';
 import { deadLettersOf, Log } from './log.ts';
 import { cursorsOf, type Group, idOf, REMOVED, type Removal, renewalsOf, type Snapshot, writeOf } from './records.ts';
 import { oldestOf, trimWhile } from './retention.ts';
@@ -38,6 +41,31 @@ export async function deleteStream<Tx>(log: Log<Tx>): Promise<boolean> {
   if (!latest.state.isVersioned) return existed;
   const message = `stream ${log.name} is only partly deleted, because producers keep appending to it: stop them, and delete it again`;
   throw new EngineError('unavailable', message, { outcome: 'unknown' });
+}
+
+/**
+ * Deletes the events up to a position that were appended by a time, and returns their number. The time tells them from
+ * those of a later stream with the same name. It deletes nothing while the stream has a group.
+ */
+export async function deleteSeenEvents(
+  context: Context<unknown>,
+  name: string,
+  seen: { readonly position: number; readonly untilMs: number },
+): Promise<number> {
+  const log = new Log(context, name, streamSettings({}));
+  const isSeen = ({ position, timeMs }: StoredStreamEvent): boolean =>
+    position <= seen.position && Math.floor(timeMs) <= seen.untilMs;
+  let snapshot = await log.loadLatest();
+  const before = snapshot.header.value.trimmed;
+  while (snapshot.exists && snapshot.header.value.groups.length === 0) {
+    const oldest = await oldestOf(log, snapshot);
+    const { version, value } = snapshot.header;
+    if (oldest === undefined) await log.request((store) => store.remove(name, value.trimmed, version));
+    if (oldest === undefined || !isSeen(oldest)) break;
+    await trimWhile(log, snapshot, isSeen);
+    snapshot = await log.load();
+  }
+  return Math.max(0, snapshot.header.value.trimmed - before);
 }
 
 /** Deletes the groups, and the events up to a position. Returns whether that was all, so that the stream is gone. */

@@ -9,7 +9,7 @@ import { validated } from '../../queue/schema.ts';
 import type { Definition } from '../options.ts';
 import { type Cancellation, type Message, messageKey, type RunData, type Signal, storable } from '../storage/format.ts';
 import { isObsolete, isStrayCopy, wasReceived } from '../storage/generations.ts';
-import type { Reply } from '../storage/replies.ts';
+import { type Reply, rejectionAddressOf } from '../storage/replies.ts';
 import { UnreadSignals } from '../storage/unread-signals.ts';
 
 /** The inbox says that the run is about to be terminated. */
@@ -129,7 +129,8 @@ export class Messages {
       definition.context.warnings.once('QUORATE_WORKFLOW', message, {
         key: `signal ${definition.name} ${signal.name}`,
       });
-      if (signal.replyTo !== undefined) await reply(signal.replyTo, { kind: 'failed', error: errorDetailsOf(error) });
+      const address = rejectionAddressOf(signal);
+      if (address !== undefined) await reply(address, { kind: 'failed', error: errorDetailsOf(error) });
       return undefined;
     }
   }

@@ -30,16 +30,17 @@ export class BulkRunStore extends RunStore {
   });
   readonly #redrives = new Batcher({
     ...MERGING,
-    send: async (ids: readonly string[]) => asMany(ids, await this.call(() => this.port.redrive(this.queue, ids))),
+    send: async (ids: readonly string[]) =>
+      asMany(ids, await this.call(() => this.port.redrive(this.queue, ids, this.seen?.condition))),
   });
   readonly #reopenings = new Batcher({
     ...MERGING,
     send: async (all: readonly JobReopening[]) =>
-      asMany(all, await this.call(() => this.port.reopenEach!(this.queue, all))),
+      asMany(all, await this.call(() => this.port.reopenEach!(this.queue, all, this.seen?.condition))),
   });
 
-  constructor({ context, workflow, timeoutMs }: RunStore) {
-    super(context, workflow, timeoutMs);
+  constructor({ context, workflow, timeoutMs, seen }: RunStore) {
+    super(context, workflow, timeoutMs, seen);
   }
 
   override async job(id: string): Promise<StoredQueueJob | undefined> {

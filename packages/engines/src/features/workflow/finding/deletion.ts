@@ -42,21 +42,27 @@ async function deleteBelongings(store: RunStore, job: StoredQueueJob): Promise<v
   await store.call(() => context.state(Replies).deleteAll(job.id));
 }
 
-export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[]): Promise<void> {
+/** Returns how many of the runs are gone. The others no longer meet the store's `seen`. */
+export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[]): Promise<number> {
   const { port, queue } = store;
   if (port.delete === undefined)
     throw new EngineError('unsupported', `${store.context.backend.name} cannot delete runs`);
   for (const job of jobs) checkFinished(store, job);
   await Promise.all(jobs.map((job) => deleteBelongings(store, job)));
+  let changed = 0;
   for (const state of STATES) {
     const ids = jobs.filter((job) => job.state === state).map(({ id }) => id);
     if (ids.length === 0) continue;
-    await store.send(async () => {
-      if ((await store.call(() => port.delete!(queue, ids, state))) === ids.length) return;
+    changed += await store.send(async () => {
+      if ((await store.call(() => port.delete!(queue, ids, state, store.seen?.condition))) === ids.length) return 0;
       // The others are gone already, have been redriven, or were locked.
       const left = await store.jobs(ids);
-      for (const job of left.values()) checkFinished(store, job);
-      if (left.size > 0) throw new EngineError('unavailable', `a run of workflow ${store.workflow} is busy: try again`);
+      const seen = [...left.values()].filter((job) => store.isSeen(job));
+      for (const job of seen) checkFinished(store, job);
+      if (seen.length > 0)
+        throw new EngineError('unavailable', `a run of workflow ${store.workflow} is busy: try again`);
+      return left.size;
     });
   }
+  return jobs.length - changed;
 }

@@ -113,8 +113,23 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
   );
 }
 
+/** The ids are the result of an earlier query, so they stand for its order and for all conditions but the phase. */
+async function* seenGroups(
+  store: RunStore,
+  left: string[],
+  { phase }: RunQuery,
+): AsyncGenerator<StoredQueueJob[], void> {
+  while (left.length > 0) {
+    const ids = left.splice(0, VISITS_AT_ONCE);
+    const jobs = await store.jobs(ids);
+    const found = ids.flatMap((id) => jobs.get(id) ?? []);
+    yield found.filter((job) => store.isSeen(job) && job.index?.phase === (phase ?? job.index?.phase));
+  }
+}
+
 /** Yields the jobs in groups. Runs that start meanwhile are left out, so that it ends. */
 export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerator<StoredQueueJob[], void> {
+  if (store.seen?.ids !== undefined) return yield* seenGroups(store, [...store.seen.ids], wanted);
   let query = wanted;
   if (!query.isReversed) {
     const { value: newest } = await jobsOf(store, { ...query, isReversed: true }, 1).next();
@@ -123,7 +138,7 @@ export async function* groupsOf(store: RunStore, wanted: RunQuery): AsyncGenerat
   }
   let group: StoredQueueJob[] = [];
   for await (const job of jobsOf(store, query, VISITS_AT_ONCE)) {
-    if (group.push(job) < VISITS_AT_ONCE) continue;
+    if (!store.isSeen(job) || group.push(job) < VISITS_AT_ONCE) continue;
     yield group;
     group = [];
   }

@@ -47,6 +47,8 @@ export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> 
   readonly start?: SignalStart | undefined;
   /** Set if it was sent with `startWith` after the function had ended. It then belongs to the next run. */
   readonly isLate?: true | undefined;
+  /** With `wait`: the `generationOf` the run that has made that call. */
+  readonly generation?: string | undefined;
 };
 /** What a run is started with on behalf of a signal. */
 export interface SignalStart {

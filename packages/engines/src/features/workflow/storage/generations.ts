@@ -27,6 +27,13 @@ export const nextEpochOf = ({ restart, redrive }: Generation): number => (redriv
 /** Whether the signal has a `dedupeKey`. */
 export const isKeyed = ({ id }: Pick<Signal, 'id'>): boolean => id.startsWith('key ');
 
+/** Begins the id of a signal whose worker reports a rejection by the schema. See `operator-signals.ts`. */
+export const OPERATOR_ID = 'operator ';
+
+/** Differs after a restart, and for a later run with the same id. */
+export const generationOf = ({ restart, token = '' }: Pick<RunData, 'restart' | 'token'>): string =>
+  restart?.id ?? token;
+
 /** Gives a signal with a `dedupeKey` the fingerprint of its value. */
 export const withFingerprint = (signal: Signal): Signal =>
   isKeyed(signal) ? { ...signal, fingerprint: contentFingerprint(undefined, signal.value) } : signal;
@@ -106,7 +113,14 @@ export const repeatsCopy = ({ restart }: Generation, signal: Signal): boolean =>
   signal.carriedBy === undefined && restart?.carried?.includes(digestOf(signal)) === true;
 
 /** Whether a message does not belong to the time since the last restart or redrive. */
-export const isObsolete = (data: Generation, message: Message, position: number): boolean =>
+export const isObsolete = (
+  data: Generation & Partial<Pick<RunData, 'token'>>,
+  message: Message,
+  position: number,
+): boolean =>
   message.kind === 'signal'
-    ? isStrayCopy(data, message) || wasReceived(data, message) || repeatsCopy(data, message)
+    ? isStrayCopy(data, message) ||
+      wasReceived(data, message) ||
+      repeatsCopy(data, message) ||
+      (message.wait !== undefined && message.generation !== generationOf(data))
     : position < (data.redrive?.messages ?? 0);

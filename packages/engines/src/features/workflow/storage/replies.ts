@@ -2,6 +2,7 @@
  * The replies to requests. Each is a record of its own, so that a caller reads it without the journal, which a restart
  * may have cleared by then.
  */
+
 import { Batcher } from '@quorate/env/async';
 import type { StoredRecord } from '../../../ports/record-store.ts';
 import { readRecords } from '../../../runtime/async/read-records.ts';
@@ -11,6 +12,7 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { messageKey, type Outcome, type Signal } from './format.ts';
+import { OPERATOR_ID } from './generations.ts';
 import { BATCH, packItem, unpackItem } from './records.ts';
 
 /** How long a reply is kept. Without a `dedupeKey`, its caller deletes it sooner. */
@@ -25,6 +27,25 @@ const prefixOf = (jobId: string): string => `workflow-replies/${jobId}/`;
 /** Returns the `replyTo` of a request. With the run's token, no later run with the same id has the same. */
 export const replyAddressOf = (token: string | undefined, signal: Signal): string =>
   fingerprintOf([`${token} ${messageKey(signal)}`]).slice(0, 24);
+
+/** Returns where a worker reports that the schema has rejected a signal, if its sender wants to know. */
+export const rejectionAddressOf = (signal: Signal): string | undefined =>
+  signal.replyTo ?? (signal.id.startsWith(OPERATOR_ID) ? replyAddressOf(undefined, signal) : undefined);
+
+/** Returns why their schemas have rejected the signals of operators, by the id of the signal. */
+export async function rejectionsOf(
+  context: Context<unknown>,
+  jobId: string,
+  signals: readonly Signal[],
+): Promise<Map<string, string>> {
+  const rejections = new Map<string, string>();
+  const read = async (signal: Signal): Promise<void> => {
+    const { reply } = (await context.state(Replies).get(jobId, rejectionAddressOf(signal)!, 'inspect')) ?? {};
+    if (reply?.kind === 'failed') rejections.set(signal.id, reply.error.message);
+  };
+  await Promise.all(signals.filter(({ id }) => id.startsWith(OPERATOR_ID)).map(read));
+  return rejections;
+}
 
 /** The replies of one coordinator. */
 export class Replies {

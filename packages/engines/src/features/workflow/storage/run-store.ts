@@ -1,4 +1,5 @@
 /** Reads and writes the runs of one workflow. Concurrent runs share their requests. */
+
 import { Batcher } from '@quorate/env/async';
 import { LruMap } from '@quorate/patterns/resilience';
 import type {
@@ -22,6 +23,7 @@ import { randomId } from '../../../runtime/random-id.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
 import { Queue } from '../../queue/queue.ts';
+import { isSeen, type Seen } from '../../queue/seen-jobs.ts';
 import { syncStoresOf } from '../../transactions/sync-stores.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
@@ -102,6 +104,8 @@ export class RunStore {
   readonly context: Context<unknown>;
   readonly workflow: string;
   readonly timeoutMs: number;
+  /** If set, the store cancels, redrives and deletes only these runs. */
+  readonly seen: Seen | undefined;
   readonly port: Port;
   readonly queue: string;
   readonly jobQueue: Queue<unknown, unknown, unknown>;
@@ -119,8 +123,9 @@ export class RunStore {
   /** For the signals of transactions, for which the other writer may be waiting. */
   readonly #relays: InboxWriter;
 
-  constructor(context: Context<unknown>, workflow: string, timeoutMs: number) {
+  constructor(context: Context<unknown>, workflow: string, timeoutMs: number, seen?: Seen) {
     this.context = context;
+    this.seen = seen;
     this.workflow = workflow;
     this.timeoutMs = timeoutMs;
     this.port = portOf(context);
@@ -155,6 +160,12 @@ export class RunStore {
 
   get acceptsTransactions(): boolean {
     return this.port.completeWithin !== undefined;
+  }
+
+  isSeen(job: StoredQueueJob): boolean {
+    if (this.seen === undefined) return true;
+    // A run that has replaced another has the same job.
+    return isSeen({ ...job, addedAtMs: Math.max(job.addedAtMs, fieldsIn(job.data).origin?.atMs ?? 0) }, this.seen);
   }
 
   /** Adds the runs that do not exist. */
@@ -275,7 +286,7 @@ export class RunStore {
     if (posted === 'stuck' || (posted === 'ended' && !isRepeat)) return posted;
     const { error, proof } = message;
     const result = failureText(this.context.values, { state: 'cancelled', error, proof });
-    const hasEnded = await this.endUnclaimed({ id, result });
+    const hasEnded = posted !== 'ended' && (await this.endUnclaimed({ id, result }));
     const job = hasEnded || posted === 'ended' ? await this.job(id) : undefined;
     if (job?.state !== 'cancelled' || job.startedAtMs !== undefined || job.result === undefined) return posted;
     await Promise.all([this.tellParent(job), this.timers.remove(job)]);
@@ -288,12 +299,12 @@ export class RunStore {
     return (await this.call(() => this.port.cancel(this.queue, [id], { result }))) > 0;
   }
 
-  redrive(id: string): Promise<boolean> {
-    return this.jobQueue.redrive(id);
+  async redrive(id: string): Promise<boolean> {
+    return (await this.call(() => this.port.redrive(this.queue, [id], this.seen?.condition))) > 0;
   }
 
   reopen(reopening: JobReopening): Promise<boolean> {
-    return this.call(() => this.port.reopen(this.queue, reopening));
+    return this.call(() => this.port.reopen(this.queue, reopening, this.seen?.condition));
   }
 
   /** Sends the outcome of a run that has ended without a worker to its parent, if it has one. */
@@ -418,7 +429,7 @@ export class RunStore {
   }
 
   async #post(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
-    const results = await this.request(() => this.port.post(this.queue, writes));
+    const results = await this.request(() => this.port.post(this.queue, writes, this.seen?.condition));
     const { listeners } = this.context.state(RunStores);
     for (const [index, { id }] of writes.entries()) if (results[index] === 'stored') listeners.get(id)?.();
     return results;

@@ -7,6 +7,9 @@ import type { RunStore } from './run-store.ts';
 
 const ATTEMPTS = 3;
 
+/** `get()` reads this many characters of a journal, and as many of an inbox. */
+export const READ_MAX_LENGTH: number = 64 * 2 ** 20;
+
 export interface Snapshot {
   readonly job: StoredQueueJob;
   readonly journal: readonly Entry[];

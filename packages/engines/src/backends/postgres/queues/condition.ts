@@ -1,0 +1,25 @@
+/** A `JobCondition` in SQL. */
+import type { JobCondition } from '../../../ports/job-condition.ts';
+import { epochMs, NOW } from './fragments.ts';
+
+/** The public state of a job that is in no batch. */
+const STATE = `case when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end`;
+
+/** The same for a statement that has the results of `lockedJobs`. */
+export const LOCKED_STATE: string = `case when id in (table batched) then 'running' else ${STATE} end`;
+
+/** @param json An expression of the type `jsonb` for the condition. */
+export function meets(json: string, state: string = STATE): string {
+  const until = (column: string, field: string): string =>
+    `${epochMs(column)} <= coalesce((${json} ->> '${field}')::float8, 'infinity')`;
+  return `((${json} -> 'states') @> to_jsonb((${state})::text) and ${until('added_at', 'addedUntilMs')}
+    and (state >= 'running' or ${until('due_at', 'finishedUntilMs')}))`;
+}
+
+/** Continues a `where` clause with the condition in the parameter number `at`, if there is one. */
+export const andMeets = (hasCondition: boolean, at: number, state?: string): string =>
+  hasCondition ? ` and ${meets(`(select $${at}::text::jsonb)`, state)}` : '';
+
+/** The last parameter of a statement with `andMeets`. */
+export const parameterOf = (condition: JobCondition | undefined): string[] =>
+  condition === undefined ? [] : [JSON.stringify(condition)];

@@ -1,0 +1,33 @@
+/** Changes the runs that an operator has seen, and no others. */
+import type { Context } from '../../../runtime/context.ts';
+import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
+import { PAGE_MAX } from '../../queue/bulk.ts';
+import type { Seen } from '../../queue/seen-jobs.ts';
+import { WorkflowRuns } from '../runs.ts';
+import { Backfills } from './backfill.ts';
+import { deleteRuns } from './deletion.ts';
+import { queryOf, type WorkflowRunFilter } from './filter.ts';
+import { groupsOf } from './queries.ts';
+import { search } from './search.ts';
+
+/** The runs of a workflow, whose cancellation, redrive and deletion leave out those that were not seen. */
+export class SeenRuns extends WorkflowRuns {
+  constructor(context: Context<unknown>, name: string, seen: Seen) {
+    super(context, name, REQUEST_TIMEOUT_MS, undefined, seen);
+  }
+
+  /** Yields the stored ids of those that match a filter, newest first. */
+  async *ids(filter: WorkflowRunFilter): AsyncGenerator<readonly string[], void> {
+    const { store } = this;
+    await store.context.state(Backfills).ensure(store);
+    const query = queryOf(filter);
+    for (const phase of query.phase === undefined ? (['open', 'dead'] as const) : [query.phase])
+      for await (const jobs of search(store, { ...query, phase }, PAGE_MAX, 0))
+        yield jobs.filter((job) => store.isSeen(job)).map(({ id }) => id);
+  }
+
+  /** Deletes those that match a filter, and yields how many each group of them had. */
+  async *deleteAll(filter: WorkflowRunFilter): AsyncGenerator<number, void> {
+    for await (const group of groupsOf(this.store, queryOf(filter))) yield await deleteRuns(this.store, group);
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * Signals from an operator, who lacks the workflow's schemas and acts on what a page has shown. Such a signal may name
+ * the only wait that can take it, and its worker reports if the schema rejects it.
+ */
+import { workflowCallKey } from '@quorate/patterns/transactions';
+import { sleep } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { summaryOf, timelineOf, unreadOf, type WorkflowStepInfo } from './run-info.ts';
+import type { WorkflowRuns } from './runs.ts';
+import { ADDRESS, type Addressed } from './signal-sender.ts';
+import { isFinished, jobIdOf, type RunData, type Signal } from './storage/format.ts';
+import { generationOf, isObsolete, OPERATOR_ID, wasReceived } from './storage/generations.ts';
+import { rejectionsOf } from './storage/replies.ts';
+import { type RunStore, RunStores } from './storage/run-store.ts';
+import { READ_MAX_LENGTH, snapshotOf } from './storage/snapshot.ts';
+
+const POLL_MIN_MS = 20;
+
+export interface OperatorSignal {
+  readonly run: string;
+  readonly name: string;
+  readonly value: unknown;
+  /** The `receive` that was shown. Without it, any `receive` with the name can take the signal. */
+  readonly wait: Pick<WorkflowStepInfo, 'occurrence' | 'startedAt'> | undefined;
+  /** How long to wait for a worker to read it. */
+  readonly waitMaxMs: number;
+}
+
+/**
+ * - `received`: the run has taken it.
+ * - `kept`: a worker has accepted it, and no `receive` has taken it yet.
+ * - `pending`: it is stored, and what becomes of it is not known yet.
+ * - `late`: the wait or the run has ended without it, or another operator's signal is ahead of it.
+ * - `rejected`: its schema has rejected it.
+ */
+export type OperatorSignalOutcome =
+  { readonly kind: 'received' | 'kept' | 'pending' | 'late' } | { readonly kind: 'rejected'; readonly error: string };
+
+async function inspect(store: RunStore, id: string) {
+  const found = await store.job(jobIdOf(store.workflow, id));
+  if (found === undefined) return undefined;
+  const snapshot = await snapshotOf(store, found, { lengthMax: READ_MAX_LENGTH, reading: 'inspect', hasInbox: true });
+  const { job } = snapshot;
+  const unread = unreadOf(snapshot);
+  const { steps } = timelineOf(store.workflow, summaryOf(store.context.values, store.workflow, job), snapshot);
+  const rejections = await rejectionsOf(store.context, job.id, unread);
+  return { ...snapshot, data: JSON.parse(job.data) as RunData, unread, steps, rejections };
+}
+
+type Inspected = NonNullable<Awaited<ReturnType<typeof inspect>>>;
+
+const isOpen = ({ steps }: Inspected, { name, wait }: OperatorSignal): boolean =>
+  steps.some(
+    (step) =>
+      step.type === 'receive' &&
+      step.name === name &&
+      step.state === 'waiting' &&
+      step.occurrence === wait?.occurrence &&
+      Number(step.startedAt) === Number(wait.startedAt),
+  );
+
+/** Whether the signal of another operator is ahead for the same wait. */
+function isOvertaken({ unread, rejections }: Inspected, { id, wait }: Pick<Signal, 'id' | 'wait'>): boolean {
+  const first = unread.find((other) => other.wait === wait && !rejections.has(other.id));
+  return wait !== undefined && first !== undefined && first.id !== id;
+}
+
+function outcomeOf(run: Inspected, signal: OperatorSignal, sent: Signal): OperatorSignalOutcome {
+  const { job, data, inbox, unread, rejections } = run;
+  const error = rejections.get(sent.id);
+  if (error !== undefined) return { kind: 'rejected', error };
+  const isInInbox = inbox.some((message, position) => message.id === sent.id && !isObsolete(data, message, position));
+  if (wasReceived(data, sent) || (isInInbox && !unread.some(({ id }) => id === sent.id))) return { kind: 'received' };
+  if (run.isTruncated) return { kind: 'pending' };
+  if (isFinished(job) || (signal.wait !== undefined && !isOpen(run, signal))) return { kind: 'late' };
+  // A signal wakes its run, so one that waits again has read it.
+  return { kind: job.state === 'delayed' && job.startedAtMs !== undefined ? 'kept' : 'pending' };
+}
+
+/** Sends the signal with `runs.signal()`, unless its wait has ended, and finds out what becomes of it. */
+export async function signalAsOperator(
+  context: Context<unknown>,
+  runs: WorkflowRuns,
+  signal: OperatorSignal,
+): Promise<OperatorSignalOutcome> {
+  const { env } = context;
+  const { run: id, name, value, wait, waitMaxMs } = signal;
+  const store = context.state(RunStores).of(runs.name);
+  const before = await inspect(store, id);
+  if (before === undefined) return { kind: 'late' };
+  const address = {
+    id: OPERATOR_ID + randomId(env),
+    wait: wait && workflowCallKey({ type: 'receive', name, occurrence: wait.occurrence - 1 }),
+    generation: wait && generationOf(before.data),
+  };
+  if (wait !== undefined && (!isOpen(before, signal) || isOvertaken(before, address))) return { kind: 'late' };
+  const options: Addressed & { readonly ifRunning: true } = { ifRunning: true, [ADDRESS]: address };
+  if (!(await runs.signal(id, name, value, options))) return { kind: 'late' };
+  const sent: Signal = { kind: 'signal', name, atMs: 0, ...address };
+  const deadline = env.clock.monotonic() + waitMaxMs;
+  for (let pauseMs = POLL_MIN_MS; ; pauseMs *= 2) {
+    await sleep(env, Math.max(0, Math.min(pauseMs, deadline - env.clock.monotonic())));
+    // The signal is stored, so a failure to read its outcome must not look like a failure to send it.
+    const run = await inspect(store, id).catch(() => undefined);
+    const outcome = run === undefined ? ({ kind: 'pending' } as const) : outcomeOf(run, signal, sent);
+    if (outcome.kind !== 'pending') return outcome;
+    if (env.clock.monotonic() >= deadline) return run && isOvertaken(run, sent) ? { kind: 'late' } : outcome;
+  }
+}
