@@ -130,7 +130,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await button(page, 'Send signal').click();
     await page.getByLabel('Value as JSON').fill('{"grams": 800}');
     await button(page.getByRole('dialog'), 'Send signal').click();
-    await reported(page, 'Sent parcel');
+    await reported(page, 'The run has received parcel');
     expect(await returns.result('order-7')).toEqual({ grams: 800 });
   });
 
@@ -152,7 +152,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
 
   test('runs and resumes cron jobs, and retries sagas and outbox messages', async () => {
     await open('cron');
-    await button(row(page, 'purge-sessions'), 'Resume').click();
+    await confirm(page, row(page, 'purge-sessions'), 'Resume');
     await button(row(page, 'purge-sessions'), 'Pause').waitFor();
     await confirm(page, row(page, 'nightly-report'), 'Run now');
     await reported(page, 'Requested a run');

@@ -10,6 +10,7 @@ const SITE = join(ROOT, 'packages/dashboard/dist/site');
 const SHEETS = [
   'lab/src/parts/base.css',
   ...['', '/cluster', '/views'].map((folder) => `dashboard/src/page${folder}/style.css`),
+  'dashboard/src/page/views/fields.css',
   'dashboard/src/page/views/phone.css',
 ];
 

@@ -207,18 +207,16 @@ test('a signal is not stored in plain text beside a codec, and its numbers are n
   onTestFinished(() => encoding.close());
   const orders = encoding.workflow('orders', (wf, _: string) => wf.receive('card'));
   await orders.start('7', 'lamp');
-  const signal = {
-    api: 'action',
-    section: 'workflows',
-    action: 'signal',
-    workflow: 'orders',
-    run: '7',
-    signal: 'card',
-  };
-  expect((await send({ ...signal, value: '"4242"' })).status).toBe(409);
-  expect((await send({ ...signal, value: '9007199254740993' })).status).toBe(400);
-  expect((await send({ ...signal, value: 'true' })).status).toBe(200);
-  expect((await orders.get('7'))?.signals).toMatchObject([{ value: true }]);
+  const { params } = (await viewOf('workflows', { workflow: 'orders', run: '7' })).actions![0]!;
+  const signal = (value: string) =>
+    send({ ...params, api: 'action', section: 'workflows', action: 'signal', signal: 'card', value });
+  for (const [value, reason] of [
+    ['"4242"', 'codec'],
+    ['9007199254740993', 'rounded'],
+  ] as const)
+    expect(await (await signal(value)).json()).toEqual({ field: 'value', message: expect.stringContaining(reason) });
+  orders.work();
+  expect([(await signal('true')).status, await orders.result('7')]).toEqual([200, true]);
 });
 
 test('a run shows its trigger and what it waits for, and a stream whom its groups serve', async () => {

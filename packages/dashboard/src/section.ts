@@ -56,6 +56,17 @@ export class HttpError extends Error {
   }
 }
 
+/** Invalid input, which the page explains beside its field. */
+export class InputError extends HttpError {
+  /** The name of the field. */
+  readonly field: string;
+
+  constructor(field: string, message: string) {
+    super(400, message);
+    this.field = field;
+  }
+}
+
 /** The error for an action whose target has changed since the page showed it. */
 export const conflict = (message: string): HttpError => new HttpError(409, message);
 

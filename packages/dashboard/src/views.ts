@@ -30,8 +30,10 @@ export interface Field {
   readonly label: string;
   readonly value?: string | undefined;
   readonly isRequired?: boolean;
-  /** The page adds the browser's time zone to a time that is entered without one. */
+  /** The page turns what is typed, such as `16:40` or `1h`, into a time with the offset of the browser's zone. */
   readonly isTime?: boolean;
+  /** For a filter: why its current value is invalid. */
+  readonly error?: string | undefined;
   /** Makes it a list to choose from. */
   readonly options?: readonly { readonly value: string; readonly label: string }[];
 }
@@ -59,6 +61,8 @@ export interface Action {
 /** What an action would do. */
 export interface Preview {
   readonly message: string;
+  /** Shown below the message. */
+  readonly facts?: readonly Fact[];
   /** Added to the parameters of the action, so that it does exactly this. */
   readonly params?: Params;
 }
@@ -115,7 +119,7 @@ export interface Chart {
 export interface Row {
   /** Unique in its table. */
   readonly id: string;
-  /** The state in which the row shows its subject. An action on selected rows gets it. */
+  /** The state in which the row shows its subject. Only a row with one can be selected, and the action gets it. */
   readonly seen?: string;
   /** The level of the row in a tree, from 0. */
   readonly depth?: number;
@@ -195,6 +199,8 @@ export interface Session {
 /** The body of a response with an error status. */
 export interface Failure {
   readonly message: string;
+  /** The name of the field whose input is invalid. */
+  readonly field?: string | undefined;
   /** Set if an action may have taken effect. */
   readonly isOutcomeUnknown?: boolean;
 }

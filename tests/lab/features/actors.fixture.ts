@@ -8,7 +8,6 @@ const mailer = defineActor('mailer', {
 const cart = defineActor('cart', {
   state: () => 0,
   calls: {
-    add: (self) => ++self.state,
     order: (self) => self.send(mailer, 'main').mail(),
     plan(self) {
       for (const index of range(30)) self.alarm('remind', { id: `${index}`, delayMs: HOUR_MS });
@@ -37,7 +36,7 @@ export const ACTORS: Scenarios = {
     await expect.poll(() => operator.problems(name), WAIT).toEqual([]);
   },
 
-  async 'an actor and all its alarms are found while no process runs, and deleted only as seen'({
+  async 'an actor and all its alarms are found while no process runs, and is deleted'({
     shared,
     operator,
     name,
@@ -45,9 +44,7 @@ export const ACTORS: Scenarios = {
   }) {
     const actors = await startActors(shared, { cart, mailer }, optionsOf(name));
     await actors.cart(name).plan();
-    const stale = await (await operator.open('search', { search: name })).follow('Actor');
-    await actors.cart(name).add();
-    expect((await stale.button('Delete').click()).status).toBe(409);
+    expect((await (await operator.open('search', { search: name })).follow('Actor')).view.title).toBe(name);
     await actors.close();
     const actor = await (await (await operator.open('actors', { group: name })).follow('cart', 'Types')).follow(name);
     expect(await actor.allLines('Alarms')).toHaveLength(30);

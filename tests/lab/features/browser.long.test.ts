@@ -114,7 +114,7 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     expect(await value.inputValue()).toBe('{"grams":');
     await value.fill(JSON.stringify('x'.repeat(20_000)));
     await value.press('Enter');
-    await reported(page, 'Sent parcel.');
+    await reported(page, 'The run has received parcel.');
     expect(await returns.result('7')).toHaveLength(20_000);
   });
 
@@ -155,7 +155,7 @@ describe.skipIf(path === undefined)('the dashboard in a browser', () => {
     await button(page, 'Seek').click();
     const input = page.getByLabel('(Europe/Berlin)');
     await input.fill('2020-02-31');
-    await page.getByText('is not a valid time').waitFor();
+    await page.getByText('a position, or a time such as').waitFor();
     await input.fill(new Date(Date.now() - 600_000).toLocaleString('sv', { timeZone: 'Europe/Berlin' }).slice(0, 16));
     await page.getByText('It handles at least 20 events again.').waitFor();
     await input.press('Enter');

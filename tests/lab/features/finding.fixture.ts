@@ -66,7 +66,7 @@ export const FINDING: Scenarios = {
     expect(await table({})).toMatchObject({
       title: 'Dead letters in this period: 2',
       rows: [{ id: 'c' }, { id: 'b' }],
-      actions: [],
+      actions: ['Redrive all', 'Delete all'].map((label) => ({ label, params: { finishedSince } })),
     });
     expect((await table({ sort: 'earliest', search: 'parcel' })).rows).toMatchObject([{ id: 'b' }, { id: 'c' }]);
   },

@@ -7,6 +7,9 @@ export interface Outcome {
   readonly status: number;
   readonly message: string;
   readonly params?: Params;
+  readonly facts?: Action['facts'];
+  /** The field whose input is invalid. */
+  readonly field?: string;
 }
 
 /** Returns what a value reads like. */
@@ -47,11 +50,11 @@ export class Operator {
 
   /** The rows of the overview's problems that mention a name. */
   async problems(name: string): Promise<string[]> {
-    const { tables, text } = await this.open('overview');
+    const overview = await this.open('overview');
     // On a busy machine, the page responds before all checks have finished.
-    if (text.includes('no response yet')) return this.problems(name);
-    const problems = tables.find(({ title }) => title === 'Problems');
-    return (problems === undefined ? [] : linesOf(problems)).filter((line) => line.startsWith(name));
+    if (overview.text.includes('no response yet')) return this.problems(name);
+    const hasProblems = overview.tables.some(({ title }) => title === 'Problems');
+    return (hasProblems ? await overview.allLines('Problems') : []).filter((line) => line.startsWith(name));
   }
 }
 
@@ -95,10 +98,12 @@ export class Screen {
     return fact && textOf(fact[1]);
   }
 
-  /** Opens the first link of a row. */
-  follow(row: string, title?: string | RegExp): Promise<Screen> {
+  /** Opens the first link of a row on this page or one that follows. */
+  async follow(row: string, title?: string | RegExp): Promise<Screen> {
     const table = this.table(title);
-    const cells = table.rows[linesOf(table).findIndex((line) => line.includes(row))]!.cells;
+    const at = linesOf(table).findIndex((line) => line.includes(row));
+    if (at < 0 && table.next !== undefined) return (await this.turn('next', title)).follow(row, title);
+    const { cells } = table.rows[at]!;
     const values = cells.flatMap((cell) => (typeof cell === 'object' && cell?.kind === 'group' ? cell.values : cell));
     const link = values.find((value) => typeof value === 'object' && value?.kind === 'link')!;
     return this.#operator.open(this.#query['section']!, link.to);

@@ -48,36 +48,6 @@ export const QUEUES: Scenarios = {
     expect(await fresh.selection('Delete').click()).toMatchObject({ message: 'Applied to 1 job.' });
   },
 
-  async 'Cancel all and Delete queue refuse once dead letters have been redriven'({ shared, operator, name, expect }) {
-    const queue = shared.queue(name);
-    await addDeadLetters(queue, ['a', 'b']);
-    await queue.add(1);
-    const stale = await operator.open('queues', { queue: name });
-    await queue.redriveAll();
-    for (const label of ['Cancel all', 'Delete queue']) expect((await stale.button(label).click()).status).toBe(409);
-    expect(await queue.counts()).toMatchObject({ waiting: 3 });
-  },
-
-  async 'Delete queue refuses after a new job or schedule, but not after jobs have run'({
-    shared,
-    operator,
-    name,
-    expect,
-  }) {
-    const queue = shared.queue(name);
-    const open = async () => (await operator.open('queues', { queue: name })).button('Delete queue');
-    await queue.add(1);
-    for (const add of [() => queue.add(2), () => queue.schedules.put('yearly', { cron: '0 0 1 1 *' })]) {
-      const stale = await open();
-      await add();
-      expect((await stale.click()).status).toBe(409);
-    }
-    const button = await open();
-    expect(button.action.facts).toContainEqual(['Schedules', expect.objectContaining({ count: 1 })]);
-    await queue.work(() => {}).stopWhenEmpty();
-    expect((await button.click()).message).toContain('2 jobs');
-  },
-
   async 'delaying a job adds an hour to its due time, once'({ shared, operator, name, expect }) {
     const queue = shared.queue(name);
     const id = await queue.add(1, { delayMs: 7 * 24 * HOUR_MS });

@@ -2,6 +2,7 @@
 
 import type { Coordinator } from 'quorate/engines';
 import { afterAll, beforeAll, test } from 'vitest';
+import { ACTIONS } from './actions.fixture.ts';
 import { ACTORS } from './actors.fixture.ts';
 import { BACKGROUND } from './background.fixture.ts';
 import { DETAILS } from './details.fixture.ts';
@@ -28,6 +29,7 @@ export function describeDashboard(open: () => Promise<Coordinator<unknown>>, { h
     ...BACKGROUND,
     ...ACTORS,
     ...DETAILS,
+    ...ACTIONS,
     ...(hasOutboxes && OUTBOXES),
   });
   for (const [index, [title, run]] of scenarios.entries())

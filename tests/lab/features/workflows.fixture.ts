@@ -53,7 +53,7 @@ export const WORKFLOWS: Scenarios = {
     expect(await ids({ search: 'LAMP' })).toEqual([`${name}-7`]);
     expect((await ids({ id: 'by-' })).sort()).toEqual(['by-key', 'by-tag']);
     expect(await ids({ since: new Date(Date.now() + HOUR_MS).toISOString() })).toEqual([]);
-    await expect(ids({ since: '2027-01-05 13:00' })).rejects.toThrow('400');
+    expect(await ids({ since: '2020-01-05 13:00' })).toEqual([]);
     expect((await operator.open('search', { search: `${name}-7` })).lines()).toHaveLength(3);
     const first = await operator.open('workflows', { workflow: name });
     const second = await first.turn('next');
@@ -119,7 +119,7 @@ export const WORKFLOWS: Scenarios = {
     for (const value of ['{', '']) expect((await send.click({ signal: 'parcel', value })).status).toBe(400);
     const value = 'x'.repeat(20_000);
     expect(await send.click({ signal: 'parcel ', value: JSON.stringify(value) })).toMatchObject({
-      message: 'Sent parcel.',
+      message: 'The run has received parcel.',
     });
     expect(await workflow.result('7')).toBe(value);
   },

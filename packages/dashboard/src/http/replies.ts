@@ -1,5 +1,5 @@
 import type { EngineError } from '@quorate/engines';
-import { HttpError } from '../section.ts';
+import { HttpError, InputError } from '../section.ts';
 import type { Failure } from '../views.ts';
 
 export interface Reply {
@@ -64,6 +64,8 @@ const STATUSES: Partial<Record<NonNullable<EngineError['reason']>, number>> = {
 };
 
 export function failureReply(error: unknown, redact: (error: unknown) => unknown): Reply {
+  if (error instanceof InputError)
+    return jsonReply(400, { message: error.message, field: error.field } satisfies Failure);
   if (error instanceof HttpError) return jsonReply(error.status, { message: error.message } satisfies Failure);
   const { code, reason, retryable, outcome }: Partial<EngineError> = Object(error);
   const status = reason === 'not-found' ? 404 : code === 'invalid-argument' ? 400 : retryable === true ? 503 : 500;

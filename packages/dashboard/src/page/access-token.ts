@@ -2,25 +2,50 @@
  * The access token arrives in the page's URL, and moves to local storage so that shared links do not contain it. A
  * cookie would not do, because browsers send it to every port of the host, including those of other users.
  */
+import type { Session } from '../views.ts';
+
 const KEY = 'quorate-token';
+const CHECK_TIMEOUT_MS = 5000;
 
-let token: string | null = null;
+/** A token that stays in the URL, because it could not be checked or stored. */
+let ownToken: string | null = null;
 
-/** Reads the token from the URL, or else from local storage. Call it once, when the page loads. */
-export function takeAccessToken(): void {
-  const url = new URL(location.href);
-  token = url.searchParams.get('token');
+function storedToken(): string | null {
   try {
-    if (token === null) {
-      token = localStorage.getItem(KEY);
-      return;
-    }
-    localStorage.setItem(KEY, token);
-    url.searchParams.delete('token');
-    history.replaceState(null, '', url);
+    return localStorage.getItem(KEY);
   } catch {
-    // The browser blocks local storage, so the token stays in the URL.
+    return null;
   }
 }
 
-export const tokenHeaders = (): Record<string, string> => (token === null ? {} : { 'x-quorate-token': token });
+const headersOf = (token: string | null): Record<string, string> =>
+  token === null ? {} : { 'x-quorate-token': token };
+
+/** The storage is read for each request, so that a new token also reaches the tabs that are open. */
+export const tokenHeaders = (): Record<string, string> => headersOf(ownToken ?? storedToken());
+
+/** Returns what a token allows: 0 for nothing, 1 for reading and 2 for changes. Rejects if the server does not say. */
+async function accessOf(token: string): Promise<number> {
+  const response = await fetch(`${location.origin}${location.pathname}?api=session`, {
+    headers: { 'x-quorate-dashboard': '1', ...headersOf(token) },
+    signal: AbortSignal.timeout(CHECK_TIMEOUT_MS),
+  });
+  if (response.status === 403) return 0;
+  if (!response.ok) throw new Error(`unexpected HTTP status ${response.status}`);
+  return ((await response.json()) as Session).isReadOnly ? 1 : 2;
+}
+
+/** Stores the token of the URL, unless the stored one allows more. Call it once, when the page loads. Never rejects. */
+export async function takeAccessToken(): Promise<void> {
+  const token = new URL(location.href).searchParams.get('token');
+  if (token === null) return;
+  try {
+    const stored = storedToken() ?? token;
+    if (stored === token || (await accessOf(token)) >= (await accessOf(stored))) localStorage.setItem(KEY, token);
+    const url = new URL(location.href);
+    url.searchParams.delete('token');
+    history.replaceState(null, '', url);
+  } catch {
+    ownToken = token;
+  }
+}

@@ -3,12 +3,10 @@ import { render } from 'preact';
 import { takeAccessToken } from './access-token.ts';
 import { App } from './app.tsx';
 
-takeAccessToken();
-
 /** The open view is kept in the URL fragment, so that links can be shared and the back button works. */
 const hash = signal(location.hash);
 addEventListener('hashchange', () => {
   hash.value = location.hash;
 });
 
-render(<App hash={hash} />, document.body);
+void takeAccessToken().then(() => render(<App hash={hash} />, document.body));

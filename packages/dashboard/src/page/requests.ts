@@ -13,9 +13,15 @@ const QUERY_VALUE_LENGTH_MAX = 200;
 export class RequestError extends Error {
   override readonly name = 'RequestError';
   readonly isOutcomeUnknown: boolean;
+  /** The field whose input is invalid. */
+  readonly field: string | undefined;
+  /** Whether the target is not as the page has shown it, so that the same request would be refused again. */
+  readonly isConflict: boolean;
 
-  constructor({ message, isOutcomeUnknown = false }: Failure) {
+  constructor({ message, field, isOutcomeUnknown = false }: Failure, status?: number) {
     super(message);
+    this.field = field;
+    this.isConflict = status === 409;
     this.isOutcomeUnknown = isOutcomeUnknown;
   }
 }
@@ -35,7 +41,7 @@ export async function request<T>(method: 'GET' | 'POST', query: Params, data?: P
   const body = await response.json().catch(() => undefined);
   if (response.ok && body !== undefined) return body;
   const unexpected = { message: `Unexpected response with HTTP status ${response.status}.`, isOutcomeUnknown: true };
-  throw new RequestError(typeof body?.message === 'string' ? body : unexpected);
+  throw new RequestError(typeof body?.message === 'string' ? body : unexpected, response.status);
 }
 
 export const fetchSession = (): Promise<Session> => request('GET', { api: 'session' });

@@ -1,8 +1,10 @@
 import type { JobOutcome, JobRun, JobStatus } from '@quorate/engines';
-import { conflict, expectSeen, notFound, required, type Section, type Shared } from '../section.ts';
+import { attach, cronResumption, type Resumption } from '@quorate/engines/internal';
+import { conflict, notFound, required, type Section, type Shared } from '../section.ts';
 import type { Action, Badge, Params, Table, View } from '../views.ts';
 import { processesRunning, processLink } from './instances.ts';
 import { pageBy, pageOf } from './paging.ts';
+import { expectResumption, previewResumption } from './resumption.ts';
 import { scheduleText } from './schedule-text.ts';
 import { findNames } from './search.ts';
 import { badge, count, elapsed, errorBlock, errorExcerpt, group, link, notice, time } from './values.ts';
@@ -31,11 +33,12 @@ export const cronSection: Section = {
       const instances = await declaring(shared, required(params, 'job'));
       return { message: instances?.length === 0 ? UNDECLARED : STARTS_SOON };
     },
+    resume: async (shared, params) => previewResumption(await resumptionOf(shared, required(params, 'job')), 'run'),
   },
   actions: {
     async run(shared, params) {
       const job = await jobOf(shared, params);
-      expectSeen(params, seenOf(job), 'The last run');
+      if (isRequested(job)) throw conflict(`A run of ${job.name} has been requested already.`);
       const instances = await declaring(shared, job.name);
       if (!(await shared.admin.runJob(job.name))) throw conflict(`${job.name} is running already.`);
       return `Requested a run of ${job.name}. ${instances?.length === 0 ? UNDECLARED : STARTS_SOON}`;
@@ -49,6 +52,7 @@ export const cronSection: Section = {
     async resume(shared, params) {
       const { name, isPaused } = await jobOf(shared, params);
       if (!isPaused) throw conflict(`${name} has been resumed already.`);
+      expectResumption(params, await resumptionOf(shared, name));
       await shared.admin.resumeJob(name);
       return `Resumed ${name}.`;
     },
@@ -70,7 +74,15 @@ async function jobOf(shared: Shared, params: Params): Promise<JobStatus> {
 const declaring = (shared: Shared, name: string) =>
   processesRunning(shared, (task) => task.kind === 'cron' && task.name === name);
 
-const seenOf = ({ runs }: JobStatus): string => String(Number(runs[0]?.scheduledAt ?? 0));
+async function resumptionOf(shared: Shared, name: string): Promise<Resumption> {
+  const resumption = await cronResumption(attach(shared, 'dashboard'), name);
+  if (resumption === undefined) throw notFound(`There is no cron job ${name}.`);
+  return resumption;
+}
+
+/** Whether a run is about to make its first attempt, so that a further request would add nothing. */
+const isRequested = ({ runs: [run], nextRunAt }: JobStatus): boolean =>
+  run?.outcome === 'retrying' && run.attempts === 0 && nextRunAt !== undefined;
 
 function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
   const { items, footer } = pageOf(jobs, params, ({ name, runs }) => [name, runs[0]?.error]);
@@ -159,13 +171,12 @@ const badgesOf = ({ isPaused, isStalled }: JobStatus): Badge[] => [
   ...(isStalled ? [badge('Stalled', 'bad')] : []),
 ];
 
-function actionsOf(status: JobStatus): Action[] {
-  const { name: job, isPaused } = status;
+function actionsOf({ name: job, isPaused }: JobStatus): Action[] {
   const confirm = `Run ${job} now, in addition to its schedule?`;
   return [
-    { label: 'Run now', name: 'run', params: { job, seen: seenOf(status) }, confirm, hasPreview: true },
+    { label: 'Run now', name: 'run', params: { job }, confirm, hasPreview: true },
     isPaused
-      ? { label: 'Resume', name: 'resume', params: { job } }
+      ? { label: 'Resume', name: 'resume', params: { job }, confirm: `Resume ${job}?`, hasPreview: true }
       : { label: 'Pause', name: 'pause', params: { job } },
   ];
 }

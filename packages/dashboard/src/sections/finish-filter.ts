@@ -11,4 +11,4 @@ export const FINISH_FILTERS: readonly Field[] = [
 export const hasFinishFilter = (params: Params): boolean => FINISH_FILTERS.some(({ name }) => params[name]);
 
 export const finishFilterIn = (params: Params): Pick<QueueListFilter, 'finishedSince' | 'finishedUntil'> =>
-  Object.fromEntries(FINISH_FILTERS.flatMap(({ name }) => (params[name] ? [[name, timeIn(params[name])]] : [])));
+  Object.fromEntries(FINISH_FILTERS.flatMap(({ name }) => (params[name] ? [[name, timeIn(params, name)]] : [])));

@@ -1,10 +1,21 @@
 /** The stored schedules of queues and workflows. */
+
 import { createHash } from 'node:crypto';
 import { EngineError, type ScheduleInfo, type ScheduleOutcome, type Schedules } from '@quorate/engines';
-import { toJsonText } from '@quorate/engines/internal';
-import { conflict, expectSeen, type Matches, notFound, required, type Section, type Shared } from '../section.ts';
+import { attach, queueOfWorkflow, type Resumption, scheduleResumption, toJsonText } from '@quorate/engines/internal';
+import {
+  changedSince,
+  conflict,
+  expectSeen,
+  type Matches,
+  notFound,
+  required,
+  type Section,
+  type Shared,
+} from '../section.ts';
 import type { Action, Badge, Params, Table, Value, View } from '../views.ts';
 import { cursorFooter, PAGE_ROWS, pageOf } from './paging.ts';
+import { expectResumption, previewResumption } from './resumption.ts';
 import { scheduleText } from './schedule-text.ts';
 import { findInEach, MATCHES_MAX } from './search.ts';
 import {
@@ -51,6 +62,14 @@ function seenOf({ nextAt: _next, last: _last, error: _error, ...definition }: Sc
   return createHash('sha256').update(toJsonText(definition)).digest('hex').slice(0, 16);
 }
 
+async function resumptionOf(shared: Shared, params: Params): Promise<Resumption> {
+  const { kind, name } = ownerIn(params);
+  const queue = kind === 'queue' ? name : queueOfWorkflow(name);
+  const resumption = await scheduleResumption(attach(shared, 'dashboard'), queue, required(params, 'schedule'));
+  if (resumption === undefined) throw changedSince('The schedule', false);
+  return resumption;
+}
+
 const change =
   (method: 'runNow' | 'pause' | 'resume' | 'delete', verb: string) =>
   async (shared: Shared, params: Params): Promise<string> => {
@@ -58,6 +77,7 @@ const change =
     const id = required(params, 'schedule');
     const schedule = await schedules.get(id);
     expectSeen(params, schedule && seenOf(schedule), 'The schedule');
+    if (method === 'resume') expectResumption(params, await resumptionOf(shared, params));
     const changing = schedules[method](id).catch((error: unknown) => {
       throw error instanceof EngineError && error.reason === 'run-unfinished' ? conflict(error.message) : error;
     });
@@ -75,6 +95,15 @@ export const schedulesSection: Section = {
     const owner = ownerIn(params);
     if (params['schedule'] !== undefined) return scheduleView(shared, owner, params['schedule']);
     return { title: owner.name, trail: [link(TITLE, {})], blocks: [await schedulesTable(shared, owner, params)] };
+  },
+  previews: {
+    async resume(shared, params) {
+      const owner = ownerIn(params);
+      const schedule = await schedulesOf(shared, owner).get(required(params, 'schedule'));
+      expectSeen(params, schedule && seenOf(schedule), 'The schedule');
+      const noun = owner.kind === 'queue' ? 'job' : 'run';
+      return previewResumption(await resumptionOf(shared, params), noun, schedule!.overlap === 'skip');
+    },
   },
   actions: {
     run: change('runNow', 'Started'),
@@ -220,7 +249,9 @@ function actionsOf(owner: Owner, schedule: ScheduleInfo): Action[] {
   const confirm = `Delete the schedule ${schedule.id}? What it has started continues.`;
   return [
     { label: 'Run now', name: 'run', params, confirm: `Start ${schedule.id} now? Its times do not change.` },
-    schedule.isPaused ? { label: 'Resume', name: 'resume', params } : { label: 'Pause', name: 'pause', params },
+    schedule.isPaused
+      ? { label: 'Resume', name: 'resume', params, confirm: `Resume ${schedule.id}?`, hasPreview: true }
+      : { label: 'Pause', name: 'pause', params },
     { label: 'Delete', name: 'delete', params, confirm, facts: [['Times', timesOf(schedule)]] },
   ];
 }

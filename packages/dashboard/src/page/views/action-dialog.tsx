@@ -1,8 +1,8 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import type { Action, Params, Preview } from '../../views.ts';
-import { fetchPreview } from '../requests.ts';
+import { fetchPreview, type RequestError } from '../requests.ts';
 import { FieldInput, initialValues, submittedValues } from './fields.tsx';
 import { isRepeatedClick, Modal } from './modal.tsx';
 import { useScope } from './scope.ts';
@@ -11,11 +11,13 @@ import { FactsView } from './value-view.tsx';
 /** How long typing must pause before the preview is requested. */
 const TYPING_MS = 250;
 
+export type Refusal = Pick<RequestError, 'message' | 'field' | 'isConflict'>;
+
 interface Props {
   readonly action: Action;
   readonly isRunning: boolean;
-  /** Resolves with a message if the action has failed. */
-  run(entered: Params): Promise<string | undefined>;
+  /** Resolves with the failure if the action has failed. */
+  run(entered: Params): Promise<Refusal | undefined>;
   onClose(): void;
 }
 
@@ -23,8 +25,9 @@ interface Props {
 export function ActionDialog({ action, isRunning, run, onClose }: Props): JSX.Element {
   const { route } = useScope();
   const { confirm = '', facts = [], fields = [], hasPreview = false } = action;
-  const values = useSignal(initialValues(fields));
-  const failure = useSignal<string | undefined>(undefined);
+  const initial = useMemo(() => initialValues(fields), []);
+  const values = useSignal(initial);
+  const failure = useSignal<Refusal | undefined>(undefined);
   const preview = useSignal<(Preview & { readonly of: Params }) | undefined>(undefined);
   const entered = values.value;
   useEffect(() => {
@@ -35,14 +38,17 @@ export function ActionDialog({ action, isRunning, run, onClose }: Props): JSX.El
         const found = await fetchPreview(route.section, action, submittedValues(fields, entered));
         if (values.peek() === entered) preview.value = { ...found, of: entered };
       } catch (error) {
-        if (values.peek() === entered) failure.value = (error as Error).message;
+        if (values.peek() === entered) failure.value = error as RequestError;
       }
     };
-    const timer = setTimeout(read, TYPING_MS);
+    const timer = setTimeout(read, entered === initial ? 0 : TYPING_MS);
     return () => clearTimeout(timer);
   }, [entered]);
   const effect = preview.value?.of === entered ? preview.value : undefined;
-  const isBlocked = isRunning || (hasPreview && effect === undefined);
+  const { message, field: invalid, isConflict = false } = failure.value ?? {};
+  const isBesideField = fields.some(({ name }) => name === invalid);
+  // The dialog still has the state in which it was opened, so the same request would be refused again.
+  const isBlocked = isRunning || isConflict || (hasPreview && effect === undefined);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     if (!isBlocked) failure.value = await run({ ...submittedValues(fields, entered), ...effect?.params });
@@ -52,15 +58,21 @@ export function ActionDialog({ action, isRunning, run, onClose }: Props): JSX.El
       <form onSubmit={submit}>
         {facts.length > 0 && <FactsView class="facts" facts={facts} />}
         {fields.map((field) => (
-          <FieldInput key={field.name} field={field} values={values} />
+          <FieldInput
+            key={field.name}
+            field={field}
+            values={values}
+            error={field.name === invalid ? message : undefined}
+          />
         ))}
         <div aria-live="polite">
-          {effect !== undefined && <p class="notice neutral">{effect.message}</p>}
-          {failure.value !== undefined && <p class="notice bad">{failure.value}</p>}
+          {effect !== undefined && !isConflict && <p class="notice neutral">{effect.message}</p>}
+          {effect?.facts !== undefined && !isConflict && <FactsView class="facts" facts={effect.facts} />}
+          {message !== undefined && !isBesideField && <p class="notice bad">{message}</p>}
         </div>
         <div class="actions">
           <button type="button" onClick={(event) => isRepeatedClick(event) || onClose()}>
-            Go back
+            {isConflict ? 'Close' : 'Go back'}
           </button>
           <button
             type="submit"

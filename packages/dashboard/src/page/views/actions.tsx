@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect } from 'preact/hooks';
 import type { Action, Params } from '../../views.ts';
 import { type RequestError, runAction } from '../requests.ts';
-import { ActionDialog } from './action-dialog.tsx';
+import { ActionDialog, type Refusal } from './action-dialog.tsx';
 import { isRepeatedClick } from './modal.tsx';
 import { formatRoute, type Route } from './route.ts';
 import { useScope } from './scope.ts';
@@ -36,7 +36,7 @@ export function useActions(route: Route, onSettled: () => void): Actions {
   // A dialog belongs to the view that opened it.
   useLayoutEffect(close, [formatRoute(route)]);
   /** Returns the failure if a dialog is there to show it. */
-  const run = async (action: Action, input: Params): Promise<string | undefined> => {
+  const run = async (action: Action, input: Params): Promise<Refusal | undefined> => {
     if (report.peek().kind === 'running') return undefined;
     const { hash } = location;
     report.value = { kind: 'running' };
@@ -47,9 +47,10 @@ export function useActions(route: Route, onSettled: () => void): Actions {
         location.hash = formatRoute({ section, params: action.goTo });
       return undefined;
     } catch (error) {
+      const { field, isConflict } = error as RequestError;
       const message = describeFailure(error as RequestError);
       report.value = asked.peek()?.action === action ? { kind: 'idle' } : { kind: 'failed', message };
-      return message;
+      return { message, field, isConflict };
     } finally {
       onSettled();
     }

@@ -42,10 +42,3 @@ export function formatExact(atMs: number): string {
   const day = `${date.getFullYear()}-${pad(date.getMonth() + 1)}-${pad(date.getDate())}`;
   return `${day} ${[date.getHours(), date.getMinutes(), date.getSeconds()].map(pad).join(':')} ${offsetAt(date)}`;
 }
-
-/** Adds the browser's offset to a time without one. Other text is returned unchanged, and the server validates it. */
-export function withZone(text: string): string {
-  const [, day, clock = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d)?))?$/.exec(text) ?? [];
-  const local = new Date(`${day}T${clock}`);
-  return day === undefined || Number.isNaN(Number(local)) ? text : `${day} ${clock} ${offsetAt(local)}`;
-}

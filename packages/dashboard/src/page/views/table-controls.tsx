@@ -77,9 +77,11 @@ export function Filters({ fields }: { readonly fields: readonly Field[] }): JSX.
   return (
     <form class="filters" onSubmit={submit}>
       {fields.map((field) => (
-        <FieldInput key={field.name} field={field} values={values} />
+        <FieldInput key={field.name} field={field} values={values} error={field.error} />
       ))}
-      <button type="submit">Apply</button>
+      <div class="field">
+        <button type="submit">Apply</button>
+      </div>
     </form>
   );
 }

@@ -21,8 +21,11 @@ export function TableView({ table }: { readonly table: Table }): JSX.Element {
   useLayoutEffect(() => {
     checked.value = [];
   }, [JSON.stringify(route)]);
-  // A row that has left the page must not be changed unseen.
-  const selected = checked.value.filter((row) => includes(rows, row));
+  // A row that has left the page or has changed is no longer the one that was checked, even if it comes back.
+  const selected = checked.value.filter(({ id, seen }) => rows.some((row) => row.id === id && row.seen === seen));
+  useLayoutEffect(() => {
+    if (selected.length < checked.value.length) checked.value = selected;
+  });
   const term = search === undefined ? undefined : route.params['search'];
   return (
     <div class="card">
@@ -65,12 +68,13 @@ interface RowsProps {
 function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked }: RowsProps): JSX.Element {
   const { isReadOnly } = useScope();
   const hasActions = !isReadOnly && rows.some(({ actions = [] }) => actions.length > 0);
+  const selectable = rows.filter(({ seen, isGone }) => seen !== undefined && isGone !== true);
   const isSelectable = !isReadOnly && rows.some(({ seen }) => seen !== undefined);
   const checkbox = (label: string, own: readonly Row[]): JSX.Element => (
     <input
       type="checkbox"
       aria-label={label}
-      checked={own.every((row) => includes(checked.value, row))}
+      checked={own.length > 0 && own.every((row) => includes(checked.value, row))}
       onChange={({ currentTarget }) => {
         checked.value = [...checked.value.filter((row) => !includes(own, row)), ...(currentTarget.checked ? own : [])];
       }}
@@ -81,7 +85,7 @@ function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked 
       <table class={hasActions ? 'list with-actions' : isSummary ? 'list summary' : 'list'}>
         <thead>
           <tr>
-            {isSelectable && <td>{checkbox('Select all on this page', rows)}</td>}
+            {isSelectable && <td>{checkbox('Select all on this page', selectable)}</td>}
             {(hasActions ? [...columns, 'Actions'] : columns).map((column) => (
               <th key={column} scope="col">
                 {column}
@@ -92,7 +96,7 @@ function Rows({ table: { title, isSummary }, steady: { columns, rows }, checked 
         <tbody>
           {rows.map((row) => (
             <tr key={row.id} inert={row.isGone === true}>
-              {isSelectable && <td>{checkbox(`Select ${row.id}`, [row])}</td>}
+              {isSelectable && <td>{row.seen !== undefined && checkbox(`Select ${row.id}`, [row])}</td>}
               {row.cells.map((cell, position) => (
                 <td key={position}>
                   {position === 0 && row.depth !== undefined && row.depth > 0 && (

@@ -1,6 +1,5 @@
 /** The views of the stored actors of a type, and of one actor. */
 
-import { createHash } from 'node:crypto';
 import {
   type ActorAddress,
   type ActorAdmin,
@@ -10,8 +9,8 @@ import {
   type ActorSummary,
   actorAdmin,
 } from '@quorate/actors';
-import { formatErrorDetails, type ProcessTask, toJsonText } from '@quorate/engines/internal';
-import { conflict, expectSeen, HttpError, type Matches, required, type Section, type Shared } from '../../section.ts';
+import { formatErrorDetails, type ProcessTask } from '@quorate/engines/internal';
+import { conflict, HttpError, type Matches, required, type Section, type Shared } from '../../section.ts';
 import type { Action, Badge, Block, Link, Params, Table, View } from '../../views.ts';
 import { processesRunning } from '../instances.ts';
 import { numberedFooter, PAGE_ROWS, pageBy } from '../paging.ts';
@@ -41,15 +40,6 @@ const STATUSES: Readonly<Record<ActorMessage['status'], Badge>> = {
 const adminOf = (shared: Shared, params: Params): ActorAdmin =>
   actorAdmin(shared, { group: required(params, 'group') });
 
-/** Retries change failures and due times, which do not matter for a deletion. */
-const seenOf = ({ state, alarms, messages }: ActorDetails): string =>
-  createHash('sha256')
-    .update(
-      toJsonText([state, alarms.map(({ name, id }) => `${name} ${id}`).sort(), messages.map(({ id }) => id).sort()]),
-    )
-    .digest('hex')
-    .slice(0, 16);
-
 /** An id has at most this many bytes. */
 const ID_MAX_BYTES = 256;
 
@@ -77,8 +67,6 @@ export async function findActors(shared: Shared, groups: readonly ActorGroup[], 
 export const actorActions: NonNullable<Section['actions']> = {
   async delete(shared, params) {
     const [type, id] = [required(params, 'type'), required(params, 'id')];
-    const actor = await adminOf(shared, params).get(type, id);
-    expectSeen(params, actor && seenOf(actor), 'The actor');
     if (!(await adminOf(shared, params).delete(type, id))) throw conflict('This actor no longer has anything stored.');
     return `Deleted ${type} ${id}.`;
   },
@@ -176,8 +164,8 @@ export async function actorView(shared: Shared, params: Params): Promise<View> {
   const remove: Action = {
     label: 'Delete',
     name: 'delete',
-    params: { group, type, id, seen: seenOf(actor) },
-    confirm: `Delete the state, alarms and undelivered messages of ${type} ${id}? This cannot be undone.`,
+    params: { group, type, id },
+    confirm: `Delete the state, alarms and undelivered messages of ${type} ${id}, including what it stores until you confirm? This cannot be undone.`,
     facts: [
       ['State bytes', count(actor.sizeBytes)],
       ['Alarms', count(actor.alarms.length)],

@@ -1,11 +1,10 @@
 /**
  * The dead letters of a key are retried or dropped together, which keeps their order. So each action first shows how
- * many it concerns, and then applies only to those.
+ * many it concerns. The store then leaves a key alone that has gained a dead letter since.
  */
-import { createHash } from 'node:crypto';
 import type { OutboxStore } from '@quorate/engines';
-import { attach, BATCH_MAX_BYTES, withTimeouts } from '@quorate/engines/internal';
-import { conflict, expectSeen, required, type Section, type Shared } from '../../section.ts';
+import { attach, BATCH_MAX_BYTES, unblockKey, withTimeouts } from '@quorate/engines/internal';
+import { conflict, required, type Section, type Shared } from '../../section.ts';
 import type { Params, Preview } from '../../views.ts';
 import { changePages } from '../bulk.ts';
 import { integerIn, selectedIn } from '../inputs.ts';
@@ -31,24 +30,15 @@ async function deadLettersByKey(shared: Shared, outbox: string): Promise<ByKey> 
   }
 }
 
-/** Returns the keys of the selected rows, of the one dead letter at `position`, or of all up to `through`. */
+/** Returns the keys of the selected rows, of the one dead letter at `position`, or else all keys. */
 async function targetsOf(shared: Shared, params: Params): Promise<ByKey> {
   const all = [...(await deadLettersByKey(shared, shared.outbox(required(params, 'outbox')).name))];
-  if (params['rows'] === undefined && params['position'] === undefined) {
-    const through = params['through'] === undefined ? Number.POSITIVE_INFINITY : integerIn(params, 'through');
-    return new Map(all.filter(([, positions]) => positions.at(-1)! <= through));
-  }
+  if (params['rows'] === undefined && params['position'] === undefined) return new Map(all);
   const chosen =
     params['rows'] === undefined ? [required(params, 'position')] : selectedIn(params).map(({ seen }) => seen);
   const wanted = new Set(chosen.map(Number));
   return new Map(all.filter(([, positions]) => positions.some((position) => wanted.has(position))));
 }
-
-const digestOf = (targets: ByKey): string =>
-  createHash('sha256')
-    .update(JSON.stringify([...targets.values()]))
-    .digest('hex')
-    .slice(0, 16);
 
 const GONE = 'These messages are no longer dead letters, so nothing was done.';
 
@@ -60,24 +50,20 @@ async function preview(shared: Shared, params: Params, verb: string): Promise<Pr
   const through = positions.reduce((a, b) => Math.max(a, b));
   return {
     message: `This ${verb} ${counted(positions.length, 'dead letter')}: all those of ${keys}.`,
-    params: { seen: digestOf(targets), through: String(through) },
+    params: { through: String(through) },
   };
 }
 
-async function change(
-  shared: Shared,
-  params: Params,
-  verb: string,
-  method: 'redriveDeadLetters' | 'dropDeadLetters',
-): Promise<string> {
+async function change(shared: Shared, params: Params, verb: string, action: 'retry' | 'drop'): Promise<string> {
+  const through = integerIn(params, 'through');
   const targets = await targetsOf(shared, params);
   if (targets.size === 0) throw conflict(GONE);
-  expectSeen(params, digestOf(targets), 'The list of these dead letters');
-  const keys = [...targets.keys()];
-  return changePages<number>(verb, 'dead letter', async (index = 0) => ({
-    changed: await shared.admin[method](params['outbox']!, keys[index]!),
-    next: index + 1 < keys.length ? index + 1 : undefined,
-  }));
+  const context = attach(shared, 'dashboard');
+  async function* keyByKey(): AsyncGenerator<number, void> {
+    for (const key of targets.keys())
+      yield unblockKey(context, required(params, 'outbox'), key, action, undefined, through);
+  }
+  return changePages(verb, 'dead letter', keyByKey());
 }
 
 export const PREVIEWS: NonNullable<Section['previews']> = {
@@ -86,6 +72,6 @@ export const PREVIEWS: NonNullable<Section['previews']> = {
 };
 
 export const ACTIONS: NonNullable<Section['actions']> = {
-  retry: (shared, params) => change(shared, params, 'Requeued', 'redriveDeadLetters'),
-  drop: (shared, params) => change(shared, params, 'Dropped', 'dropDeadLetters'),
+  retry: (shared, params) => change(shared, params, 'Requeued', 'retry'),
+  drop: (shared, params) => change(shared, params, 'Dropped', 'drop'),
 };

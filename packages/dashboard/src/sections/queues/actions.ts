@@ -1,19 +1,25 @@
-import type { FinishedJobState, Queue, QueueJobInfo, QueueJobState, QueueStore } from '@quorate/engines';
-import { attach, isIntakeQueue, isInternalQueue, storedIdsOf, withTimeout } from '@quorate/engines/internal';
+import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
+import {
+  attach,
+  isIntakeQueue,
+  isInternalQueue,
+  type JobChange,
+  type Seen,
+  SeenJobs,
+  storedIdsOf,
+} from '@quorate/engines/internal';
 import { changedSince, conflict, notFound, required, type Section, type Shared } from '../../section.ts';
-import type { Params } from '../../views.ts';
-import { changePages, changeSelected } from '../bulk.ts';
-import { integerIn, oneOf } from '../inputs.ts';
-import { deleteQueue } from './deletion.ts';
-import { QUEUE_COUNT_MAX } from './states.ts';
+import type { Params, Preview } from '../../views.ts';
+import { changePages, changeSelected, confirmedIn, listedIn, previewList } from '../bulk.ts';
+import { finishFilterIn } from '../finish-filter.ts';
+import { oneOf } from '../inputs.ts';
+import { deleteQueue, previewDeletion } from './deletion.ts';
 import { whyWaiting } from './waiting.ts';
 
 const PRIORITY_MAX = 1000;
 export const HOUR_MS = 3_600_000;
-const REQUEST_TIMEOUT_MS = 10_000;
-/** The memory backend converts times from its monotonic clock at each read, so they vary slightly. */
-const JITTER_MS = 10;
-const BULK_PAGE_JOBS = 1000;
+const KEY_PAGE_JOBS = 1000;
+const QUEUED = ['waiting', 'delayed'] as const;
 
 export function queueOf(shared: Shared, params: Params): Queue {
   const name = required(params, 'queue');
@@ -31,23 +37,38 @@ export function queueOf(shared: Shared, params: Params): Queue {
 export const seenOf = ({ state, attempts, finishedAt, runAt }: QueueJobInfo): string =>
   [state, attempts, Number(finishedAt ?? runAt ?? 0)].join('.');
 
-function isAsSeen(job: QueueJobInfo | undefined, seen: string): job is QueueJobInfo {
-  if (job === undefined) return false;
-  const [state, attempts, atMs] = seenOf(job).split('.');
-  const [seenState, seenAttempts, seenAtMs] = seen.split('.');
-  return state === seenState && attempts === seenAttempts && Math.abs(Number(atMs) - Number(seenAtMs)) <= JITTER_MS;
+/** Returns whether it has changed any of the jobs. */
+async function changeAny(shared: Shared, { name }: Queue, change: JobChange, seen: Seen): Promise<boolean> {
+  const counts = await Array.fromAsync(new SeenJobs(attach(shared, 'dashboard'), name, seen).change(change));
+  return counts.some((count) => count > 0);
 }
 
-/** Sends a request to the store, for the changes that `Queue` offers only without a condition. */
-function request<T>(shared: Shared, send: (store: QueueStore) => Promise<T>): Promise<T> {
-  const { env, backend } = attach(shared, 'dashboard');
-  return withTimeout(env, REQUEST_TIMEOUT_MS, 'changing jobs', () => send(backend.queues as QueueStore));
+/** Changes a job unless it has left its state since it was read, or has finished again. */
+const ifUnchanged =
+  (change: JobChange) =>
+  (shared: Shared, queue: Queue, { id, state, addedAt, finishedAt }: QueueJobInfo): Promise<boolean> => {
+    const condition = { states: [state], addedUntilMs: Number(addedAt), finishedUntilMs: finishedAt?.getTime() };
+    return changeAny(shared, queue, change, { condition, ids: new Set(storedIdsOf(queue.name, id)) });
+  };
+
+/** Redrives the dead letters of a job's key that had failed when the page showed the job. */
+async function redriveKey(shared: Shared, queue: Queue, { key }: QueueJobInfo, params: Params): Promise<boolean> {
+  if (key === undefined) return false;
+  const letters: string[][] = [];
+  let cursor: string | undefined;
+  do {
+    const { jobs, next } = await queue.list('dead', { key, cursor, limit: KEY_PAGE_JOBS, valueMaxBytes: 0 });
+    letters.push(...jobs.map(({ id }) => storedIdsOf(queue.name, id)));
+    cursor = next;
+  } while (cursor !== undefined);
+  // The earliest goes first, so that the key keeps its order.
+  return changeAny(shared, queue, 'redrive', { ...listedIn(params, ['dead']), ids: new Set(letters.reverse().flat()) });
 }
 
 interface JobAction {
   readonly states: readonly QueueJobState[];
   /** Returns false if the job has left its state since it was read. The store checks that with the change. */
-  run(shared: Shared, queue: Queue, job: QueueJobInfo): Promise<boolean>;
+  run(shared: Shared, queue: Queue, job: QueueJobInfo, params: Params): Promise<boolean>;
   readonly done: string;
   /** Whether the job is due afterwards, so that the operator should learn what still holds it back. */
   readonly makesDue?: boolean;
@@ -56,18 +77,18 @@ interface JobAction {
 const JOB_ACTIONS = {
   cancel: {
     states: ['waiting', 'delayed', 'running'],
-    run: (_, queue, { id }) => queue.cancel(id),
+    run: ifUnchanged('cancel'),
     done: 'Cancelled the job. If it is running, its handler is asked to stop.',
   },
   redrive: {
     states: ['dead'],
-    run: (_, queue, { id }) => queue.redrive(id),
+    run: ifUnchanged('redrive'),
     done: 'The job is due again.',
     makesDue: true,
   },
   'redrive-key': {
     states: ['dead'],
-    run: async (_, queue, { key }) => key !== undefined && (await queue.redriveAll({ key })) > 0,
+    run: redriveKey,
     done: 'The dead letters with this key are due again.',
     makesDue: true,
   },
@@ -90,9 +111,7 @@ const JOB_ACTIONS = {
   },
   delete: {
     states: ['completed', 'dead', 'cancelled'],
-    // `queue.delete()` would also cancel and delete a job that has been redriven meanwhile.
-    run: async (shared, { name }, { id, state }) =>
-      (await request(shared, (store) => store.delete!(name, storedIdsOf(name, id), state as FinishedJobState))) > 0,
+    run: ifUnchanged('delete'),
     done: 'Deleted the job.',
   },
 } satisfies Record<string, JobAction>;
@@ -101,10 +120,11 @@ const JOB_ACTION_NAMES = Object.keys(JOB_ACTIONS) as (keyof typeof JOB_ACTIONS)[
 
 async function changeJob(action: JobAction, shared: Shared, params: Params): Promise<string> {
   const queue = queueOf(shared, params);
+  const seen = required(params, 'seen');
   const job = await queue.get(required(params, 'job'));
-  if (!isAsSeen(job, required(params, 'seen'))) throw changedSince('The job', job !== undefined);
+  if (job === undefined || seenOf(job) !== seen) throw changedSince('The job', job !== undefined);
   if (!action.states.includes(job.state)) throw conflict(`This cannot be done to a job that is ${job.state}.`);
-  if (!(await action.run(shared, queue, job))) throw conflict('The job has just changed, so nothing was done.');
+  if (!(await action.run(shared, queue, job, params))) throw conflict('The job has just changed, so nothing was done.');
   const obstacle =
     action.makesDue === true && !isIntakeQueue(queue.name)
       ? await whyWaiting(queue, job).catch(() => undefined)
@@ -112,50 +132,35 @@ async function changeJob(action: JobAction, shared: Shared, params: Params): Pro
   return obstacle === undefined ? action.done : `${action.done} ${obstacle}`;
 }
 
-/** Lists the jobs of a state, except those that have arrived after the time `seen`, at which the page showed it. */
-async function seenPage(shared: Shared, params: Params, state: QueueJobState, cursor: string | undefined) {
-  const { name } = queueOf(shared, params);
-  const seenAtMs = integerIn(params, 'seen');
-  const { jobs, next } = await request(shared, (store) => store.list(name, state, BULK_PAGE_JOBS, cursor, 0));
-  const ids = jobs.filter((job) => Math.floor(job.finishedAtMs ?? job.addedAtMs) <= seenAtMs).map(({ id }) => id);
-  return { ids, next };
+/** The jobs of a list, within its period if it has one. */
+function jobsOf(shared: Shared, params: Params, seen: Seen): SeenJobs {
+  return new SeenJobs(attach(shared, 'dashboard'), queueOf(shared, params).name, seen, finishFilterIn(params));
 }
 
-/** A job that is redriven or retried keeps the time at which it was added, so only their number gives them away. */
-async function expectNoReturns(shared: Shared, params: Params, state: QueueJobState): Promise<void> {
-  const shown = integerIn(params, 'jobs');
-  if (shown > QUEUE_COUNT_MAX || (await queueOf(shared, params).counts({ limit: shown + 1 }))[state] <= shown) return;
-  let count = 0;
-  let cursor: string | undefined;
-  do {
-    const { ids, next } = await seenPage(shared, params, state, cursor);
-    count += ids.length;
-    if (count > shown) throw changedSince(`The number of ${state} jobs`, true);
-    cursor = next;
-  } while (cursor !== undefined);
-}
+const previewAll = (shared: Shared, params: Params, state: QueueJobState, verb: string): Promise<Preview> =>
+  previewList(verb, 'job', [state], jobsOf(shared, params, listedIn(params, [state])).ids());
 
-function changeAll(
+const changeAll = (
   shared: Shared,
   params: Params,
   state: QueueJobState,
   verb: string,
-  change: 'redrive' | 'cancel' | 'delete',
-): Promise<string> {
-  const { name } = queueOf(shared, params);
-  return changePages<string>(verb, 'job', async (cursor) => {
-    const { ids, next } = await seenPage(shared, params, state, cursor);
-    const apply = (store: QueueStore): Promise<number> =>
-      change === 'delete' ? store.delete!(name, ids, state as FinishedJobState) : store[change](name, ids);
-    return { changed: ids.length === 0 ? 0 : await request(shared, apply), next };
-  });
-}
+  change: JobChange,
+): Promise<string> => changePages(verb, 'job', jobsOf(shared, params, confirmedIn(params, [state])).change(change));
 
 export async function setPaused(queue: Queue, isPaused: boolean, title: string = queue.name): Promise<void> {
   if ((await queue.counts({ limit: 1 })).isPaused === isPaused)
     throw conflict(`${title} has been ${isPaused ? 'paused' : 'resumed'} already.`);
   await (isPaused ? queue.pause() : queue.resume());
 }
+
+export const PREVIEWS: NonNullable<Section['previews']> = {
+  'redrive-all': async (shared, params) => previewAll(shared, params, 'dead', 'redrives'),
+  'cancel-all': async (shared, params) => previewAll(shared, params, oneOf(params, 'state', QUEUED), 'cancels'),
+  purge: async (shared, params) =>
+    previewAll(shared, params, oneOf(params, 'state', JOB_ACTIONS.delete.states), 'deletes'),
+  'delete-queue': async (shared, params) => previewDeletion(queueOf(shared, params)),
+};
 
 export const ACTIONS: NonNullable<Section['actions']> = {
   ...Object.fromEntries(
@@ -169,7 +174,7 @@ export const ACTIONS: NonNullable<Section['actions']> = {
     const { states, run }: JobAction = JOB_ACTIONS[oneOf(params, 'each', JOB_ACTION_NAMES)];
     return changeSelected(params, 'job', async ({ id, seen }) => {
       const job = await queue.get(id);
-      return isAsSeen(job, seen) && states.includes(job.state) && run(shared, queue, job);
+      return job !== undefined && seenOf(job) === seen && states.includes(job.state) && run(shared, queue, job, params);
     });
   },
   async pause(shared, params) {
@@ -182,11 +187,9 @@ export const ACTIONS: NonNullable<Section['actions']> = {
   },
   'redrive-all': async (shared, params) => changeAll(shared, params, 'dead', 'Redrove', 'redrive'),
   async 'cancel-all'(shared, params) {
-    const state = oneOf(params, 'state', ['waiting', 'delayed']);
-    await expectNoReturns(shared, params, state);
-    return changeAll(shared, params, state, 'Cancelled', 'cancel');
+    return changeAll(shared, params, oneOf(params, 'state', QUEUED), 'Cancelled', 'cancel');
   },
   purge: async (shared, params) =>
     changeAll(shared, params, oneOf(params, 'state', JOB_ACTIONS.delete.states), 'Deleted', 'delete'),
-  'delete-queue': async (shared, params) => deleteQueue(queueOf(shared, params), params),
+  'delete-queue': async (shared, params) => deleteQueue(shared, queueOf(shared, params), params),
 };

@@ -1,47 +1,57 @@
-/** Deletes a whole queue, unless it holds more than the page has shown. */
-import type { Queue, QueueCounts } from '@quorate/engines';
-import { conflict } from '../../section.ts';
-import type { Action, Fact, Params } from '../../views.ts';
+/** Deletes a whole queue, except for what has been added since the page showed it. */
+import { createHash } from 'node:crypto';
+import type { Queue } from '@quorate/engines';
+import { attach, deleteJobsAddedUntil } from '@quorate/engines/internal';
+import { expectSeen, type Shared } from '../../section.ts';
+import type { Action, Fact, Params, Preview } from '../../views.ts';
 import { integerIn } from '../inputs.ts';
-import { capped, counted } from '../values.ts';
-import { isFinished, QUEUE_COUNT_MAX, STATE_NAMES } from './states.ts';
+import { counted, time } from '../values.ts';
 
-const SCHEDULES_COUNT_MAX = 100;
+const SCHEDULES_PER_PAGE = 1000;
 /** A browser waits for the response, so deleting a queue does not wait long for its running jobs. */
 const WAIT_MAX_MS = 15_000;
 
-/** None of these numbers grows while workers merely process the queue. */
-async function contentsOf(queue: Queue, counts: QueueCounts) {
-  const { schedules } = await queue.schedules.list({ limit: SCHEDULES_COUNT_MAX + 1 });
-  const sum = (states: typeof STATE_NAMES): number =>
-    Math.min(
-      QUEUE_COUNT_MAX + 1,
-      states.reduce((total, state) => total + counts[state], 0),
-    );
-  return {
-    jobs: sum(STATE_NAMES),
-    unfinished: sum(STATE_NAMES.filter((state) => !isFinished(state))),
-    schedules: schedules.length,
-  };
+/** @param atMs The time on the backend's clock before the jobs in `facts` were counted. */
+export const deleteQueueAction = ({ name }: Queue, atMs: number, facts: readonly Fact[]): Action => ({
+  label: 'Delete queue',
+  name: 'delete-queue',
+  params: { queue: name, asOf: String(atMs) },
+  confirm: `Cancel the running jobs of ${name}, and delete all its jobs and schedules permanently?`,
+  facts: [...facts, ['Added by', time(atMs)]],
+  hasPreview: true,
+  goTo: {},
+});
+
+async function schedulesOf(queue: Queue): Promise<{ readonly ids: readonly string[]; readonly digest: string }> {
+  const ids: string[] = [];
+  let cursor: string | undefined;
+  do {
+    const { schedules, next } = await queue.schedules.list({ cursor, limit: SCHEDULES_PER_PAGE });
+    ids.push(...schedules.map(({ id }) => id));
+    cursor = next;
+  } while (cursor !== undefined);
+  return { ids, digest: createHash('sha256').update(JSON.stringify(ids)).digest('hex').slice(0, 16) };
 }
 
-export async function deleteQueueAction(queue: Queue, counts: QueueCounts, facts: readonly Fact[]): Promise<Action> {
-  const { jobs, unfinished, schedules } = await contentsOf(queue, counts);
-  return {
-    label: 'Delete queue',
-    name: 'delete-queue',
-    params: { queue: queue.name, jobs: String(jobs), unfinished: String(unfinished), schedules: String(schedules) },
-    confirm: `Cancel the running jobs of ${queue.name}, and delete all its jobs and schedules permanently?`,
-    facts: [...facts, ['Schedules', capped(schedules, SCHEDULES_COUNT_MAX)]],
-    goTo: {},
-  };
+export async function previewDeletion(queue: Queue): Promise<Preview> {
+  const { ids, digest } = await schedulesOf(queue);
+  const message = `This deletes these jobs and ${counted(ids.length, 'schedule')}. Jobs that are added later stay.`;
+  return { message, params: { seen: digest } };
 }
 
-export async function deleteQueue(queue: Queue, params: Params): Promise<string> {
-  const contents = await contentsOf(queue, await queue.counts({ limit: QUEUE_COUNT_MAX + 1 }));
-  if (Object.entries(contents).some(([name, count]) => count > integerIn(params, name)))
-    throw conflict(
-      `${queue.name} has received jobs or schedules since the page showed it, so nothing was done. Stop what adds them first.`,
-    );
-  return `Deleted ${queue.name} with ${counted(await queue.deleteAll({ waitMaxMs: WAIT_MAX_MS }), 'job')}.`;
+export async function deleteQueue(shared: Shared, queue: Queue, params: Params): Promise<string> {
+  const untilMs = integerIn(params, 'asOf');
+  const { ids, digest } = await schedulesOf(queue);
+  expectSeen(params, digest, 'The list of schedules');
+  for (const id of ids) await queue.schedules.delete(id);
+  const { deleted, isEmpty } = await deleteJobsAddedUntil(
+    attach(shared, 'dashboard'),
+    queue.name,
+    untilMs,
+    WAIT_MAX_MS,
+  );
+  const jobs = counted(deleted, 'job');
+  return isEmpty
+    ? `Deleted ${queue.name} with ${jobs}.`
+    : `Deleted ${jobs}. ${queue.name} still exists, because it has received jobs since the page showed it.`;
 }

@@ -32,7 +32,5 @@ export async function jobFilterParts(queue: Queue, state: QueueJobState, params:
   return {
     ...controls,
     title: `${title} in this period: ${jobs.length.toLocaleString('en')}${next === undefined ? '' : '+'}`,
-    // An action on the whole list would also change the jobs outside the period.
-    actions: [],
   };
 }

@@ -1,8 +1,11 @@
 /** The list of a queue's jobs, and the view of one job. */
+
 import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Action, Badge, Block, Params, Row, Table, View } from '../../views.ts';
+import { FINISH_FILTERS } from '../finish-filter.ts';
 import { cursorFooter, matches, PAGE_ROWS, pageBy } from '../paging.ts';
+import { serverTime } from '../server-time.ts';
 import {
   badge,
   capped,
@@ -78,7 +81,7 @@ export async function jobsTable(queue: Queue, list: JobList, params: Params): Pr
     })),
     empty: { title: `No ${params['page'] === undefined ? '' : 'more '}${title.toLowerCase()}` },
     // Next to search results, these would seem to apply only to the results.
-    actions: isWholeList ? stateActions(queue.name, list) : [],
+    actions: isWholeList ? stateActions(queue.name, list, params) : [],
     selectionActions: selectionActions(queue.name, state),
     ...(await jobFilterParts(queue, state, params)),
     ...cursorFooter(next),
@@ -117,6 +120,7 @@ async function findJobs(queue: Queue, state: QueueJobState, params: Params): Pro
 }
 
 export async function jobView(shared: Shared, queue: Queue, id: string, params: Params): Promise<View> {
+  const atMs = await serverTime(shared);
   const job = await queue.get(id);
   const trail = [link('Queues', {}), link(queue.name, { queue: queue.name, ...(job && { state: job.state }) })];
   if (job === undefined) {
@@ -138,7 +142,7 @@ export async function jobView(shared: Shared, queue: Queue, id: string, params: 
     title: id,
     trail,
     badges: [stateBadge(job)],
-    actions: [...jobActions(queue.name, job), ...otherActions(queue.name, job)],
+    actions: [...jobActions(queue.name, job), ...otherActions(queue.name, job, atMs)],
     blocks: [
       ...(obstacle === undefined ? [] : [notice(obstacle, 'warning')]),
       ...(job.state === 'running' ? await abandonedNotice(shared, queue, 'this job') : []),
@@ -194,13 +198,13 @@ function jobActions(queue: string, job: QueueJobInfo): Action[] {
 }
 
 /** The actions that only the view of one job has room for. */
-function otherActions(queue: string, job: QueueJobInfo): Action[] {
+function otherActions(queue: string, job: QueueJobInfo, atMs: number): Action[] {
   const { id, state, key, runAt } = job;
   if (state === 'running') return [];
   const params = { queue, job: id, seen: seenOf(job) };
   if (isFinished(state))
     return [
-      ...(state === 'dead' && key !== undefined ? [redriveKey(queue, key, params)] : []),
+      ...(state === 'dead' && key !== undefined ? [redriveKey(queue, key, { ...params, asOf: String(atMs) })] : []),
       { label: 'Delete', name: 'delete', params, confirm: `Delete job ${id} permanently?`, goTo: { queue, state } },
     ];
   const facts = [
@@ -236,19 +240,27 @@ function selectionActions(queue: string, state: QueueJobState): Action[] {
   ];
 }
 
-function stateActions(queue: string, { state, count, atMs }: JobList): Action[] {
+function stateActions(queue: string, { state, count, atMs }: JobList, shown: Params): Action[] {
   if (state === 'running') return [];
-  const all = `all ${STATES[state].title.toLowerCase()} of ${queue}`;
-  const action = (label: string, name: string, confirm: string): Action => ({
-    label,
-    name,
-    params: { queue, state, seen: String(atMs), jobs: String(count) },
-    confirm,
-    facts: [
-      ['Jobs', capped(count, QUEUE_COUNT_MAX)],
-      [isFinished(state) ? 'Finished by' : 'Added by', time(atMs)],
-    ],
-  });
+  const period = FINISH_FILTERS.filter(({ name }) => isFinished(state) && shown[name]);
+  const all = `all ${STATES[state].title.toLowerCase()} of ${queue}${period.length > 0 ? ' in this period' : ''}`;
+  const params = {
+    queue,
+    state,
+    asOf: String(atMs),
+    ...Object.fromEntries(period.map(({ name }) => [name, shown[name]!])),
+  };
+  // The page's count is that of the action only if the time alone defines the list.
+  const scope: Pick<Action, 'facts' | 'hasPreview'> =
+    isFinished(state) && period.length === 0
+      ? {
+          facts: [
+            ['Jobs', capped(count, QUEUE_COUNT_MAX)],
+            ['Finished by', time(atMs)],
+          ],
+        }
+      : { facts: period.map(({ name, label }) => [label, shown[name]!]), hasPreview: true };
+  const action = (label: string, name: string, confirm: string): Action => ({ label, name, params, confirm, ...scope });
   if (!isFinished(state)) return [action('Cancel all', 'cancel-all', `Cancel ${all}? They cannot be run again.`)];
   const purge = action('Delete all', 'purge', `Delete ${all} permanently?`);
   return state === 'dead' ? [action('Redrive all', 'redrive-all', `Run ${all} again?`), purge] : [purge];

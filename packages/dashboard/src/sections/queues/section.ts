@@ -8,7 +8,7 @@ import { findInEach, findNames, merged } from '../search.ts';
 import { serverTime } from '../server-time.ts';
 import { unknownNameView } from '../unknown-name.ts';
 import { badge, capped, count, duration, group, link, time } from '../values.ts';
-import { ACTIONS, queueOf } from './actions.ts';
+import { ACTIONS, PREVIEWS, queueOf } from './actions.ts';
 import { QueueActivity } from './activity.ts';
 import { deleteQueueAction } from './deletion.ts';
 import { findJobs } from './find.ts';
@@ -39,6 +39,7 @@ export function queuesSection(): Section {
       if (params['job'] !== undefined) return jobView(shared, queueOf(shared, params), params['job'], params);
       return isIntakeQueue(params['queue']) ? intakeView(shared, params) : queueView(shared, params, activity);
     },
+    previews: PREVIEWS,
     actions: ACTIONS,
     searches: {
       covered: 'The whole id or key of a job, or part of the name of a queue',
@@ -131,7 +132,7 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
     title: queue.name,
     trail: [link(TITLE, {})],
     badges: badgesOf(counts),
-    actions: [...actionsOf(queue.name, counts), await deleteQueueAction(queue, counts, facts)],
+    actions: [...actionsOf(queue.name, counts), deleteQueueAction(queue, atMs, facts)],
     blocks: [
       ...(counts.running > 0 ? await abandonedNotice(shared, queue, 'the running jobs') : []),
       { kind: 'charts', charts: await activity.charts(shared, queue.name) },

@@ -1,5 +1,7 @@
-import { changedSince, conflict, expectSeen, HttpError, required, type Section } from '../../section.ts';
+import { attach, deleteSeenEvents } from '@quorate/engines/internal';
+import { changedSince, conflict, InputError, required, type Section } from '../../section.ts';
 import type { Params } from '../../views.ts';
+import { noneLeft } from '../bulk.ts';
 import { integerIn, timeIn } from '../inputs.ts';
 import { serverTime } from '../server-time.ts';
 import { counted } from '../values.ts';
@@ -10,9 +12,7 @@ type Target = 'earliest' | 'latest' | number | Date;
 function targetIn(params: Params): Target {
   const text = required(params, 'to').trim();
   if (text === 'earliest' || text === 'latest') return text;
-  if (/^\d{4}-/.test(text)) return timeIn(text);
-  if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
-  throw new HttpError(400, 'Enter earliest, latest, a position from 1 or a time such as 2030-01-31 12:00.');
+  return /^\d{1,15}$/.test(text) ? Number(text) : timeIn(params, 'to', 'earliest, latest, a position, or a time');
 }
 
 /** Returns the position of the first event that a group would handle after a seek. */
@@ -21,11 +21,11 @@ async function positionOf({ stream, status }: SelectedGroup, to: Target, nowMs: 
   const end = status.position + 1;
   if (to === 'earliest' || to === 'latest') return to === 'earliest' ? first : end;
   if (typeof to === 'number') {
-    if (to < first || to > end) throw new HttpError(400, `The position must be from ${first} to ${end}.`);
+    if (to < first || to > end) throw new InputError('to', `The position must be from ${first} to ${end}.`);
     return to;
   }
   if (to.getTime() > nowMs)
-    throw new HttpError(400, 'This time is in the future. To pass over all events, enter latest.');
+    throw new InputError('to', 'This time is in the future. To pass over all events, enter latest.');
   return (await stream.browse({ from: to, limit: 1 })).events[0]?.position ?? end;
 }
 
@@ -45,8 +45,8 @@ export const PREVIEWS: NonNullable<Section['previews']> = {
           : '';
     return {
       message: `The group continues at position ${position}, with ${counted(left, 'event')} to handle instead of ${group.lag}.${effect}`,
-      // Events that are appended while the dialog is open must not be passed over.
-      params: { seen: String(group.position), ...(to === 'latest' && { to: String(position) }) },
+      // Both `latest` and an age such as `1h` would mean a later position by the time the dialog is confirmed.
+      params: { seen: String(group.position), ...(to !== 'earliest' && { to: String(position) }) },
     };
   },
 };
@@ -98,10 +98,9 @@ export const ACTIONS: NonNullable<Section['actions']> = {
   },
   async 'delete-dead'(shared, params) {
     const { stream, group } = await groupIn(shared, params);
-    const letters = stream.deadLetters(group.name);
-    const status = await letters.status();
-    expectSeen(params, status && String(status.position), 'The list of dead letters');
-    await letters.delete();
-    return `Deleted ${counted(status!.events, 'dead letter')}.`;
+    const seen = { position: integerIn(params, 'position'), untilMs: integerIn(params, 'asOf') };
+    const count = await deleteSeenEvents(attach(shared, 'dashboard'), stream.deadLetters(group.name).name, seen);
+    if (count === 0) throw noneLeft('dead letter');
+    return `Deleted ${counted(count, 'dead letter')}.`;
   },
 };

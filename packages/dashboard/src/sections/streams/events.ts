@@ -4,7 +4,7 @@ import type { Stream, StreamEvent } from '@quorate/engines';
 import { definedOnly } from '@quorate/patterns/base';
 import { notFound } from '../../section.ts';
 import type { Block, Field, Params, Row, Table } from '../../views.ts';
-import { integerIn, timeIn } from '../inputs.ts';
+import { integerIn, nameIn, timeIn } from '../inputs.ts';
 import { PAGE_ROWS } from '../paging.ts';
 import { count, errorBlock, errorExcerpt, exactTime, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
 
@@ -16,7 +16,9 @@ const FILTERS: readonly Field[] = [
 function startIn(params: Params): number | Date | undefined {
   if (params['page'] !== undefined) return integerIn(params, 'page');
   if (params['from'] === undefined) return undefined;
-  return /^\d{4}-/.test(params['from']) ? endOfSecond(timeIn(params['from'])) : integerIn(params, 'from');
+  return /^\d+$/.test(params['from'])
+    ? integerIn(params, 'from')
+    : endOfSecond(timeIn(params, 'from', 'a position, or a time'));
 }
 
 /** The list shows times without their milliseconds, so a time stands for its whole second. */
@@ -28,7 +30,7 @@ const endOfSecond = (at: Date): Date => (at.getMilliseconds() === 0 ? new Date(N
  * @param here The parameters of the view, to which the link to an event adds its position.
  */
 export async function eventsTable(stream: Stream, title: string, here: Params, params: Params): Promise<Table> {
-  const { key } = params;
+  const key = params['key'] === undefined ? undefined : nameIn(params, 'key');
   const filter = definedOnly({ key });
   const from = startIn(params);
   const { events, next } = await stream.browse({ ...filter, from, reverse: true, limit: PAGE_ROWS });

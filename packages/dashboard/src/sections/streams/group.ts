@@ -1,7 +1,10 @@
 /** The views of a consumer group and of its dead letters. */
+
 import type { StreamBlockedPartition, StreamGroupStatus, StreamPartitionStatus } from '@quorate/engines';
+import type { Shared } from '../../section.ts';
 import type { Action, Badge, Params, Table, View } from '../../views.ts';
 import { pageBy } from '../paging.ts';
+import { serverTime } from '../server-time.ts';
 import { badge, count, duration, errorBlock, errorExcerpt, jsonExcerpt, link, time } from '../values.ts';
 import { eventBlocks, eventsTable } from './events.ts';
 import { type SelectedGroup, TITLE } from './selection.ts';
@@ -95,7 +98,7 @@ function blockedActions({ state, partition, event, error }: StreamBlockedPartiti
     const confirm = `Continue without the events that retention has deleted? ${error}`;
     return [{ label: 'Skip', name: 'skip-missed', params: { ...here, partition: String(partition) }, confirm }];
   }
-  if (event === undefined || state === 'running') return [];
+  if (event === undefined) return [];
   const params = { ...here, position: String(event.position) };
   const retry = { label: 'Retry now', name: 'redrive', params };
   const facts = [
@@ -104,8 +107,10 @@ function blockedActions({ state, partition, event, error }: StreamBlockedPartiti
     ['Body', jsonExcerpt(event.body)],
     ['Error', errorExcerpt(error)],
   ] as const;
-  const confirm = 'Continue without this event? It becomes a dead letter.';
-  return state === 'stopped' ? [retry, { label: 'Skip', name: 'skip', params, confirm, facts }] : [retry];
+  const doubt = ' Its attempts are not used up yet. If it fails in a batch, a later event may be the cause.';
+  const confirm = `Continue without this event? It becomes a dead letter.${state === 'stopped' ? '' : doubt}`;
+  const skip = { label: 'Skip', name: 'skip', params, confirm, facts };
+  return state === 'running' ? [skip] : [retry, skip];
 }
 
 function partitionsTable({ partitions }: StreamGroupStatus, params: Params): Table {
@@ -134,7 +139,7 @@ function partitionsTable({ partitions }: StreamGroupStatus, params: Params): Tab
   };
 }
 
-export async function deadLettersView({ stream, group }: SelectedGroup, params: Params): Promise<View> {
+export async function deadLettersView(shared: Shared, { stream, group }: SelectedGroup, params: Params): Promise<View> {
   const ofGroup = { stream: stream.name, group: group.name };
   const here = { ...ofGroup, show: 'dead' };
   const trail = [link(TITLE, {}), link(stream.name, { stream: stream.name }), link(group.name, ofGroup)];
@@ -155,7 +160,7 @@ export async function deadLettersView({ stream, group }: SelectedGroup, params: 
   const remove: Action = {
     label: 'Delete all',
     name: 'delete-dead',
-    params: { ...ofGroup, seen: String(status.position) },
+    params: { ...ofGroup, position: String(status.position), asOf: String(await serverTime(shared)) },
     confirm: `Delete all dead letters of ${group.name} permanently?`,
     facts: [['Dead letters', count(status.events)]],
   };

@@ -15,7 +15,8 @@ export const streamsSection: Section = {
   async view(shared, params) {
     if (params['stream'] === undefined) return { title: TITLE, blocks: [await streamsTable(shared, params)] };
     if (params['group'] === undefined) return streamView(shared, await streamIn(shared, params), params);
-    return (params['show'] === 'dead' ? deadLettersView : groupView)(await groupIn(shared, params), params);
+    const selected = await groupIn(shared, params);
+    return params['show'] === 'dead' ? deadLettersView(shared, selected, params) : groupView(selected, params);
   },
   previews: PREVIEWS,
   actions: ACTIONS,

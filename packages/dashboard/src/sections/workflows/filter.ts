@@ -4,7 +4,7 @@ import type { WorkflowRunFilter } from '@quorate/engines';
 import { definedOnly } from '@quorate/patterns/base';
 import type { Fact, Field, Params } from '../../views.ts';
 import { FINISH_FILTERS, finishFilterIn } from '../finish-filter.ts';
-import { timeIn } from '../inputs.ts';
+import { nameIn, timeIn } from '../inputs.ts';
 
 export const FILTERS: readonly Field[] = [
   { name: 'id', label: 'Id starts with' },
@@ -23,13 +23,14 @@ export const conditionFacts = (params: Params): Fact[] =>
   FILTERS.flatMap(({ name, label }): Fact[] => (params[name] ? [[label, params[name]]] : []));
 
 export function filterIn(params: Params): Omit<WorkflowRunFilter, 'state'> {
-  const { id: idPrefix, tag, key, since, until } = conditionsIn(params);
+  const optional = <T>(parse: (params: Params, name: string) => T, name: string): T | undefined =>
+    params[name] ? parse(params, name) : undefined;
   return definedOnly({
     ...finishFilterIn(params),
-    idPrefix,
-    tag,
-    key,
-    since: since === undefined ? undefined : timeIn(since),
-    until: until === undefined ? undefined : timeIn(until),
+    idPrefix: optional(nameIn, 'id'),
+    tag: optional(nameIn, 'tag'),
+    key: optional(nameIn, 'key'),
+    since: optional(timeIn, 'since'),
+    until: optional(timeIn, 'until'),
   });
 }

@@ -1,4 +1,5 @@
 /** The view of one run. */
+
 import type { WorkflowRunInfo, WorkflowRunSummary } from '@quorate/engines';
 import { queueOfWorkflow } from '@quorate/engines/internal';
 import { required, type Shared } from '../../section.ts';
@@ -6,10 +7,22 @@ import type { Action, Block, Fact, Field, Params, View } from '../../views.ts';
 import { pageBy } from '../paging.ts';
 import { abandonedNotice } from '../queues/presence.ts';
 import { serverTime } from '../server-time.ts';
-import { badge, count, errorBlock, group, jsonBlock, jsonExcerpt, link, notice, time } from '../values.ts';
+import {
+  badge,
+  count,
+  errorBlock,
+  errorExcerpt,
+  group,
+  jsonBlock,
+  jsonExcerpt,
+  link,
+  notice,
+  time,
+} from '../values.ts';
 import { labelOf, rewindable, workflowOf } from './actions.ts';
 import { childrenBlocks } from './children.ts';
 import { outputBlocks } from './output.ts';
+import { signalAction } from './signal.ts';
 import { isActive, isFinished, STATES, seenOf, TITLE } from './states.ts';
 import { isOpen, timeline } from './timeline.ts';
 
@@ -88,12 +101,17 @@ function factsOf(workflow: string, run: WorkflowRunInfo): Fact[] {
 function signals({ signals }: WorkflowRunInfo, params: Params): Block[] {
   if (signals.length === 0) return [];
   const { items, footer } = pageBy('signals', signals, params);
-  const rows = items.map(({ sentAt, name, value, isRequest }, position) => ({
+  const rows = items.map(({ sentAt, name, value, isRequest, error }, position) => ({
     id: String(position),
-    cells: [time(sentAt), isRequest ? group(name, badge('Request', 'neutral')) : name, jsonExcerpt(value)],
+    cells: [
+      time(sentAt),
+      isRequest ? group(name, badge('Request', 'neutral')) : name,
+      jsonExcerpt(value),
+      errorExcerpt(error),
+    ],
   }));
   const title = 'Signals that have not been received';
-  return [{ kind: 'table', title, columns: ['Sent', 'Name', 'Value'], rows, empty: { title }, ...footer }];
+  return [{ kind: 'table', title, columns: ['Sent', 'Name', 'Value', 'Why not'], rows, empty: { title }, ...footer }];
 }
 
 const paramsOf = (workflow: string, run: WorkflowRunSummary): Params => ({ workflow, run: run.id, seen: seenOf(run) });
@@ -163,14 +181,9 @@ function otherActions(workflow: string, run: WorkflowRunInfo): Action[] {
         goTo: { workflow },
       },
     ];
-  const awaited = run.steps.find((step) => isOpen(step) && step.type === 'receive')?.name;
-  const fields = [
-    { name: 'signal', label: 'Name', value: awaited, isRequired: true },
-    { name: 'value', label: 'Value as JSON', value: 'true', isRequired: true },
-  ];
   const stuck = state === 'stuck' ? ' It is redriven for that, and stays stuck if the cause is still there.' : '';
   return [
-    { label: 'Send signal', name: 'signal', params, fields, confirm: `Send a signal to ${id}.` },
+    signalAction(run, params),
     {
       label: 'Cancel run',
       name: 'cancel',

@@ -88,14 +88,14 @@ function listActions(workflow: string, state: WorkflowRunState | undefined, atMs
   const action = (label: string, name: string, effect: string): Action => ({
     label,
     name,
-    params: { workflow, ...conditions, ...(state && { state }), at: String(atMs) },
+    params: { workflow, ...conditions, ...(state && { state }), asOf: String(atMs) },
     confirm: `${label} ${state ?? 'unfinished'} runs of ${workflow} in this list? ${effect}`,
     facts: conditionFacts(params),
     hasPreview: true,
   });
   return [
     ...(state === 'stuck' || state === 'failed'
-      ? [action('Redrive all', 'redrive-all', 'Each continues where it has failed.')]
+      ? [action('Redrive all', 'redrive-all', 'Each follows its own plan.')]
       : []),
     state !== undefined && isFinished(state)
       ? action('Delete all', 'delete-all', 'Their children are deleted too.')
@@ -110,7 +110,10 @@ function selectionActions(workflow: string, state: WorkflowRunState | undefined)
     params: { workflow, each },
     confirm,
   });
-  const redrive = action('Redrive', 'redrive', 'Continue the selected runs that are stuck or have failed?');
+  const redrive = {
+    ...action('Redrive', 'redrive', 'Continue the selected runs that are stuck or have failed?'),
+    hasPreview: true,
+  };
   const cancel = action('Cancel', 'cancel', 'Cancel the selected unfinished runs, and run their compensations?');
   const remove = action('Delete', 'delete', 'Delete the selected finished runs and their children permanently?');
   if (state === undefined) return [redrive, cancel, remove];

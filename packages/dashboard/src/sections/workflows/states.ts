@@ -24,5 +24,9 @@ export const isActive = (state: WorkflowRunState): boolean =>
 
 export const isFinished = (state: WorkflowRunState): boolean => !isActive(state) && state !== 'stuck';
 
-/** An active run changes between its three states all the time, which makes no difference to any action. */
-export const seenOf = ({ state }: Pick<WorkflowRunSummary, 'state'>): string => (isActive(state) ? 'active' : state);
+/**
+ * Changes if the run finishes again or is replaced. An active run changes between its three states all the time, which
+ * makes no difference to any action.
+ */
+export const seenOf = ({ state, startedAt, finishedAt }: WorkflowRunSummary): string =>
+  [isActive(state) ? 'active' : state, Number(startedAt), Number(finishedAt ?? 0)].join('.');
