@@ -1,4 +1,5 @@
 /** Every public operation that reads, changes many items, or maintains a feature. All backends run this one list. */
+import { writeStats } from '@quorate/engines/internal';
 import { actorAdmin, defineActor, inspectActors, startActors } from 'quorate/actors';
 import {
   drain,
@@ -204,6 +205,23 @@ const problems = scene({
   operations: { 'admin.problems': paged(({ shared }) => shared.admin.problems(PATIENT)) },
 });
 
+const stats = scene({
+  needs: 'queues',
+  size: 'few',
+  open: nothing,
+  fill: ({ shared, env, size }) =>
+    writeStats(
+      shared.context,
+      times(size, (n) => ({ kind: 'queue', name: `counted ${n}`, at: new Date(env.clock.wall()), added: 1 }) as const),
+    ),
+  operations: {
+    'admin.stats': paged(({ shared }) => shared.admin.stats(PATIENT)),
+    'queue.stats': flat(({ shared }) => shared.queue('counted 0').stats()),
+    'workflow.stats': flat(({ shared }) => shared.admin.workflow('orders').stats()),
+    'stream.stats': flat(({ shared }) => shared.stream('orders').stats()),
+  },
+});
+
 /** They run in this order, on the same data. */
 export const SCENES: readonly Scene[] = [
   locks,
@@ -222,6 +240,7 @@ export const SCENES: readonly Scene[] = [
   outboxes,
   kv,
   actors,
+  stats,
   problems,
   names,
   streams,

@@ -102,6 +102,20 @@ export type {
 } from './features/schedule/options.ts';
 export type { Schedules, SchedulesWithin } from './features/schedule/schedules.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
+export type {
+  AllStatsOptions,
+  NamedStats,
+  Stats,
+  StatsDurations,
+  StatsError,
+  StatsFigures,
+  StatsKind,
+  StatsOptions,
+  StatsPart,
+  StatsPoint,
+  StreamStatsOptions,
+  WorkflowStatsOptions,
+} from './features/stats/types.ts';
 export type { StreamConsumer } from './features/stream/consuming/stream-consumer.ts';
 export type {
   StreamBatch,

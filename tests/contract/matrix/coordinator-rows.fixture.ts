@@ -60,7 +60,7 @@ const COORDINATOR: Rows = {
   'Coordinator.prepare': { ...LOCAL, outcomes: 'It is idempotent, so the caller repeats it whatever has happened.' },
   'Coordinator.close': ENDS,
   ...each('Coordinator', 'locks lostLocks cronJobs queues streams outboxes workflows schedules', LISTS),
-  ...each('Admin', 'problems streamNames', LISTS),
+  ...each('Admin', 'problems stats streamNames', LISTS),
   'Admin.forgetCodec': { ...LOCAL, outcomes: 'Its only write is its last request.' },
   ...each('Coordinator', 'stream kv within', LOCAL),
   'Coordinator.queue': {

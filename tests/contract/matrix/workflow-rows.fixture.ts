@@ -99,6 +99,7 @@ const RUNS: Rows = {
   'WorkflowRuns.list': reads(WORKFLOW, (workflow) => workflow.list('completed')),
   'WorkflowRuns.find': reads(WORKFLOW, (workflow) => workflow.find({ tag: 'all', orderBy: 'finished' })),
   'WorkflowRuns.counts': reads(WORKFLOW, (workflow) => workflow.counts({ tag: 'all' })),
+  'WorkflowRuns.stats': reads(WORKFLOW, (workflow) => workflow.stats()),
   'WorkflowRuns.cancel': writes(WORKFLOW, (workflow) => workflow.cancel('open')),
   'WorkflowRuns.cancelAll': writesAll(WORKFLOW, (workflow) => workflow.cancelAll({ tag: 'all' })),
   'WorkflowRuns.terminate': writes(WORKFLOW, (workflow) => workflow.terminate('open')),

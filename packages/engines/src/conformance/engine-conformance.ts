@@ -24,6 +24,7 @@ import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
 import { scheduleCases } from './schedules.ts';
 import { stalledTransactionCase } from './stalled-transactions.ts';
+import { statsCases } from './stats.ts';
 import { storeCases } from './stores.ts';
 import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
@@ -84,6 +85,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...usedIdCases.queues,
     ...valueCases.queues,
     ...hookCases.queues,
+    ...statsCases.queues,
     fullCases.queues,
     fullCases.schedules,
   ],
@@ -105,9 +107,17 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...usedIdCases.workflows,
     ...valueCases.workflows,
     ...hookCases.workflows,
+    ...statsCases.workflows,
     fullCases.workflows,
   ],
-  streams: [...streamCases, ...usedIdCases.streams, ...valueCases.streams, ...hookCases.streams, fullCases.streams],
+  streams: [
+    ...streamCases,
+    ...usedIdCases.streams,
+    ...valueCases.streams,
+    ...hookCases.streams,
+    ...statsCases.streams,
+    fullCases.streams,
+  ],
   outboxes: [...outboxCases, ...valueCases.outboxes, ...hookCases.outboxes, fullCases.outboxes],
   actors: [...actorStoreCases, fullCases.actors],
   kv: kvCases,

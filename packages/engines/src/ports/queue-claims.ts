@@ -38,6 +38,8 @@ export interface ClaimedQueueJob {
   readonly attempt: number;
   /** How many of them expired. */
   readonly crashes: number;
+  /** For how long it had been due when it was claimed, if the store can tell. Only statistics use it. */
+  readonly waitedMs?: number | undefined;
   /** Set only by a claim with a `keyQueue`. */
   readonly lists?: ClaimedLists | undefined;
 }

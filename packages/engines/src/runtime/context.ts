@@ -48,6 +48,8 @@ export class Context<Tx> {
   readonly suspects: Suspects;
   /** The locks that are held now. */
   readonly holdings: Holdings;
+  /** The option `stats`. */
+  readonly recordsStats: boolean;
   /** Set only by `quorate/testing`. */
   crashDetector: CrashDetector | undefined;
   sandbox: SandboxMode | undefined;
@@ -59,6 +61,7 @@ export class Context<Tx> {
     const isRealTime = isProcessEnv(env);
     const hasRemoteLeases = isRealTime && backend.isInProcess !== true;
     this.env = env;
+    this.recordsStats = options.stats !== false;
     this.warnings = new Warnings(options);
     this.values = new Values(options.codec);
     const codecUse = this.state(CodecUse);

@@ -22,6 +22,8 @@ export interface CoordinatorOptions extends WarningOptions, WorkOptions {
    * Otherwise one that differs is refused. For development servers that reload code. Default false.
    */
   readonly hotReload?: boolean | undefined;
+  /** Whether this process records the history of queues, workflows and streams that `stats()` returns. Default true. */
+  readonly stats?: boolean | undefined;
 }
 
 /** The options that all backend functions have in common. */
@@ -35,6 +37,7 @@ export const COORDINATOR_OPTIONS: Names<CoordinatorOptions> = {
   onWarning: true,
   handleSignals: true,
   hotReload: true,
+  stats: true,
   codec: true,
   unencoded: true,
   context: true,
@@ -53,7 +56,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): void {
   if (logger !== undefined) checkFunction('logger.warn', logger?.warn);
   for (const name of ['onWarning', 'context', 'around', 'onFailed'] as const)
     if (options[name] !== undefined) checkFunction(name, options[name]);
-  for (const name of ['handleSignals', 'hotReload', 'unencoded'] as const)
+  for (const name of ['handleSignals', 'hotReload', 'stats', 'unencoded'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       throw invalid(`${name} must be true or false, not ${shown(options[name])}`);
 }

@@ -133,7 +133,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
       tables,
       query,
       within: queryWithin,
-      writeWithin,
+      writeWithin: async (tx, sql, values) => void (await writeWithin(tx, sql, values)),
       transactions: ownTransactions,
       expectPool: () => poolOf(client),
       check: (under) => checkHeld(query, tables, under),

@@ -65,10 +65,19 @@ export class QueueModel extends QueueReader {
     const rejected = settlements.filter((settlement) => !this.#settle(settlement)).map(({ id }) => id);
     this.assignSlots();
     let claimed = claim?.isRepeat === true ? this.#reclaim(claim) : [];
-    if (claim !== undefined && claimed.length === 0) claimed = this.#claim(claim);
+    const waits = new Map<string, number>();
+    if (claim !== undefined && claimed.length === 0) claimed = this.#claim(claim, waits);
     const jobs = claimed.map((job): ClaimedQueueJob => {
       const { id, options, key, attempt, crashes } = job;
-      const found = { id, options, key, attempt, crashes, data: this.table.value(id, 'data')! };
+      const found = {
+        id,
+        options,
+        key,
+        attempt,
+        crashes,
+        waitedMs: waits.get(id),
+        data: this.table.value(id, 'data')!,
+      };
       if (claim!.keyQueue === undefined) return found;
       return { ...found, lists: listsOf(job, (list, position) => this.table.record(id, list, position)) };
     });
@@ -201,13 +210,15 @@ export class QueueModel extends QueueReader {
     return this.change(held, (job, at) => transitions.renewed(job, { id: job.id, claimId }, ttlMs, at));
   }
 
-  #claim(request: QueueClaimRequest): Job[] {
+  /** @param waits Receives for how long each job has been due. */
+  #claim(request: QueueClaimRequest, waits: Map<string, number>): Job[] {
     const { acceptsSuspect, runningMax, versions } = request;
     const room = runningMax === undefined ? CLAIM_MAX : runningMax - this.table.count(inStage('running'), runningMax);
     const limit = Math.min(request.limit, CLAIM_MAX, room);
     if (limit <= 0 || this.table.isPaused) return [];
     const suspects = acceptsSuspect ? this.claimable('suspect', versions, 1) : [];
     const jobs = [...suspects, ...this.claimable('ready', versions, limit - suspects.length)];
+    for (const { id, due } of jobs) waits.set(id, this.now - due);
     return this.change(fitting(jobs), (job, at) => transitions.claimed(job, request, at));
   }
 

@@ -14,6 +14,8 @@ import type { Problem } from '../problems/check.ts';
 import { listProblems } from '../problems/problems.ts';
 import { Queue } from '../queue/queue.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
+import { allStats } from '../stats/stats.ts';
+import type { AllStatsOptions, NamedStats } from '../stats/types.ts';
 import { type StreamStatus, statusesOf, streamNames } from '../stream/status.ts';
 import { Stream, type StreamAdmin } from '../stream/stream.ts';
 import { AdminWorkflow } from '../workflow/admin-workflow.ts';
@@ -50,6 +52,11 @@ export class Admin<Tx = never> {
    */
   async problems(options?: AdminOptions): Promise<readonly Problem[]> {
     return listProblems(this.#context, timeoutOf(options));
+  }
+
+  /** Returns the history of every queue, workflow and stream that was active in a period. Default: the last hour. */
+  stats(options?: AllStatsOptions): Promise<readonly NamedStats[]> {
+    return allStats(this.#context, options);
   }
 
   /**

@@ -3,6 +3,7 @@
 import { ANY, INTERNAL, rejects, throws } from '@quorate/patterns/base';
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { QUEUE } from '../queue/signatures.ts';
+import { STATS_OPTIONS } from '../stats/stats.ts';
 import { STREAM } from '../stream/signatures.ts';
 import { ADMIN_WORKFLOW } from '../workflow/signatures.ts';
 import { Admin } from './admin.ts';
@@ -14,6 +15,7 @@ export const ADMIN: ExposedClass = exposedClass<Admin>(
   'admin',
   {
     problems: rejects(OPTIONS),
+    stats: rejects({ ...OPTIONS, ...STATS_OPTIONS, kind: true }),
     queue: throws(ANY, OPTIONS),
     workflow: throws(ANY, OPTIONS),
     stream: throws(ANY, OPTIONS),

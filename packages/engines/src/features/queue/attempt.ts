@@ -27,6 +27,7 @@ import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts'
 import { visibleKeyOf } from './debounce-keys.ts';
 import { JobHistory } from './history.ts';
 import type { QueueBatchHandler, QueueHandler } from './job.ts';
+import type { JobStats } from './job-stats.ts';
 import { type JobOwner, jobViewOf } from './job-view.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueDelay, WorkSettings } from './options.ts';
@@ -59,6 +60,7 @@ export type HeldJob = Pick<
   | 'prepareTransaction'
   | 'caller'
   | 'history'
+  | 'recordWait'
 >;
 
 /** What a worker and its attempts share. */
@@ -82,6 +84,7 @@ export interface WorkerConfig<Tx> {
 /** What the attempts of one worker learn for each other. */
 export interface WorkerState {
   readonly rateLimits: RateLimits;
+  readonly stats: JobStats | undefined;
   /**
    * When claims are pinned. At first the store decides for `job.transaction()`. After a conflict, the transactions are
    * known to have a snapshot. If it was a handler's own transaction, the claim is pinned before the handler starts.
@@ -104,6 +107,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   renewedAt: Instant;
   /** When the job was received, and once it has started, when that was. */
   since: Instant;
+  /** For how long it has run, once it has ended. */
+  tookMs: number | undefined;
   /** Progress that the store has not confirmed yet. */
   progress: string | undefined;
   /** Set once a transaction may have completed the job. The end of the claim is then expected. */
@@ -237,6 +242,11 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     return this.#interruption?.kind;
   }
 
+  /** Adds the time from when the job was due until its start to the statistics. */
+  recordWait(): void {
+    this.#shared.stats?.started(this);
+  }
+
   /** Like `run`, but without retries. */
   async runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
     const { context, name } = this.#config;
@@ -257,6 +267,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
       const delayMs = await rateLimits.refusal(this.key);
       if (delayMs !== undefined) return { kind: 'release', delayMs };
     }
+    this.recordWait();
     try {
       if (pins === 'handlers') await this.#pin();
       const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));

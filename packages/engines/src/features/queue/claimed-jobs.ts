@@ -276,8 +276,9 @@ export class ClaimedJobs<Tx> {
   }
 
   #finish(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
+    attempt.tookMs ??= this.#now - attempt.since;
     // More jobs of the same crash are likely to follow, and they must not be prefetched.
-    if (attempt.job.crashes === 0) this.#prefetch.finished(this.#now - attempt.since, attempt.job.data.length);
+    if (attempt.job.crashes === 0) this.#prefetch.finished(attempt.tookMs, attempt.job.data.length);
     this.#end(attempt, outcome);
     this.#startJobs();
   }
@@ -319,6 +320,7 @@ export class ClaimedJobs<Tx> {
       if (this.#hasExpired(attempt, now)) this.#lose(attempt);
       if (now - attempt.since < attempt.runMaxMs) continue;
       const error = new EngineError('timed-out', `the job ran for longer than its runMaxMs of ${attempt.runMaxMs} ms`);
+      attempt.tookMs = now - attempt.since;
       attempt.interrupt('timeout', error);
       this.#end(attempt, attempt.failure(error));
     }

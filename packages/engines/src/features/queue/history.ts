@@ -79,6 +79,16 @@ export class JobHistory {
     this.#change({ errors: fitted([...(this.#options.errors ?? []), { attempt, at: Math.floor(atMs), error }]) });
   }
 
+  get lastError(): ErrorDetails | undefined {
+    return this.#options.errors?.at(-1)?.error;
+  }
+
+  /** For a run, which keeps only the error of the step that it is retrying, if any. */
+  setRetried(atMs: number, error: ErrorDetails | undefined): void {
+    if (error !== undefined) this.#change({ errors: [{ attempt: 1, at: Math.floor(atMs), error }] });
+    else if (this.#options.errors !== undefined) this.#change({ errors: undefined });
+  }
+
   get isolation(): IsolationNote | undefined {
     return this.#options.isolation;
   }

@@ -5,9 +5,11 @@ import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
+import { Meter } from '../stats/meter.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import { PAGE_MAX } from './bulk.ts';
 import type { Intake } from './intake.ts';
+import { subjectOfQueue } from './job-stats.ts';
 import { withTraceContext } from './new-jobs.ts';
 import { noTransactions } from './store.ts';
 import { type RequestedJob, UsedJobIds } from './used-ids.ts';
@@ -27,10 +29,14 @@ export interface ProducerOptions<Tx> {
 export class Producer<Tx> {
   readonly usedIds: UsedJobIds;
   readonly #options: ProducerOptions<Tx>;
+  readonly #meter: Meter | undefined;
 
   constructor(options: ProducerOptions<Tx>) {
     this.#options = options;
     this.usedIds = new UsedJobIds(options.context.values, options.name);
+    // A workflow counts its runs itself.
+    const subject = subjectOfQueue(options.name);
+    this.#meter = subject?.startsWith('queue/') ? Meter.of(options.context, subject) : undefined;
   }
 
   /** @param intake Has jobs that must be added first, if they have the same id or key. */
@@ -51,6 +57,7 @@ export class Producer<Tx> {
     try {
       const traced = withTraceContext(jobs, call.traceContext);
       const ids = this.usedIds.addSynchronously(traced, (own) => queues.add(name, own));
+      this.#count(jobs, ids);
       endTrace?.();
       return ids;
     } catch (error) {
@@ -68,7 +75,7 @@ export class Producer<Tx> {
     const { context, name, store, timeoutMs, request } = this.#options;
     if (tx !== undefined) {
       if (store.completeWithin === undefined) throw noTransactions(context);
-      return this.usedIds.add(jobs, (own) => store.add(name, own, tx));
+      return this.#count(jobs, await this.usedIds.add(jobs, (own) => store.add(name, own, tx)));
     }
     const { clock } = context.env;
     const startedAt = clock.monotonic();
@@ -83,8 +90,15 @@ export class Producer<Tx> {
     const batchTimeoutMs = timeoutMs * Math.ceil(jobs.length / PAGE_MAX);
     const send = (): Promise<AddedIds> =>
       this.usedIds.add(jobs, (own) => request(() => store.add(name, own), batchTimeoutMs));
-    return retry(context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
+    const ids = await retry(context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
       throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
     });
+    return this.#count(jobs, ids);
+  }
+
+  /** A duplicate has another id than its job, or none. */
+  #count(jobs: readonly RequestedJob[], ids: AddedIds): AddedIds {
+    this.#meter?.added(jobs.reduce((count, { id }, at) => count + Number(ids[at] === id), 0));
+    return ids;
   }
 }

@@ -245,9 +245,10 @@ describe('result()', () => {
       const waits = Promise.allSettled([queue.result(id, { signal: stop.signal }), queue.result(id)]);
       stop.abort('enough');
       await sleep(env, 10);
-      await shared.close();
+      const closed = shared.close();
       expect(await waits).toMatchObject([{ reason: 'enough' }, { reason: { code: 'closed' } }]);
       expect(env.clock.monotonic() - startedAt).toBeLessThan(2100);
+      await closed;
     }));
 });
 

@@ -10,27 +10,28 @@ import type {
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { expectUsable } from '../../runtime/durability.ts';
-import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { CALLER, type Caller } from '../../runtime/handlers/caller.ts';
+import { type EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import type { Caller } from '../../runtime/handlers/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
-import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFrom, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
-import { BatchSize } from '../../runtime/values/size.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { Schedules } from '../schedule/schedules.ts';
+import { statsOf } from '../stats/stats.ts';
+import type { Stats, StatsOptions } from '../stats/types.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
 import { BulkChange, type BulkTarget, FINISHED, QUEUED } from './bulk.ts';
 import { withCompanions } from './companions.ts';
+import { jobsOfEntries } from './entries.ts';
 import { Intake } from './intake.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
-import { JOB_OPTIONS } from './job-options.ts';
 import { jobTargetOf, type QueueTriggerAction } from './job-trigger.ts';
 import { selectionOf } from './keyed-jobs.ts';
 import { listJobs } from './listing.ts';
-import { addedId, BATCH_MAX, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
+import { addedId, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import {
   batchSettings,
   checkInteger,
@@ -69,8 +70,6 @@ import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 
 /** `delete()` delays its job for this long, to keep workers away. */
 const DELETION_MS = 60_000;
-
-const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;
 
 /**
  * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is
@@ -166,19 +165,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
-    if (!Array.isArray(entries)) throw invalid(`addMany() takes an array of { data }, not ${shown(entries)}`);
-    if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
-    const size = new BatchSize('the payloads of one addMany()');
-    const { hooks } = this.#context;
-    const current = entries.every((entry) => CALLER in Object(entry)) ? undefined : hooks.callerOf();
-    return Array.from(entries, (entry: QueueEntry<In>, index) => {
-      checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
-      const caller = CALLER in entry ? hooks.callerOf(entry) : current!;
-      const job = this.#newJob(`entries[${index}].data`, entry.data, entry, caller);
-      size.add(job.data);
-      if (caller.context !== undefined) size.add(caller.context);
-      return job;
-    });
+    return jobsOfEntries(this.#context, entries, (what, entry, caller) =>
+      this.#newJob(what, entry.data, entry, caller),
+    );
   }
 
   #newJob(what: string, data: unknown, options: QueueJobOptions, caller: Caller): NewQueueJob {
@@ -455,6 +444,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** Lists the workers of this queue in all processes. One appears a second after its start. */
   async workers(): Promise<readonly QueueWorkerInfo[]> {
     return (await listWorkers(this.#context, this.#timeoutMs)).filter(({ queue }) => queue === this.name);
+  }
+
+  /** Returns the history of the queue: its throughput, backlog, durations and errors. Default: the last hour. */
+  stats(options: StatsOptions = {}): Promise<Stats> {
+    return statsOf(this.#context, `queue/${this.name}`, options, this.#timeoutMs);
   }
 
   /** Stops all workers from claiming jobs until `resume()`. Claimed jobs still run, and jobs can still be added. */

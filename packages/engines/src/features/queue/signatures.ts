@@ -4,6 +4,7 @@ import { ANY, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { inSteps } from '../../runtime/validation/in-steps.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
+import { STATS_OPTIONS } from '../stats/stats.ts';
 import { JOB_OPTIONS } from './job-options.ts';
 import { Queue } from './queue.ts';
 import { TRIGGER_OPTIONS } from './triggers.ts';
@@ -57,6 +58,7 @@ export const QUEUE: ExposedClass = exposedClass<Queue>(
     redriveAll: inSteps(rejects({ ...BULK, key: FILTER, dedupeKey: FILTER })),
     purge: inSteps(rejects(ANY, BULK)),
     workers: rejects(),
+    stats: rejects(STATS_OPTIONS),
     pause: rejects(),
     resume: rejects(),
     counts: rejects({ limit: true }),

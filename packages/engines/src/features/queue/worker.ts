@@ -24,6 +24,7 @@ import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
 import { Hooks } from './hooks.ts';
+import { JobStats } from './job-stats.ts';
 import { hasJobsToWaitFor } from './keyed-jobs.ts';
 import type { QueueEmptyOptions } from './options.ts';
 import { RateLimits } from './rate-limits.ts';
@@ -129,7 +130,11 @@ export class Worker<Tx> implements QueueWorker {
     this.#pause = new WakeableWait(config.context.env);
     this.#jobs = new ClaimedJobs(config, () => this.#pause.wake(), this.#lookForJobs);
     const { context, name, settings } = config;
-    this.#shared = { rateLimits: new RateLimits(context, name, settings), pins: 'if-needed' };
+    this.#shared = {
+      rateLimits: new RateLimits(context, name, settings),
+      stats: JobStats.of(config),
+      pins: 'if-needed',
+    };
     this.#retention = new Retention(context, name, settings);
     const listener = { onWakeup: this.#lookForJobs, retryMs: settings.pollMs, signal: this.#stopped.signal };
     this.#waiting = new WaitingClaim(config, listener, (received) => this.#receive(received));
@@ -165,7 +170,7 @@ export class Worker<Tx> implements QueueWorker {
       this.#stopped.abort();
       this.#jobsWatch?.[Symbol.dispose]();
       this.#retentionWatch?.[Symbol.dispose]();
-      await Promise.all([unlist?.(), this.#hooks.running.emptied()]);
+      await Promise.all([unlist?.(), this.#hooks.running.emptied().then(this.#shared.stats?.end)]);
       workers.delete(this);
       context.holdings.delete(holding);
     };
@@ -303,7 +308,7 @@ export class Worker<Tx> implements QueueWorker {
       },
       signals: [context.shutdown.closed],
     }).catch(() => undefined);
-    this.#forget(ended, response?.rejected);
+    this.#forget(ended, response?.rejected, isRepeat);
     if (response === undefined) return;
     if (ended.length > 0 && response.hasKeptNone !== true) this.#cleanUpSoon(ended.length);
     // A repeated settlement is also rejected if the first one was applied.
@@ -338,14 +343,16 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   /** @param rejected Undefined if the exchange has failed. */
-  #forget(ended: readonly Ended<Tx>[], rejected: readonly string[] | undefined): void {
+  #forget(ended: readonly Ended<Tx>[], rejected: readonly string[] | undefined, isRepeat: boolean): void {
     const results = this.#config.context.state(Results);
-    const rejectedIds = new Set(rejected);
+    const [rejectedIds, now] = [new Set(rejected), this.#now];
     for (const [attempt, outcome] of ended) {
       const isApplied = rejected !== undefined && !rejectedIds.has(attempt.job.id);
       this.#jobs.forget(attempt);
       results.notify(attempt.job.id, isApplied ? statusAfter(attempt, outcome) : undefined);
-      if (rejected !== undefined) this.#hooks.settled(attempt, outcome, isApplied);
+      if (rejected === undefined) continue;
+      this.#shared.stats?.settled(attempt, outcome, isApplied ? 'applied' : isRepeat ? 'repeated' : 'rejected', now);
+      this.#hooks.settled(attempt, outcome, isApplied);
     }
   }
 

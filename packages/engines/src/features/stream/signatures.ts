@@ -3,6 +3,7 @@
 import { ANY, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { inSteps } from '../../runtime/validation/in-steps.ts';
+import { STATS_OPTIONS } from '../stats/stats.ts';
 import { Consumer } from './consuming/consumer.ts';
 import type { StreamConsumer } from './consuming/stream-consumer.ts';
 import { Stream } from './stream.ts';
@@ -41,6 +42,7 @@ export const STREAM: ExposedClass = exposedClass<Stream>(
     seek: inSteps(rejects(ANY, ANY)),
     groups: rejects(),
     status: rejects(),
+    stats: rejects({ ...STATS_OPTIONS, group: true }),
     blocked: rejects(ANY),
     redrive: inSteps(rejects(ANY, BLOCKED)),
     skip: inSteps(rejects(ANY, BLOCKED)),

@@ -12,9 +12,13 @@ import { ProcessDirectory } from '../inspection/process-directory.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
+import { Meter } from '../stats/meter.ts';
+import { partOf, statsOf } from '../stats/stats.ts';
+import type { Stats, StreamStatsOptions } from '../stats/types.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { ConsumerConfig } from './consuming/batch.ts';
 import { Consumer } from './consuming/consumer.ts';
+import { meterOfGroup } from './consuming/group-stats.ts';
 import type { StreamConsumer } from './consuming/stream-consumer.ts';
 import {
   eventOf,
@@ -70,6 +74,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   readonly #context: Context<Tx>;
   readonly #handle: Handle<Tx>;
   readonly #schema: QueueSchema | undefined;
+  readonly #meter: Meter | undefined;
   /** Calls validate in turn, so that an asynchronous schema does not change their order. */
   #validation: Promise<unknown> = Promise.resolve();
 
@@ -91,6 +96,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     this.#context = handle.log.context;
     this.#handle = handle;
     this.#schema = schema;
+    this.#meter = Meter.of(this.#context, `stream/${this.name}`);
   }
 
   /**
@@ -103,6 +109,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
     const call = this.#callOf(entries, options);
     if (call.events.length > 0) await this.#context.state(PendingWrites).track(this.#append(call, options.tx));
+    this.#meter?.added(call.events.length);
   }
 
   #callOf(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx>): Call {
@@ -182,6 +189,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
       endTrace?.(error);
       throw error;
     }
+    this.#meter?.added(events.length);
     upkeep.afterAppendWithin();
   }
 
@@ -232,7 +240,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     context.shutdown.closing.throwIfAborted();
     expectUsable(context);
     const { log, upkeep, appender } = this.#handle;
-    const config = { log, upkeep, group, schema: this.#schema, handler, settings } as ConsumerConfig<Tx>;
+    const meter = meterOfGroup(log, group);
+    const config = { log, upkeep, group, schema: this.#schema, handler, settings, meter } as ConsumerConfig<Tx>;
     const consumer = context.declarations.start(
       {
         subject: `group ${JSON.stringify(group)} of stream ${this.name}`,
@@ -309,6 +318,12 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   /** Returns the stream's size and groups, or undefined if it does not exist. */
   status(): Promise<StreamStatus | undefined> {
     return statusOf(this.#handle.log);
+  }
+
+  /** Returns the history of the stream, or of one `group`: throughput, lag, durations and errors. Default: the last hour. */
+  async stats(options: StreamStatsOptions = {}): Promise<Stats> {
+    const { timeoutMs } = this.#handle.log.settings;
+    return statsOf(this.#context, `stream/${this.name}`, options, timeoutMs, partOf('group', options.group));
   }
 
   /** Lists the partitions of a group that are retrying or stopped, each with the event that blocks it. */

@@ -11,6 +11,7 @@ import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
+import { historyIn } from '../queue/new-jobs.ts';
 import {
   type Entry,
   keyOf,
@@ -81,7 +82,7 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly progress: unknown;
   /** What the function returned. */
   readonly result: R | undefined;
-  /** Why it has not completed, if it has finished or is stuck, or if no worker has its version. */
+  /** Why it has not completed, if it has finished, is stuck or is retrying a step, or if no worker has its version. */
   readonly error: string | undefined;
   /** The class name, stack and causes of the error behind that, if there is one. */
   readonly errorDetails: ErrorDetails | undefined;
@@ -144,7 +145,9 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
   const { id = job.id, version = 0, input, tags = [], parent, origin, deadline, restart } = data;
   const outcome = outcomeOf(values, workflow, id, job);
   const defect = job.state === 'dead' ? stuckOf(values.inspectText(job.error)) : undefined;
-  const errorDetails = outcome?.kind === 'failed' ? outcome.error : defect?.error;
+  const isOpen = job.finishedAtMs === undefined;
+  const retried = isOpen ? historyIn(values, job.options).errors?.at(-1)?.error : undefined;
+  const errorDetails = outcome?.kind === 'failed' ? outcome.error : (defect?.error ?? retried);
   return {
     id,
     state: stateOf(job),

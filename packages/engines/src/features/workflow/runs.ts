@@ -9,6 +9,8 @@ import type { Reading } from '../../runtime/values/values.ts';
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
 import type { Seen } from '../queue/seen-jobs.ts';
 import { Schedules } from '../schedule/schedules.ts';
+import { partOf, statsOf } from '../stats/stats.ts';
+import type { Stats, WorkflowStatsOptions } from '../stats/types.ts';
 import { startAnyVersion } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
 import { scheduleTargetOf } from './companions.ts';
@@ -302,6 +304,11 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
   /** Returns how many of the runs that match a filter are in each state. */
   async counts(options: WorkflowCountOptions = {}): Promise<Readonly<Record<WorkflowRunState, number>>> {
     return countRuns(this.store, queryOf(options), checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1));
+  }
+
+  /** Returns the history of the runs, or of one `step`: throughput, durations and errors. Default: the last hour. */
+  async stats(options: WorkflowStatsOptions = {}): Promise<Stats> {
+    return statsOf(this.#context, `workflow/${this.name}`, options, this.store.timeoutMs, partOf('step', options.step));
   }
 
   async #summariesOf(jobs: readonly StoredQueueJob[], valueMaxBytes: number): Promise<WorkflowRunSummary<I, R>[]> {

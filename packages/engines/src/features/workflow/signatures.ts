@@ -7,6 +7,7 @@ import { JOB_OPTIONS } from '../queue/job-options.ts';
 import { FINISH_FILTER, PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
 import { TRIGGER_OPTIONS } from '../queue/triggers.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
+import { STATS_OPTIONS } from '../stats/stats.ts';
 import { AdminWorkflow } from './admin-workflow.ts';
 import { WorkflowClient } from './client.ts';
 import { WorkflowRuns } from './runs.ts';
@@ -45,6 +46,7 @@ const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
     list: rejects(ANY, PAGE_OPTIONS),
     find: rejects({ ...SELECTION, ...PAGE_OPTIONS, orderBy: true, reverse: true }),
     counts: rejects({ ...CONDITIONS, limit: true }),
+    stats: rejects({ ...STATS_OPTIONS, step: true }),
     cancel: inSteps(rejects(ANY)),
     cancelAll: inSteps(rejects(SELECTION)),
     terminate: inSteps(rejects(ANY)),

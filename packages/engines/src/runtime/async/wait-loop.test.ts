@@ -130,7 +130,8 @@ describe('an idle coordinator', () => {
       queue.work(() => void ranAt.push(Math.round(env.clock.monotonic() / 1000 - startedAt)));
       const startedAt = env.clock.monotonic() / 1000;
       await queue.add(1, { delayMs: 3_600_000 });
-      await sleep(env, 60_000);
+      // The job is added to the statistics at the end of its minute.
+      await sleep(env, 62_000);
       timers = 0;
       await sleep(env, 3_000_000);
       expect(timers).toBe(0);

@@ -39,8 +39,8 @@ function queryOn(tx: MysqlClient): Query {
  * The three statements are queued together, so that no deadlock, rollback or savepoint from concurrent code on the same
  * connection comes between them.
  */
-export async function writeWithin(tx: MysqlClient, sql: string, values: readonly unknown[]): Promise<void> {
-  await sendGuarded(queryOn(tx), sql, values);
+export async function writeWithin(tx: MysqlClient, sql: string, values: readonly unknown[]): Promise<Result> {
+  return sendGuarded(queryOn(tx), sql, values);
 }
 
 async function sendGuarded(query: Query, sql: string, values: readonly unknown[]): Promise<Result> {

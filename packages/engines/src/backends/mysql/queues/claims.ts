@@ -19,7 +19,7 @@ import { listColumns, listsIn } from './claimed-lists.ts';
 import { lockTwins } from './duplicates.ts';
 import { byId, bySeq, GIVEN_MAX_BYTES, type Given, type JobTable, type Selection } from './job-table.ts';
 import { dropRecords, follows } from './journals.ts';
-import { type Preview, STAMP } from './previews.ts';
+import { type Preview, STAMP, WAITED, waitedIn } from './previews.ts';
 import { CLAIMED, claimedOf } from './reading.ts';
 import { claimed, IS_QUEUED, renewed, reported, restarted, SETTLED } from './transitions.ts';
 
@@ -192,7 +192,7 @@ export async function claimNext(
   for (const source of preview === undefined ? WINDOWS : [preview, ...WINDOWS]) {
     const { room, epoch } = await roomFor(table, claim?.runningMax);
     const limit = Math.min(claim?.limit ?? 0, room);
-    const { given, where, dueInMs, job } =
+    const { given, where, dueInMs, job, waits } =
       typeof source === 'number'
         ? await survey(table, limit === 0 ? 0 : source * Math.max(limit, WINDOW_MIN), claim)
         : candidatesIn(source);
@@ -204,7 +204,7 @@ export async function claimNext(
     ] as const;
     const count = await (epoch === undefined ? table.update(...change) : table.updateInEpoch(epoch, ...change));
     if (count === 0) continue;
-    const jobs = job === undefined ? await readClaimed(table, given, claim, count) : [job];
+    const jobs = job === undefined ? await readClaimed(table, { given, waits }, claim, count) : [job];
     return { jobs, dueInMs: Math.min(dueInMs ?? claim.ttlMs, claim.ttlMs) };
   }
   // All candidates were locked. This makes the worker come back soon.
@@ -214,14 +214,15 @@ export async function claimNext(
 /** Returns those of the candidates that the claim has got, in order. */
 async function readClaimed(
   table: JobTable,
-  given: Given,
+  { given, waits }: Pick<Candidates, 'given' | 'waits'>,
   { claimId, keyQueue }: QueueClaimRequest,
   count: number,
 ): Promise<ClaimedQueueJob[]> {
   const lists = keyQueue === undefined ? '' : `, ${listColumns(table.tables, `x'${bytes(keyQueue).toString('hex')}'`)}`;
   const isHeld = `stage = 'running' and last_claim = ?`;
   const rows = await select(table, `seq, ${CLAIMED}${lists}`, given, isHeld, [bytes(claimId)], count);
-  const jobOf = (row: Row): ClaimedQueueJob => (lists === '' ? claimedOf(row) : { ...claimedOf(row), ...listsIn(row) });
+  const jobOf = (row: Row): ClaimedQueueJob =>
+    Object.assign(claimedOf(row), { waitedMs: waits?.get(Number(row['seq'])) }, lists !== '' && listsIn(row));
   const jobs = new Map<unknown, ClaimedQueueJob>(rows.map((row) => [Number(row['seq']), jobOf(row)]));
   return given.rows.flatMap(([seq]) => jobs.get(seq) ?? []);
 }
@@ -239,6 +240,8 @@ async function roomFor(table: JobTable, runningMax: number | undefined): Promise
 /** The claimable jobs in order, starting with the suspect, and what each must still meet. */
 interface Candidates extends Pick<Selection, 'given' | 'where'> {
   readonly dueInMs: number | undefined;
+  /** The `waitedMs` of each, by its `seq`. */
+  readonly waits?: ReadonlyMap<number, number | undefined> | undefined;
   /** Set if there is one candidate, which has been read. */
   readonly job?: ClaimedQueueJob;
 }
@@ -253,11 +256,12 @@ const candidatesIn = ({ seq, stamp, job, dueInMs }: Preview): Candidates => ({
 async function survey(table: JobTable, window: number, claim: QueueClaimRequest | undefined): Promise<Candidates> {
   const { queue, queueJob } = table.tables;
   const claimable = (stage: 'suspect' | 'ready', rank: bigint, limit: number): string =>
-    `(select '${stage}' as kind, seq, size + ifnull(length(options), 0) as amount, place - ${rank} as urgency, due_at
+    `(select '${stage}' as kind, seq, size + ifnull(length(options), 0) as amount, place - ${rank} as urgency, due_at,
+${WAITED} as waited
 from ${table.inStage(stage)} and place between ${rank - BigInt(PRIORITY_MAX)} and ${rank + BigInt(PRIORITY_MAX)}
 and not exists (select 1 from ${queue} where name = ? and paused) order by place, due_at, seq limit ${limit})`;
   const earliest = (stage: 'delayed' | 'running'): string =>
-    `(select 'due', seq, due_at - ${NOW}, 0, 0 from ${table.inStage(stage)} order by due_at limit 1)`;
+    `(select 'due', seq, due_at - ${NOW}, 0, 0, 0 from ${table.inStage(stage)} order by due_at limit 1)`;
   const candidates = [0, ...(claim?.versions ?? [])]
     .map(rankOf)
     .flatMap((rank) => [
@@ -268,10 +272,10 @@ and not exists (select 1 from ${queue} where name = ? and paused) order by place
     ...candidates,
     earliest('delayed'),
     earliest('running'),
-    `(select 'due', seq, 0, 0, 0 from ${queueJob} force index (by_hint) where queue = ? and hint is not null limit 1)`,
+    `(select 'due', seq, 0, 0, 0, 0 from ${queueJob} force index (by_hint) where queue = ? and hint is not null limit 1)`,
   ];
   const { rows } = await table.query(
-    `select kind, seq, amount from (${parts.join(' union all ')}) found order by kind desc, urgency, due_at, seq ${ALL}`,
+    `select kind, seq, amount, waited from (${parts.join(' union all ')}) found order by kind desc, urgency, due_at, seq ${ALL}`,
     Array(parts.length + candidates.length).fill(table.queue),
   );
   const seqs: number[] = [];
@@ -287,6 +291,7 @@ and not exists (select 1 from ${queue} where name = ? and paused) order by place
   const suspect = String(rows[0]?.['kind']) === 'suspect' ? seqs[0] : 0;
   return {
     given: bySeq(seqs),
+    waits: new Map(rows.flatMap((row) => (String(row['kind']) === 'due' ? [] : [[Number(row['seq']), waitedIn(row)]]))),
     where: `(stage = 'ready' or (stage = 'suspect' and seq = ${suspect}))`,
     dueInMs: dueTimes.length === 0 ? undefined : Math.min(...dueTimes),
   };

@@ -6,6 +6,7 @@ import { LruMap } from '@quorate/patterns/resilience';
 import type { ClaimedQueueJob, QueueClaimRequest } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Row } from '../client.ts';
+import { NOW } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { listColumns, listsIn } from './claimed-lists.ts';
 import { claimedColumns, claimedOf } from './reading.ts';
@@ -18,6 +19,11 @@ const QUEUES_MAX = 100;
 
 /** Every change of a job's payload, options or lists also changes one of these columns. */
 export const STAMP = `concat_ws(' ', due_at, duplicates, attempt, crashes, inbox, last_claim, settled_by)`;
+
+/** For how many milliseconds a job has been due. One that went back to the front has the time at which it was added. */
+export const WAITED: string = `if(last_start is not null and due_at = added_at, null, (${NOW} - due_at) div 1000)`;
+
+export const waitedIn = (row: Row): number | undefined => (row['waited'] === null ? undefined : Number(row['waited']));
 
 export interface Preview {
   readonly seq: number;
@@ -36,7 +42,7 @@ interface Kept extends Preview {
 
 /** The columns that a poll selects for the current job. `keyQueue` is an expression. */
 export const previewColumns = (tables: Tables, keyQueue: string | undefined): string =>
-  `seq, version, ${STAMP} as stamp, ${claimedColumns(`if(size <= ${PAYLOAD_MAX_BYTES}, data, null)`)}
+  `seq, version, ${STAMP} as stamp, ${WAITED} as waited, ${claimedColumns(`if(size <= ${PAYLOAD_MAX_BYTES}, data, null)`)}
 ${keyQueue === undefined ? '' : `, ${listColumns(tables, keyQueue)}`}`;
 
 export class Previews {
@@ -50,7 +56,8 @@ export class Previews {
   /** Keeps a row with `previewColumns`. */
   add(queue: string, keyQueue: string | undefined, row: Row, dueInMs: number | undefined): void {
     if (row['data'] === null) return;
-    const job = { ...claimedOf(row), attempt: Number(row['attempt']) + 1, ...(keyQueue !== undefined && listsIn(row)) };
+    const [attempt, waitedMs] = [Number(row['attempt']) + 1, waitedIn(row)];
+    const job = { ...claimedOf(row), attempt, waitedMs, ...(keyQueue !== undefined && listsIn(row)) };
     const [seq, stamp, version] = [Number(row['seq']), String(row['stamp']), Number(row['version'])];
     this.#byQueue.set(queue, { seq, stamp, job, dueInMs, version, keyQueue, readAt: this.#clock.monotonic() });
   }

@@ -90,17 +90,19 @@ export class Producer {
     const debounced = await debounceTwins(table, jobs);
     const kept = new Map([...existing, ...debounced]);
     const fresh = jobs.filter(({ id }) => !kept.has(id));
+    let count = 0;
     for (const [index, [sql, values]] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)).entries()) {
       const statement = collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql;
-      await writeWithin(tx, statement, values).catch(async (error: unknown) => {
+      const written = await writeWithin(tx, statement, values).catch(async (error: unknown) => {
         // `writeWithin` takes any overflow for a missing transaction.
         if (error instanceof EngineError && error.code === 'invalid-argument')
           await explainFailedInsert(table, fresh, index > 0 || debounced.size > 0);
         throw error;
       });
+      count += written.count;
     }
     await insertTerms(table, withTerms(fresh));
-    return idsOf(table, jobs, kept, false);
+    return idsOf(table, jobs, kept, count === fresh.length);
   }
 
   /** Waits until no transaction is in the way. Returns the jobs that need no insert. */

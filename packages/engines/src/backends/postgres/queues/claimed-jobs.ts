@@ -58,6 +58,19 @@ export function claimedIn(rows: readonly Row[]): ClaimedQueueJob[] {
       key: values[at + 3] === '' ? undefined : JSON.parse(values[at + 3]!),
       options: values[at + 4] || undefined,
       data: values[at + 5] || payloads.get(values[at])!,
+      waitedMs: undefined,
     });
+  return jobs;
+}
+
+/** Sets `waitedMs` from the column `waits`. It and `jobs`, of which some may be missing, have the order of `ids`. */
+export function withWaits(jobs: readonly ClaimedQueueJob[], ids: readonly string[], column: unknown): typeof jobs {
+  const waits = fieldsIn(column);
+  let at = 0;
+  for (const job of jobs as readonly { id: string; waitedMs?: number | undefined }[]) {
+    at = ids.indexOf(job.id, at);
+    const waitedMs = Number(waits[at]);
+    if (waitedMs >= 0) job.waitedMs = waitedMs;
+  }
   return jobs;
 }

@@ -17,7 +17,7 @@ import { isNull } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { BATCH_MIN } from './batches.ts';
-import { claimedIn, claimedJobsRead, fieldsIn, summaryIn } from './claimed-jobs.ts';
+import { claimedIn, claimedJobsRead, fieldsIn, summaryIn, withWaits } from './claimed-jobs.ts';
 import { type ListsRow, listsIn } from './claimed-lists.ts';
 import { dependsOn, ENDINGS, ExchangeStatements } from './exchange.ts';
 import type { Floors, ScanFloors } from './floors.ts';
@@ -161,7 +161,8 @@ export class PostgresClaims {
       jobs = claimedIn(rows);
     }
     const lists = listsIn(listIn<ListsRow>(summaryIn(rows)['lists']));
-    return inOrderOf(ids, lists.size === 0 ? jobs : jobs.map((job) => ({ lists: lists.get(job.id), ...job })));
+    const ordered = inOrderOf(ids, lists.size === 0 ? jobs : jobs.map((job) => ({ lists: lists.get(job.id), ...job })));
+    return withWaits(ordered, ids, response['waits']);
   }
 
   /** It is a statement of its own, because a conflict over a key must not fail the exchange. */

@@ -96,9 +96,15 @@ const MIXED_CLAIMS: GivenClaims = claimObjects(PARSED);
 const joined = (column: string, source: string): string =>
   `(select string_agg(${column}, '${SEPARATOR}') from ${source})`;
 
+/** A job that goes back to the front gets the time at which it was added, so its wait is not known. */
+const IS_RETURNED = '(last_start is not null and due_at = added_at)';
+/** For how many milliseconds a job of `picked` has been due, or -1. */
+const WAITED = `case when is_returned then -1 else (date_part('epoch', ${NOW} - due_at) * 1000)::bigint end`;
+
 /** What a claim needs to know of a job that it has locked. */
 const candidate = (rank: string, dueAt: string): string =>
-  `ctid as tid, id, size + ${lengthOf('options')} + ${lengthOf('key')} as size, ${rank} as rank, ${dueAt} as due_at, seq, ${IS_PLAIN} as is_plain`;
+  `ctid as tid, id, size + ${lengthOf('options')} + ${lengthOf('key')} as size, ${rank} as rank, ${dueAt} as due_at, seq, ${IS_PLAIN} as is_plain,
+  ${IS_RETURNED} as is_returned`;
 
 /**
  * Finds locked rows without a lookup in the primary key. It misses a row that changed between the statement's snapshot
@@ -197,7 +203,8 @@ export class ExchangeStatements {
     ];
     const lists = `(select lists from (select ${claimedLists(this.#tables, '$7::text')} as lists offset 0) found
     where octet_length(lists) <= ${LOCKED_RESPONSE_MAX_BYTES})`;
-    const picked = `(select string_agg(id, '${SEPARATOR}' order by n) from picked where ${isInBatch} or (id in (select id from claimed)) is true)`;
+    const picked = `from (select string_agg(id, '${SEPARATOR}') as ids, string_agg((${WAITED})::text, '${SEPARATOR}') as waits
+    from (select * from picked where ${isInBatch} or (id in (select id from claimed)) is true order by n) won) won`;
     const notified = notifiedColumn(this.#tables, {
       topic: `'${ENDINGS}' || $1`,
       at: !hasClaim ? 3 : shape.readsLists ? 8 : 7,
@@ -207,10 +214,11 @@ export class ExchangeStatements {
     });
     const summary = `select ${joined('id', 'settled')} as settled,
   ${hasSettlements ? `${notified},` : ''}
-  ${hasClaim ? `${ifSmall('picked', joined(FIELDS, jobs))} as jobs, ${picked} as ids,` : ''}
+  ${hasClaim ? `${ifSmall('picked', joined(FIELDS, jobs))} as jobs, ids, waits,` : ''}
   ${shape.readsLists ? `${ifSmall('picked', lists)} as lists,` : ''}
   ${isDrained(shape)} as drained,
-  ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
+  ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due
+  ${hasClaim ? picked : ''}`;
     return `with ${parts.filter(Boolean).join(', ')} ${summary}`;
   }
 
@@ -330,7 +338,7 @@ export class ExchangeStatements {
         `(${wanted('$5')} - (select count(*) from suspect))`,
       ),
     );
-    const heirs = `union all select tid, id, size, rank, due_at, seq, is_plain from heirs where is_ready and ${isOpen}`;
+    const heirs = `union all select tid, id, size, rank, due_at, seq, is_plain, is_returned from heirs where is_ready and ${isOpen}`;
     return `${runningMax === undefined ? '' : `${this.#room(runningMax)},`} suspect as materialized (
   ${next(
     versions.map((version) => ranksOf(version, SUSPECT_RANK, SUSPECT_RANK)),
@@ -339,8 +347,8 @@ export class ExchangeStatements {
 ), ordinary as materialized (
   (${ordinary.join(') union all (')})
 ), picked as materialized (
-  select tid, id, is_plain, size, n from (
-    select tid, id, is_plain, size, row_number() over line as n, sum(size) over line as total
+  select tid, id, is_plain, is_returned, due_at, size, n from (
+    select tid, id, is_plain, is_returned, due_at, size, row_number() over line as n, sum(size) over line as total
     from (table suspect union all table ordinary ${passesSlots ? heirs : ''}) found
     window line as (order by rank <> ${SUSPECT_RANK}, rank, due_at, seq rows unbounded preceding)
   ) sized where n <= ${wanted('$5')} and (n = 1 or total <= ${CLAIM_MAX_BYTES})

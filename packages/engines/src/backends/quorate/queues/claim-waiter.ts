@@ -97,7 +97,8 @@ export class QuorateClaimWaiter implements ClaimWaiter {
       leave();
       reject(error);
     });
-    const claims = await promise;
+    // A job that is handed over has only just become due.
+    const claims = (await promise).map((claim) => ({ ...claim, waitedMs: 0 }));
     const jobs = await this.#request(() => withPayloads(table, claims, request));
     const leftMs = Math.min(request.ttlMs, ...claims.map(({ job }) => job.due - table.now));
     return { jobs, dueInMs: undefined, ageMs: request.ttlMs - leftMs };

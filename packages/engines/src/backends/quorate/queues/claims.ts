@@ -22,6 +22,7 @@ const RUNNING_PAGE = 5000;
 export interface Claim {
   readonly job: Job;
   readonly data?: string | undefined;
+  readonly waitedMs?: number | undefined;
   /** The last records of its lists, where they are known. */
   readonly last?: Readonly<Record<(typeof CLAIMED_LISTS)[number], string | undefined>>;
 }
@@ -149,7 +150,8 @@ async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Ch
   const options = { wakes: false, epoch, last: release };
   const { won, lost } = await table.tryUpdate(jobs, (job, at) => claimed(job, claim, at), options);
   for (const stored of won) table.running.add(stored);
-  const claims = won.map(({ job }): Claim => ({ job, data: copies.get(job.id)?.data }));
+  const waits = new Map(jobs.map(({ job }) => [job.id, table.now - job.due]));
+  const claims = won.map(({ job }): Claim => ({ job, data: copies.get(job.id)?.data, waitedMs: waits.get(job.id) }));
   // A job whose copy is outdated may still be ready, and every later claim would lose it again.
   const again = lost.filter((id) => copies.has(id));
   if (again.length === 0) return claims;
@@ -182,11 +184,11 @@ export async function withPayloads(
     ),
     request?.keyQueue === undefined ? undefined : Promise.all(claims.map((claim) => readLists(table, claim))),
   ]);
-  return claims.flatMap(({ job: { id, options, key, attempt, crashes } }, index) => {
+  return claims.flatMap(({ job: { id, options, key, attempt, crashes }, waitedMs }, index) => {
     const data = payloads[index];
     // This process has been paused for so long that the job has run elsewhere and been deleted.
     if (data === undefined) return [];
-    const job = { id, data, options, key, attempt, crashes, ...(lists && { lists: lists[index] }) };
+    const job = { id, data, options, key, attempt, crashes, waitedMs, ...(lists && { lists: lists[index] }) };
     table.running.values.claimed(job, request!.claimId);
     return job;
   });

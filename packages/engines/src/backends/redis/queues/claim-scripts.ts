@@ -26,7 +26,8 @@ end
 /**
  * Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false
  * equals the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and
- * the other fields, or false if those have their defaults. `endings` is the text that announces the settlements.
+ * the other fields, or false if those have their defaults. `waits` has the position in `jobs` and the `waitedMs` of each
+ * job that has not waited as long as the one before it. `endings` is the text that announces the settlements.
  */
 export const EXCHANGE: Script = queueScript(`${CLAIMS}
 local function restart(job, new)
@@ -103,6 +104,9 @@ local function claimable(stage, versions, limit)
   return {unpack(jobs, 1, math.min(#jobs, limit))}
 end
 
+-- For how long each newly claimed job had been due.
+local waited = {}
+
 local function claimNext(claim)
   local limit = claim.limit
   if claim.runningMax then limit = math.min(limit, claim.runningMax - redis.call('zcard', STAGE.running)) end
@@ -116,6 +120,7 @@ local function claimNext(claim)
     size = size + job.size + #(job.options or '')
     if i > 1 and size > ${CLAIM_MAX_BYTES} then break end
     freeDedupeKey(job)
+    waited[i] = now - job.due
     job.attempt, job.claim, job.started, job.due = (job.attempt or 0) + 1, claim.claimId, now, now + claim.ttlMs
     move(job, 'running', job.due)
     jobs[i] = job
@@ -138,6 +143,7 @@ end
 
 allowWhenFull()
 local rejected, claimed, claim, settlement = {}, {}, input.claim, nil
+local waits, lastWaited = {}, nil
 local settled = load(input.ids)
 for i = 1, #settled do
   local job = settled[i]
@@ -161,6 +167,11 @@ if claim then
       claimed[length + 1] = ids[i]
       claimed[length + 2] = attach(data)
       claimed[length + 3] = isUnusual and {options = job.options, key = job.key, attempt = job.attempt, crashes = job.crashes, lists = lists} or false
+      if waited[i] ~= lastWaited then
+        lastWaited = waited[i]
+        waits[#waits + 1] = length
+        waits[#waits + 1] = lastWaited
+      end
       length = length + 3
     else
       job.error = '"Redis has evicted the payload of this job"'
@@ -171,7 +182,7 @@ if claim then
 end
 commit(endings)
 local due = math.min(firstScore('delayed') or math.huge, firstScore('running') or math.huge)
-local response = {jobs = claimed[1] and claimed, rejected = rejected[1] and rejected, dueInMs = due < math.huge and math.max(0, due - now) or nil}
+local response = {jobs = claimed[1] and claimed, waits = waits[1] and waits, rejected = rejected[1] and rejected, dueInMs = due < math.huge and math.max(0, due - now) or nil}
 if claim and claim.hasWaited then
   response.now, response.isDrained = now, not claimed[1] and not claimable('suspect', claim.versions, 1)[1]
 end

@@ -128,12 +128,22 @@ export const inputOfRecords = (writes: readonly { readonly record: string }[], a
 
 const EMPTY_LISTS = listsOf({}, () => undefined);
 
-/** Reads the `jobs` that `EXCHANGE` returns. */
-export function claimedIn(entries: readonly unknown[], hasLists: boolean): ClaimedQueueJob[] {
+/** Reads the `jobs` and `waits` that `EXCHANGE` returns. */
+export function claimedIn(entries: readonly unknown[], waits: readonly number[], hasLists: boolean): ClaimedQueueJob[] {
   const jobs: ClaimedQueueJob[] = [];
-  for (let at = 0; at < entries.length; at += 3) {
+  for (let at = 0, next = 0; at < entries.length; at += 3) {
+    if (waits[next] === at) next += 2;
+    const waitedMs = next === 0 ? undefined : waits[next - 1];
     const { options, key, attempt = 1, crashes = 0, lists } = (entries[at + 2] || {}) as Partial<ClaimedQueueJob>;
-    const job = { id: entries[at] as string, data: entries[at + 1] as string, options, key, attempt, crashes };
+    const job = {
+      id: entries[at] as string,
+      data: entries[at + 1] as string,
+      options,
+      key,
+      attempt,
+      crashes,
+      waitedMs,
+    };
     jobs.push(hasLists ? { ...job, lists: { ...EMPTY_LISTS, ...lists } } : job);
   }
   return jobs;

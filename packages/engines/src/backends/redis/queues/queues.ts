@@ -163,8 +163,8 @@ export class RedisQueues implements QueueStore {
     settlements: readonly QueueSettlement[],
     claim: (QueueClaimRequest & { readonly hasWaited?: true }) | undefined,
   ): Promise<TimedExchange> {
-    type Reply = Partial<Omit<TimedExchange, 'jobs'>> & { readonly jobs?: readonly unknown[] };
-    const reply = await call<Reply>(EXCHANGE, queue, (attach) => ({
+    type Reply = Partial<Omit<TimedExchange, 'jobs'>> & { readonly jobs?: readonly unknown[]; waits?: number[] };
+    const { waits = [], ...reply } = await call<Reply>(EXCHANGE, queue, (attach) => ({
       ids: settlements.map(({ id }) => id),
       settlements: settlements.map((each, at) => inputOfSettlement(each, settlements[at - 1], attach)),
       endings: endingsTextOf(settlements),
@@ -177,7 +177,7 @@ export class RedisQueues implements QueueStore {
     }));
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
-    const jobs = claimedIn(reply.jobs ?? [], claim?.keyQueue !== undefined);
+    const jobs = claimedIn(reply.jobs ?? [], waits, claim?.keyQueue !== undefined);
     return { ...reply, jobs, rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
   }
 

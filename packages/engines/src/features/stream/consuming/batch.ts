@@ -11,6 +11,7 @@ import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { boundary, checked } from '../../../runtime/validation/arguments.ts';
 import { type QueueSchema, validated } from '../../queue/schema.ts';
+import type { Meter } from '../../stats/meter.ts';
 import type { StreamBatch } from '../events.ts';
 import { eventOf, headersOf, type StreamBatchHandler, type StreamEvent, type StreamHandler } from '../events.ts';
 import type { ConsumeSettings } from '../options.ts';
@@ -51,6 +52,7 @@ export interface ConsumerConfig<Tx> {
     | { readonly kind: 'single'; readonly run: StreamHandler<unknown> }
     | { readonly kind: 'batch'; readonly run: StreamBatchHandler<unknown, Tx> };
   readonly settings: ConsumeSettings;
+  readonly meter: Meter | undefined;
   /** The async context of the call that started the consumer. */
   readonly asyncContext: OwnContext;
 }
@@ -249,8 +251,22 @@ export class Batch<Tx> implements HandlerRun {
   #fail(error: unknown): Promise<Cursor> {
     const [events, cursor] = [this.#call!.events, this.#progress];
     this.#timer?.[Symbol.dispose]();
-    if (this.#transaction?.isCommitted === true) return this.#failures.afterCommit(cursor, error);
-    return this.#failures.count(cursor, events, error);
+    const isCommitted = this.#transaction?.isCommitted === true;
+    this.#record(events, this.#call!.startedAt, isCommitted);
+    return isCommitted ? this.#failures.afterCommit(cursor, error) : this.#failures.count(cursor, events, error);
+  }
+
+  /** Adds one call of the handler to the statistics. */
+  #record(events: readonly StoredStreamEvent[], startedAt: Instant, isHandled: boolean): void {
+    const { meter } = this.#config;
+    if (meter === undefined || this.#timedOut !== undefined) return;
+    const now = this.#now;
+    const tally = meter.tally(now);
+    tally.run.add(now - startedAt);
+    if (!isHandled) return;
+    tally.completed += events.length;
+    const startedAtMs = this.#claim.nowMs + (startedAt - this.#claim.sentAt);
+    for (const { timeMs } of events) tally.wait.add(startedAtMs - timeMs);
   }
 
   async #callForEach(handler: StreamHandler<unknown>, events: readonly StoredStreamEvent[]): Promise<void> {
@@ -312,7 +328,7 @@ export class Batch<Tx> implements HandlerRun {
     const { log, group, handler, settings } = this.#config;
     const { context } = log;
     const isBatch = handler.kind === 'batch';
-    const { events } = this.#call!;
+    const { events, startedAt } = this.#call!;
     await context.handlers.run(this, (invoke) => {
       if (!this.#mayCall) return undefined;
       const run = async (): Promise<void> => {
@@ -323,6 +339,7 @@ export class Batch<Tx> implements HandlerRun {
         );
         await this.#transaction?.ended();
         this.#offset = events.at(-1)!.offset;
+        this.#record(events, startedAt, true);
       };
       if (!CONSUME.isObserved) return run();
       const { id, partition, position } = events[0]!;

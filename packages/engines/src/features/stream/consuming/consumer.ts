@@ -128,13 +128,15 @@ export class Consumer<Tx> implements StreamConsumer {
     const { signal } = stopped;
     const open = () => store.wakeups?.(name, signal);
     void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
-    this.#done = this.#loop().finally(() => {
+    const endStats = config.meter?.addWorker();
+    this.#done = this.#loop().finally(async () => {
       for (const batch of this.#batches.values()) batch.abandon();
       this.#admission[Symbol.dispose]();
       this.#onStarted();
       this.#draining.abort();
       stopped.abort();
       this.#watch?.[Symbol.dispose]();
+      await endStats?.();
       consumers.delete(this);
       context.holdings.delete(holding);
     });

@@ -7,6 +7,7 @@ import { truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
 import { guardedDelay } from '../../../runtime/handlers/listeners.ts';
+import type { Meter } from '../../stats/meter.ts';
 import { deadLetter } from '../groups.ts';
 import type { ConsumeSettings } from '../options.ts';
 import type { Log } from '../storage/log.ts';
@@ -22,6 +23,7 @@ interface Config<Tx> {
   readonly log: Log<Tx>;
   readonly group: string;
   readonly settings: ConsumeSettings;
+  readonly meter: Meter | undefined;
 }
 
 /** Each method takes the cursor before the failed events, and returns the cursor to store. None rejects. */
@@ -51,6 +53,12 @@ export class Failures<Tx> {
     const message = `${this.#subject} has failed at position ${events[0]!.position} and will retry: ${failure.message}`;
     const key = `retry ${this.#config.group} ${log.name} ${failure.message}`;
     log.context.warnings.once('QUORATE_STREAM', message, { key, error });
+    this.#config.meter?.failure({
+      outcome: 'retried',
+      error: errorDetailsOf(error),
+      id: events[0]!.id,
+      attempt: failures,
+    });
     return {
       ...cursor,
       failures,
@@ -103,6 +111,7 @@ export class Failures<Tx> {
   #report(cursor: Cursor, event: StoredStreamEvent | undefined, state: 'dead' | 'stuck', error: unknown): void {
     const attempt = Math.max(1, (cursor.failures ?? 0) + (cursor.crashes ?? 0));
     const work = describeEvents(this.#config, event === undefined ? [] : [event], attempt);
+    this.#config.meter?.failure({ outcome: 'failed', error: errorDetailsOf(error), id: event?.id, attempt });
     this.#config.log.context.hooks.failed(work, state, error);
   }
 

@@ -176,6 +176,7 @@ export class Activation implements StepRun, ParentRun {
       await context.serverClock.refresh();
       const isResumed = await this.#resume();
       if (!isResumed) await this.#load();
+      if (this.journal.follows.journal === 0) this.#claim.recordWait();
       if (this.journal.usage > 1) return this.#oversized();
       if (this.data.parent !== undefined) {
         if (this.journal.follows.journal === 0) await checkParent(this);
@@ -190,6 +191,7 @@ export class Activation implements StepRun, ParentRun {
       if (isResumed) this.kernel.unblock();
       if (!isResumed) await startFunction(this, this.#host, run, this.#claim.job.crashes > 0);
       const outcome = await this.#loop();
+      this.#claim.history.setRetried(this.#nowMs, this.journal.summary.retriedError);
       if (this.#output !== undefined)
         await this.#output.close(
           this.kernel.end?.kind === 'failed' || this.journal.messages.cancellation !== undefined,

@@ -2,6 +2,7 @@
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
 import { FINAL_ERROR } from '../../queue/hooks.ts';
+import { RUN_END, type WithRunEnd } from '../../queue/job-stats.ts';
 import { type Outcome, type Parent, storedLimits } from '../storage/format.ts';
 import { hasReceivedStart, nextRunText, replacementOf } from '../storage/next-run.ts';
 import { finishedOutcome, warnOfLeftovers } from './endings.ts';
@@ -37,7 +38,19 @@ export async function endRun(
   if (next === undefined) journal.messages.unread.report(definition.context, definition.name, id);
   if (data.parent !== undefined) await report(data.parent, finished.outcome);
   warnOfLeftovers(run, host);
-  return next ?? { follows: { ...follows, ...journal.follows }, ...finishedOutcome(run, finished) };
+  return (
+    next ?? {
+      follows: { ...follows, ...journal.follows },
+      ...finishedOutcome(run, finished),
+      ...endOf(run, finished, false),
+    }
+  );
+}
+
+function endOf({ definition, journal }: Run, { outcome }: Finished, startsNext: boolean): WithRunEnd {
+  const nowMs = definition.context.serverClock.now();
+  const tookMs = nowMs - (journal.summary.beganAtMs ?? nowMs);
+  return { [RUN_END]: { hasCompleted: outcome.kind === 'done', tookMs, startsNext } };
 }
 
 /** Returns the positions of the signals for the next run, or none if no run should begin now. */
@@ -74,5 +87,5 @@ async function handoverOutcome(run: Run, host: FunctionHost, finished: Finished)
   }
   const ended = finishedOutcome(run, finished);
   const failure = FINAL_ERROR in ended && { [FINAL_ERROR]: ended[FINAL_ERROR] };
-  return { ...release, ...replacementOf(owner), ...failure };
+  return { ...release, ...replacementOf(owner), ...failure, ...endOf(run, finished, true) };
 }

@@ -27,6 +27,7 @@ import type { Reply } from '../storage/replies.ts';
 import { relayCommitted } from '../storage/signal-relay.ts';
 import type { ClaimedRun } from './claimed-run.ts';
 import { EarlierCalls } from './earlier-calls.ts';
+import { JournalSummary } from './journal-summary.ts';
 import { ListState } from './list-state.ts';
 import { LostSenders } from './lost-senders.ts';
 import { Messages } from './messages.ts';
@@ -97,6 +98,7 @@ export class Journal {
   readonly #journal: ListState;
   readonly #inbox: ListState;
   readonly #announced = new Set<string>();
+  readonly summary: JournalSummary = new JournalSummary();
   readonly earlier: EarlierCalls = new EarlierCalls();
   readonly #errors = new WrittenErrors();
   readonly #waits = new OpenWaits();
@@ -414,6 +416,7 @@ export class Journal {
 
   #apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
+      this.summary.add(entry);
       this.messages.unread.addEntry(entry);
       this.#waits.add(entry);
       this.#errors.read(entry);

@@ -22,6 +22,7 @@ import { CheckedChunks } from './outgoing-values.ts';
 import type { RunProgress } from './progress.ts';
 import { eventAfter, isConflict } from './step-failure.ts';
 import type { Admission, GatedRun, StepGate } from './step-gate.ts';
+import { recordStep } from './step-stats.ts';
 
 const STEP = new Operation('workflow.step');
 
@@ -108,8 +109,7 @@ export class StepAttempt implements HandlerRun {
    * because any write makes the store forget the run's crashes.
    */
   announce(afterMs: number): void {
-    const tookMs = this.#run.definition.context.env.clock.monotonic() - this.#startedAt;
-    if (tookMs < afterMs || this.#hasEnded || this.#isAnnounced || this.#request.isAnnounced) return;
+    if (this.#tookMs < afterMs || this.#hasEnded || this.#isAnnounced || this.#request.isAnnounced) return;
     this.#isAnnounced = true;
     void this.#run.append(this.#entry({ kind: 'running' }));
   }
@@ -135,6 +135,7 @@ export class StepAttempt implements HandlerRun {
       if (this.#hasEmitted) await this.#run.output.written;
       else if (output !== undefined) await output.supersede(call);
       const reservation = this.#reservation;
+      if ('value' in ending) recordStep(this.#run, this.#request, this.#tookMs);
       if ('value' in ending)
         await (reservation ? reservation.confirm() : this.#run.attempted(this.#done(ending.value)));
       else if (this.#interruption?.kind === 'stopped' && reservation?.isUsed !== true) this.#stopped();
@@ -158,6 +159,10 @@ export class StepAttempt implements HandlerRun {
     const { kernel, definition } = this.#run;
     if (this.#hasLostPermit) kernel.block(this.#request.call, Math.floor(definition.context.serverClock.now()), false);
     else this.#run.leave(this.#request.call);
+  }
+
+  get #tookMs(): number {
+    return this.#run.definition.context.env.clock.monotonic() - this.#startedAt;
   }
 
   get #isCompensation(): boolean {
@@ -365,8 +370,8 @@ export class StepAttempt implements HandlerRun {
   }
 
   #entry(event: WorkflowCallEvent<ErrorDetails>): CallEntry {
-    const { env, serverClock } = this.#run.definition.context;
-    const tookMs = Math.round(env.clock.monotonic() - this.#startedAt);
+    const { serverClock } = this.#run.definition.context;
+    const tookMs = Math.round(this.#tookMs);
     const entry = {
       call: this.#request.call,
       atMs: Math.floor(serverClock.now()),
@@ -384,8 +389,8 @@ export class StepAttempt implements HandlerRun {
   #failure(thrown: unknown): CallEntry {
     const { definition, id: runId } = this.#run;
     const isCancelled = this.#interruption?.kind === 'cancelled';
-    return this.#entry(
-      eventAfter({ definition, runId, task: this.#task, request: this.#request, isCancelled }, thrown),
-    );
+    const event = eventAfter({ definition, runId, task: this.#task, request: this.#request, isCancelled }, thrown);
+    recordStep(this.#run, this.#request, this.#tookMs, event);
+    return this.#entry(event);
   }
 }

@@ -24,6 +24,7 @@ import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
 import { Queue } from '../../queue/queue.ts';
 import { isSeen, type Seen } from '../../queue/seen-jobs.ts';
+import { Meter } from '../../stats/meter.ts';
 import { syncStoresOf } from '../../transactions/sync-stores.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
@@ -189,6 +190,7 @@ export class RunStore {
         jobs.filter((_, at) => starts[at]!.isNew),
         tx,
       );
+    this.#count(starts);
     return starts;
   }
 
@@ -197,7 +199,12 @@ export class RunStore {
     this.jobQueue.addJobsWithin(tx, [job]);
     const start = this.#startOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
     if (start.isNew) this.timers.addWithin(tx, job);
+    this.#count([start]);
     return start;
+  }
+
+  #count(starts: readonly Start[]): void {
+    Meter.of(this.context, `workflow/${this.workflow}`)?.added(starts.filter(({ isNew }) => isNew).length);
   }
 
   /** The token shows whose run it is, even if an earlier attempt of the same call has added it. */

@@ -1,0 +1,126 @@
+/** Records the statistics of jobs, and of the runs that are stored as jobs. */
+import type { Instant } from '@quorate/patterns/base';
+import { MERGED_COUNT_MAX, type QueueOutcome } from '../../ports/queue-store.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
+import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
+import { Meter } from '../stats/meter.ts';
+import type { BacklogProbe } from '../stats/recorder.ts';
+import { minuteOf, type Subject, turnKeyOf } from '../stats/storage.ts';
+import type { Attempt, WorkerConfig } from './attempt.ts';
+import { FINAL_ERROR, type WithFinalError } from './hooks.ts';
+import { queueStoreOf } from './store.ts';
+
+/** Counting takes time in proportion to the result, so it stops here. */
+const BACKLOG_MAX = 100_000;
+/** Failures are reported as a problem for this long. */
+const REPORTED_MS = 3_600_000;
+
+/** The key, in the outcome of a claim, of the run that has ended with it. */
+export const RUN_END: unique symbol = Symbol('run end');
+
+export interface WithRunEnd {
+  readonly [RUN_END]?: { readonly hasCompleted: boolean; readonly tookMs: number; readonly startsNext: boolean };
+}
+
+/** Returns undefined for the internal queues other than those of workflows, whose names are also their subjects. */
+export function subjectOfQueue(name: string): Subject | undefined {
+  if (name.startsWith('workflow/')) return name as Subject;
+  return name.startsWith('quorate/') || name.startsWith('workflow-signals/') ? undefined : `queue/${name}`;
+}
+
+/** Short counts share one request. A long one is made by only one process in each minute. */
+const countWaiting: BacklogProbe = async (context, subjects) => {
+  const count = async (subject: Subject, limit: number): Promise<number> => {
+    const counts = () => queueStoreOf(context).counts(subject.replace(/^queue\//, ''), limit);
+    return (await withTimeout(context.env, REQUEST_TIMEOUT_MS, 'counting jobs', counts)).waiting;
+  };
+  const short = await readEach(subjects, (subject) => count(subject, MERGED_COUNT_MAX));
+  const backlogs: [Subject, null, number][] = [];
+  for (const [at, subject] of subjects.entries())
+    if (short[at]! < MERGED_COUNT_MAX) backlogs.push([subject, null, short[at]!]);
+    else if (await takeTurn(context, subject)) backlogs.push([subject, null, await count(subject, BACKLOG_MAX)]);
+  return backlogs;
+};
+
+async function takeTurn({ env, backend, serverClock }: Context<unknown>, subject: Subject): Promise<boolean> {
+  const key = turnKeyOf(minuteOf(serverClock.now()), subject);
+  return (await withTimeouts(env, backend.records).put(key, new TextEncoder().encode('{}'), 0n)).stored;
+}
+
+type Config = Pick<WorkerConfig<unknown>, 'context' | 'name' | 'settings'> & { readonly handler: { kind: string } };
+type Counted = Pick<
+  Attempt<unknown>,
+  'id' | 'job' | 'since' | 'receivedAt' | 'renewedAt' | 'tookMs' | 'mayBeCompleted' | 'history'
+>;
+
+/** The statistics of one worker. */
+export class JobStats {
+  /** Called when the worker has stopped. It may write the statistics, and never rejects. */
+  readonly end: () => Promise<void> | undefined;
+  readonly #config: Config;
+  readonly #meter: Meter;
+  readonly #isOfRuns: boolean;
+
+  /** Returns undefined if the worker records nothing. */
+  static of(config: Config): JobStats | undefined {
+    const subject = subjectOfQueue(config.name);
+    const meter = subject && Meter.of(config.context, subject, null, countWaiting);
+    return meter && new JobStats(config, meter);
+  }
+
+  private constructor(config: Config, meter: Meter) {
+    this.#config = config;
+    this.#meter = meter;
+    this.#isOfRuns = config.handler.kind === 'outcome';
+    this.end = meter.addWorker();
+  }
+
+  started({ job: { waitedMs }, since, receivedAt }: Counted): void {
+    if (waitedMs !== undefined) this.#meter.tally(since).wait.add(waitedMs + (since - receivedAt));
+  }
+
+  /** @param response Whether the store has applied the settlement, and if not, whether it was sent before. */
+  settled(
+    attempt: Counted,
+    outcome: QueueOutcome & WithFinalError & WithRunEnd,
+    response: 'applied' | 'rejected' | 'repeated',
+    now: Instant,
+  ): void {
+    // While a claim lasts, only its own transaction or an earlier copy of its settlement can have ended it.
+    const isOwnEnd = response !== 'applied' && now - attempt.renewedAt < this.#config.settings.ttlMs;
+    const isCommitted = attempt.mayBeCompleted && (isOwnEnd || outcome.kind === 'complete');
+    if (!(response === 'applied' || isCommitted || (response === 'repeated' && isOwnEnd))) return;
+    if (this.#isOfRuns) this.#runSettled(attempt, outcome, now);
+    else if (isCommitted || outcome.kind !== 'release') {
+      const tally = this.#meter.tally(now);
+      if (attempt.tookMs !== undefined) tally.run.add(attempt.tookMs);
+      if (isCommitted || outcome.kind === 'complete') tally.completed++;
+      else this.#failure(attempt, outcome, attempt.history.lastError!);
+    }
+  }
+
+  #runSettled(attempt: Counted, outcome: QueueOutcome & WithFinalError & WithRunEnd, now: Instant): void {
+    const [tally, end] = [this.#meter.tally(now), outcome[RUN_END]];
+    if (end !== undefined) {
+      tally.run.add(end.tookMs);
+      tally.completed += Number(end.hasCompleted);
+      tally.added += Number(end.startsNext);
+    }
+    if (FINAL_ERROR in outcome) this.#failure(attempt, outcome, errorDetailsOf(outcome[FINAL_ERROR]));
+    else if ('error' in outcome)
+      this.#failure(attempt, outcome, {
+        name: 'Error',
+        message: this.#config.context.values.inspectText(outcome.error),
+      });
+  }
+
+  #failure({ id, job }: Counted, { kind }: QueueOutcome, error: { name: string; message: string }): void {
+    const { keepMs = Number.POSITIVE_INFINITY, keepDeadMs, keepDeadMax } = this.#config.settings;
+    this.#meter.failure({ outcome: kind === 'retry' ? 'retried' : 'failed', error, id, attempt: job.attempt });
+    const keptMs = kind === 'complete' ? keepMs : kind === 'fail' && keepDeadMax !== 0 ? keepDeadMs : 0;
+    if (kind !== 'retry' && keptMs < REPORTED_MS) this.#meter.tally().discarded++;
+  }
+}

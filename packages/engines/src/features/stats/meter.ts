@@ -1,0 +1,73 @@
+import type { Instant } from '@quorate/patterns/base';
+import type { Context } from '../../runtime/context.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { type BacklogProbe, Recorder } from './recorder.ts';
+import type { Part, Tally } from './series.ts';
+import { MINUTE_MS, minuteOf, type Subject } from './storage.ts';
+
+/** One failed attempt. */
+export interface Failure {
+  readonly outcome: 'retried' | 'failed';
+  readonly error: Pick<ErrorDetails, 'name' | 'message'>;
+  /** The job, run or event. */
+  readonly id: string | undefined;
+  readonly attempt: number;
+  /** The step, if the meter is that of its workflow. */
+  readonly step?: string | undefined;
+}
+
+/** Records the figures of one queue, workflow, step name, stream or consumer group. */
+export class Meter {
+  readonly #context: Context<unknown>;
+  readonly #recorder: Recorder;
+  readonly #subject: Subject;
+  readonly #part: Part;
+  readonly #probe: BacklogProbe | undefined;
+  #tally: Tally | undefined;
+  #epoch = -1;
+  #validUntil = 0;
+
+  /**
+   * Returns undefined if statistics are turned off.
+   *
+   * @param probe Measures the backlog at the end of each minute in which the meter is used.
+   */
+  static of(context: Context<unknown>, subject: Subject, part: Part = null, probe?: BacklogProbe): Meter | undefined {
+    return context.recordsStats ? new Meter(context, subject, part, probe) : undefined;
+  }
+
+  private constructor(context: Context<unknown>, subject: Subject, part: Part, probe: BacklogProbe | undefined) {
+    this.#context = context;
+    this.#recorder = context.state(Recorder);
+    this.#subject = subject;
+    this.#part = part;
+    this.#probe = probe;
+  }
+
+  /** Returns the tally of the current minute. Pass `now` if it is at hand, since this is called for every job. */
+  tally(now: Instant = this.#context.env.clock.monotonic()): Tally {
+    if (now < this.#validUntil && this.#epoch === this.#recorder.epoch) return this.#tally!;
+    const nowMs = this.#context.serverClock.now();
+    this.#tally = this.#recorder.seriesOf(this.#subject, this.#probe).boundedTally(this.#part, minuteOf(nowMs));
+    this.#epoch = this.#recorder.epoch;
+    this.#validUntil = this.#context.env.clock.monotonic() + MINUTE_MS - (nowMs % MINUTE_MS);
+    return this.#tally;
+  }
+
+  added(count: number): void {
+    if (count > 0) this.tally().added += count;
+  }
+
+  failure({ outcome, error, id, attempt, step }: Failure): void {
+    const [tally, atMs] = [this.tally(), Math.floor(this.#context.serverClock.now())];
+    const series = this.#recorder.seriesOf(this.#subject, this.#probe);
+    const key = series.groupOf(error, { atMs, id, part: step ?? this.#part ?? undefined });
+    tally.addErrors(key, { retried: 0, failed: 0, [outcome]: 1, firstMs: atMs, lastMs: atMs });
+    if (outcome === 'retried') tally.attemptMax = Math.max(tally.attemptMax, attempt);
+  }
+
+  /** See {@link Recorder.addWorker}. */
+  addWorker(): () => Promise<void> | undefined {
+    return this.#recorder.addWorker();
+  }
+}

@@ -1,0 +1,202 @@
+/** Collects the figures of one coordinator in memory, and writes them as one report at the end of each minute. */
+import { Instant, reasonOf } from '@quorate/patterns/base';
+import type { RecordStore } from '../../ports/record-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isCausedByClose, isTransient } from '../../runtime/errors/classify.ts';
+import { intercept, withTimeouts } from '../../runtime/intercept.ts';
+import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
+import { hex } from '../../runtime/random-id.ts';
+import { CodecUse } from '../../runtime/values/codec-use.ts';
+import { Merging } from './merging.ts';
+import { type Part, Series } from './series.ts';
+import { encode, MINUTE_MS, minuteOf, REPORT_PREFIX, type Report, reportIdOf, type Subject } from './storage.ts';
+
+/** Processes spread their writes over this time. */
+const SPREAD_MS = 1000;
+/** How long a stopping worker waits for the last write. */
+const LAST_WRITE_MS = 1000;
+/** More figures than this, as from thousands of queues, take several reports. */
+const REPORT_MAX_LENGTH = 250_000;
+/** During an outage, older reports are dropped. */
+const UNSENT_MAX = 60;
+/** An idle process stops trying after this many failures in a row, since its database client may have been closed. */
+const FAILURES_MAX = 10;
+const WRITES_PER_MERGE = 10;
+const CLOCK_REFRESH_MS = 3_600_000;
+
+export type Backlogs = readonly (readonly [subject: Subject, part: Part, backlog: number])[];
+
+/** Measures the backlogs of some queues, workflows or streams, with shared requests. */
+export type BacklogProbe = (context: Context<unknown>, subjects: readonly Subject[]) => Promise<Backlogs>;
+
+/** Splits the figures into reports that every backend accepts. */
+export function reportsOf({ values }: Context<unknown>, all: ReadonlyMap<Subject, Series>): Report[] {
+  const reports: Report['series'][number][][] = [];
+  let length = Number.POSITIVE_INFINITY;
+  for (const [subject, series] of all) {
+    const entry = [subject, series.stored(values)] as const;
+    const own = JSON.stringify(entry).length;
+    if (length + own > REPORT_MAX_LENGTH) {
+      reports.push([]);
+      length = 0;
+    }
+    length += own;
+    reports.at(-1)!.push(entry);
+  }
+  return reports.map((series) => ({ series }));
+}
+
+export const newReportId = ({ env, serverClock }: Context<unknown>): string =>
+  reportIdOf(serverClock.now(), hex(env.random.stream('statistics').fill(new Uint8Array(5))));
+
+export class Recorder {
+  /** Changes whenever the open figures become reports, after which their tallies must not be used. */
+  epoch = 0;
+  /** By their ids. A report keeps its id when it is repeated, so that it counts once. */
+  readonly unsent: Map<string, Report> = new Map();
+  readonly #context: Context<unknown>;
+  readonly #records: RecordStore;
+  #open = new Map<Subject, Series>();
+  /** For the subjects on which this process has worked since its last report. */
+  #probes = new Map<Subject, BacklogProbe>();
+  #timer: Disposable | undefined;
+  #sending: Promise<void> = Promise.resolve();
+  #merging: Promise<void> | undefined;
+  #workers = 0;
+  #failures = 0;
+  #writesUntilMerge: number | undefined;
+  #clockReadAt: number = Number.NEGATIVE_INFINITY;
+
+  constructor(context: Context<unknown>) {
+    const { env, backend, shutdown } = context;
+    this.#context = context;
+    this.#records = intercept(withTimeouts(env, backend.records), async (_method, _subject, send) => {
+      shutdown.closed.throwIfAborted();
+      return send();
+    });
+    shutdown.join({
+      // As a cleanup, the write shares its time with the others, so that an outage does not delay `close()` twice.
+      flush: () => void (this.#workers === 0 && shutdown.track(Promise.resolve(this.#flush()))),
+      release: () => (this.#open.size > 0 ? this.#flush() : undefined),
+    });
+  }
+
+  /** Returns the figures to add to, which will be written within a minute. */
+  seriesOf(subject: Subject, probe: BacklogProbe | undefined): Series {
+    if (probe !== undefined) this.#probes.set(subject, probe);
+    this.#schedule();
+    return this.#open.getOrInsertComputed(subject, () => new Series());
+  }
+
+  /** The open figures as they would be written now. */
+  openReports(isWanted: (subject: Subject) => boolean): Report[] {
+    return reportsOf(this.#context, this.#completed(isWanted));
+  }
+
+  /**
+   * Notes a worker or consumer until the returned function is called. When the last one stops, the figures are written,
+   * because a script or a SIGTERM may end the process without `close()`. The function never rejects.
+   */
+  addWorker(): () => Promise<void> | undefined {
+    this.#workers++;
+    return () => (--this.#workers === 0 ? this.#flush() : undefined);
+  }
+
+  #schedule(): void {
+    const { env, serverClock, shutdown } = this.#context;
+    if (this.#timer !== undefined || shutdown.closed.aborted) return;
+    const delayMs = MINUTE_MS - (serverClock.now() % MINUTE_MS) + env.random.stream('statistics').below(SPREAD_MS);
+    const when = Instant.add(env.clock.monotonic(), Math.ceil(delayMs));
+    const onDue = (): void => void this.#report();
+    this.#timer = withoutAsyncContext(() => env.timers.inBackground?.(when, onDue) ?? env.timers.at(when, onDue));
+  }
+
+  /** Never rejects. */
+  async #report(): Promise<void> {
+    const { env, serverClock } = this.#context;
+    const [timer, minute] = [this.#timer, minuteOf(serverClock.now() - MINUTE_MS / 2)];
+    const probes = Map.groupBy(this.#probes.keys(), (subject) => this.#probes.get(subject)!);
+    for (const [probe, subjects] of probes) {
+      const backlogs = await probe(this.#context, subjects).catch(() => []);
+      // A stopping worker has written the figures meanwhile.
+      if (this.#timer !== timer) return;
+      for (const [subject, part, backlog] of backlogs)
+        this.#open.get(subject)?.boundedTally(part, minute).measured(backlog);
+    }
+    await this.#write();
+    if (this.unsent.size > 0 && this.#failures < FAILURES_MAX) this.#schedule();
+    if (this.#failures > 0 || env.clock.monotonic() - this.#clockReadAt < CLOCK_REFRESH_MS) return;
+    this.#clockReadAt = env.clock.monotonic();
+    if (this.#context.shutdown.phase === 'open') await serverClock.refresh();
+  }
+
+  /** Returns undefined if there is nothing to wait for. Never rejects. */
+  #flush(): Promise<void> | undefined {
+    if (this.#open.size + this.unsent.size === 0 && this.#merging === undefined) return undefined;
+    const write = (): Promise<void> => withoutAsyncContext(() => this.#write().then(() => this.#merging));
+    return withTimeout(this.#context.env, LAST_WRITE_MS, 'writing statistics', write).catch(() => {});
+  }
+
+  #write(): Promise<void> {
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    for (const report of this.openReports(() => true)) this.unsent.set(newReportId(this.#context), report);
+    for (const id of [...this.unsent.keys()].slice(0, -UNSENT_MAX)) this.unsent.delete(id);
+    [this.#open, this.#probes] = [new Map(), new Map()];
+    this.epoch++;
+    this.#sending = this.#sending.then(() => this.#send()).catch((error: unknown) => this.#failed(error));
+    return this.#sending;
+  }
+
+  async #send(): Promise<void> {
+    for (const [id, report] of this.unsent) {
+      await this.#records.put(REPORT_PREFIX + id, encode(report), 0n);
+      this.unsent.delete(id);
+      this.#failures = 0;
+      this.#countWrite();
+    }
+  }
+
+  #countWrite(): void {
+    const context = this.#context;
+    // The random start lets processes that write only once do their share.
+    this.#writesUntilMerge ??= 1 + context.env.random.stream('statistics').below(WRITES_PER_MERGE);
+    if (--this.#writesUntilMerge > 0) return;
+    this.#writesUntilMerge = WRITES_PER_MERGE;
+    // Without the application's codec, the groups of errors cannot be told apart.
+    if (context.state(CodecUse).refusesPlainText) return;
+    this.#merging ??= new Merging(context, this.#records)
+      .run()
+      .catch((error: unknown) => this.#warn(error))
+      .finally(() => {
+        this.#merging = undefined;
+      });
+  }
+
+  #failed(error: unknown): void {
+    this.#failures++;
+    this.#warn(error);
+  }
+
+  /** The health monitor reports outages. */
+  #warn(error: unknown): void {
+    const { warnings, shutdown } = this.#context;
+    if (isTransient(error) || isCausedByClose(error) || shutdown.phase !== 'open') return;
+    const message = `statistics cannot be written: fix the cause, or pass stats: false (${reasonOf(error)})`;
+    warnings.once('QUORATE_STATS', message, { key: 'statistics', error });
+  }
+
+  /** The figures of a stream include those of its groups, which are added here to keep the cost per event low. */
+  #completed(isWanted: (subject: Subject) => boolean): Map<Subject, Series> {
+    const all = new Map([...this.#open].filter(([subject]) => isWanted(subject)));
+    for (const [subject, series] of all) {
+      if (!subject.startsWith('stream/')) continue;
+      const copy = series.limited(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+      for (const [part, tallies] of series.parts)
+        if (part !== null) for (const [minute, tally] of tallies) copy.tally(null, minute).add(tally);
+      all.set(subject, copy);
+    }
+    return all;
+  }
+}

@@ -1,0 +1,18 @@
+/** The statistics of consumer groups. */
+import { Meter } from '../../stats/meter.ts';
+import type { BacklogProbe } from '../../stats/recorder.ts';
+import { statusesOf } from '../status.ts';
+import type { Log } from '../storage/log.ts';
+
+const PREFIX = 'stream/';
+
+/** It measures all groups of each stream, also those whose consumers have stopped. */
+const measureLag: BacklogProbe = async (context, subjects) => {
+  const names = subjects.map((subject) => subject.slice(PREFIX.length));
+  return (await statusesOf(context, names)).flatMap(
+    (status, at) => status?.groups.map(({ name, lag }) => [subjects[at]!, name, lag] as const) ?? [],
+  );
+};
+
+export const meterOfGroup = <Tx>({ context, name }: Log<Tx>, group: string): Meter | undefined =>
+  Meter.of(context, `${PREFIX}${name}`, group, measureLag);

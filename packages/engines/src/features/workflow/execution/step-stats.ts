@@ -1,0 +1,28 @@
+/** Records the statistics of steps. */
+import type { WorkflowCallEvent } from '@quorate/patterns/transactions';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { Meter } from '../../stats/meter.ts';
+import type { StepRequest } from './function-host.ts';
+import type { ClaimedRun } from './journal.ts';
+
+/** @param failure Undefined if the attempt has succeeded. */
+export function recordStep(
+  { definition: { context, name }, id }: Pick<ClaimedRun, 'definition' | 'id'>,
+  { call, attempt }: StepRequest,
+  tookMs: number,
+  failure?: WorkflowCallEvent<ErrorDetails>,
+): void {
+  // A reply is written by Quorate's own code, and a cancelled step has not failed.
+  if (call.type === 'reply' || failure?.kind === 'abandoned') return;
+  const step = call.type === 'compensation' ? `${call.name} (compensation)` : call.name;
+  const meter = Meter.of(context, `workflow/${name}`, step);
+  if (meter === undefined) return;
+  const tally = meter.tally();
+  tally.run.add(tookMs);
+  if (failure?.kind === 'retry' && failure.untilMs !== undefined)
+    for (const each of [meter, Meter.of(context, `workflow/${name}`)!])
+      each.failure({ outcome: 'retried', error: failure.error, id, attempt, step });
+  else if (failure?.kind === 'retry' || failure?.kind === 'failed')
+    meter.failure({ outcome: 'failed', error: failure.error, id, attempt });
+  else tally.completed++;
+}
