@@ -90,6 +90,7 @@ export const GROUPS: readonly Group[] = [
     heading: 'Locks, jobs and workflows in your database:',
     names: [
       'problems',
+      'stats',
       'locks',
       'cron',
       'schedules',

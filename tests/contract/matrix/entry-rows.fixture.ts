@@ -28,12 +28,13 @@ const STORES: Row = { ...CHANGES, identity: OF_METHOD, values: PLAIN_TEXT };
 
 const COMMAND_LINE: Rows = {
   ...Object.fromEntries(
-    'problems locks cron schedules queues streams workflows outbox sagas idempotency actors services'
+    'problems stats locks cron schedules queues streams workflows outbox sagas idempotency actors services'
       .split(' ')
       .map((name) => [`cli:${name}`, LISTS]),
   ),
   'cli:migrate': { ...LISTS, outcomes: 'It is idempotent, so the caller repeats it whatever has happened.' },
   ...each('cli:cron', 'run pause resume remove', CHANGES),
+  ...each('cli:stats', 'errors parts', LISTS),
   'cli:schedules.show': LISTS,
   'cli:schedules.put': { ...CHANGES, values: PLAIN_TEXT },
   ...each('cli:schedules', 'run pause resume delete', CHANGES),

@@ -42,6 +42,8 @@ export interface ListingFlags {
   readonly finishedUntil?: Date;
   readonly orderBy?: 'started' | 'finished';
   readonly reverse?: boolean;
+  readonly interval?: number;
+  readonly step?: string;
   readonly cron?: string;
   readonly timeZone?: string;
   readonly every?: number;

@@ -10,6 +10,7 @@ import { problems } from './problems.ts';
 import { queues } from './queues.ts';
 import { sagas } from './sagas.ts';
 import { schedules } from './schedules.ts';
+import { stats } from './stats.ts';
 import { streams } from './streams.ts';
 import { workflows } from './workflows.ts';
 
@@ -38,7 +39,7 @@ const locks: Listing = {
 
 export function engineCommands(): Command[] {
   return [
-    ...[problems, locks, cron, schedules, queues, streams, workflows, outbox, sagas].map(engineCommand),
+    ...[problems, stats, locks, cron, schedules, queues, streams, workflows, outbox, sagas].map(engineCommand),
     idempotencyCommand(),
     migrateCommand(),
   ];

@@ -20,10 +20,16 @@ export const FILTER_FLAGS: readonly (keyof ListingFlags)[] = [
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Parses an age such as `24h`, a date, or a time with its offset from UTC. */
-function pastTime(text: string): Date {
+/** Returns the milliseconds of a duration such as `24h`. */
+export function durationOf(text: string): number | undefined {
   const [, count, unit] = /^(\d{1,6})([smhd])$/.exec(text) ?? [];
-  if (unit !== undefined) return new Date(Date.now() - Number(count) * UNIT_MS[unit]!);
+  return unit === undefined ? undefined : Number(count) * UNIT_MS[unit]!;
+}
+
+/** Parses an age such as `24h`, a date, or a time with its offset from UTC. */
+export function pastTime(text: string): Date {
+  const ageMs = durationOf(text);
+  if (ageMs !== undefined) return new Date(Date.now() - ageMs);
   const time = parseTime(text);
   if (time !== undefined) return time;
   throw new InvalidArgumentError('expected an age such as 30m, 24h or 7d, or a time such as 2027-01-05T10:00Z.');
