@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { PgBoss } from 'pg-boss';
 import { connect } from 'quorate';
-import type { Coordinator, WorkOptions } from 'quorate/engines';
+import type { Coordinator, CoordinatorOptions } from 'quorate/engines';
 import { postgres } from 'quorate/engines/postgres';
 import { quorate } from 'quorate/engines/quorate';
 import { redis } from 'quorate/engines/redis';
@@ -164,10 +164,10 @@ const pgBoss: Contender = {
   },
 };
 
-async function openOnRedis({ port }: Address, shards?: number): Promise<QueueClient> {
+async function openOnRedis({ port }: Address, shards?: number, stats?: boolean): Promise<QueueClient> {
   const client = new Redis(port, '127.0.0.1');
   const subscriber = client.duplicate();
-  const shared = redis(client, { subscriber });
+  const shared = redis(client, { subscriber, stats });
   await shared.prepare();
   return quorateClient(shared, () => Promise.all([client.quit(), subscriber.quit()]), shards);
 }
@@ -179,7 +179,7 @@ export const SHARDED: Contender = {
   open: (address) => openOnRedis(address, 12),
 };
 
-async function openOnPostgres(address: Address, options?: WorkOptions): Promise<QueueClient> {
+async function openOnPostgres(address: Address, options?: CoordinatorOptions): Promise<QueueClient> {
   const pool = openPool(address);
   const shared = postgres(pool, options);
   await shared.prepare();
@@ -199,6 +199,12 @@ export const WITH_CONTEXT: Contender = {
     }),
 };
 
+/** They are compared only with Quorate's defaults. */
+export const WITHOUT_STATS: readonly Contender[] = [
+  { name: 'stats: false', server: 'Redis', open: (address) => openOnRedis(address, undefined, false) },
+  { name: 'stats: false', server: 'PostgreSQL', open: (address) => openOnPostgres(address, { stats: false }) },
+];
+
 export const CONTENDERS: readonly Contender[] = [
   bullmq,
   { name: 'bee-queue', server: 'Redis', open: ({ port }) => openBeeQueue<Payload>(port) },
@@ -208,6 +214,7 @@ export const CONTENDERS: readonly Contender[] = [
   pgBoss,
   { name: 'Quorate', server: 'PostgreSQL', open: (address) => openOnPostgres(address) },
   WITH_CONTEXT,
+  ...WITHOUT_STATS,
   {
     name: 'Quorate',
     server: 'cluster',

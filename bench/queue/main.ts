@@ -5,7 +5,7 @@ import { installPeers } from '../peers.ts';
 import { measureOneCaller } from './bare-driver.ts';
 import { BEE_QUEUE } from './bee-queue.ts';
 import { benchCluster } from './cluster.ts';
-import { CONTENDERS, type Contender, type ServerKind, SHARDED, WITH_CONTEXT } from './contenders.ts';
+import { CONTENDERS, type Contender, type ServerKind, SHARDED, WITH_CONTEXT, WITHOUT_STATS } from './contenders.ts';
 import { Site } from './site.ts';
 import { benchSqlite } from './sqlite/main.ts';
 import { Workers } from './workers.ts';
@@ -28,7 +28,7 @@ export interface QueueBenchOptions {
   readonly only: readonly string[];
 }
 
-const USUAL_ROWS = ['drain', 'add', 'latency', 'keys', 'shards', 'context'] as const;
+const USUAL_ROWS = ['drain', 'add', 'latency', 'keys', 'shards', 'context', 'stats'] as const;
 const ROWS = [...USUAL_ROWS, 'backlog', 'long-transaction'] as const;
 const SERVERS: Readonly<Record<string, ServerKind>> = { redis: 'Redis', postgres: 'PostgreSQL' };
 const WORKERS = 4;
@@ -47,7 +47,7 @@ async function measureRow(
   const { jobs, keyedJobs, forMs, backlog, transactionMs } = options.short ? SHORT : FULL;
   const { print, site } = rig;
   const contenders = CONTENDERS.filter(
-    (each) => each.server === site.kind && each !== SHARDED && each !== WITH_CONTEXT,
+    (each) => each.server === site.kind && ![SHARDED, WITH_CONTEXT, ...WITHOUT_STATS].includes(each),
   );
   const own = contenders.at(-1)!;
   const rate = (label: string, target?: number): Measure => ({
@@ -149,6 +149,14 @@ async function measureRow(
         print,
       );
     }
+    case 'stats':
+      return measureAlternating(
+        options.runs,
+        [rate(`draining ${count(jobs)} jobs, with statistics`, 0.97)],
+        [WITHOUT_STATS.find(({ server }) => server === site.kind)!, own],
+        async (contender) => [await measureDrain(rig, contender, { jobs })],
+        print,
+      );
     case 'backlog':
       print(`${site.kind}: a backlog of ${count(backlog)} jobs`);
       await reportBacklog(rig, own, backlog);
