@@ -162,7 +162,9 @@ export function testQueueBatches(connect: (options?: pg.PoolConfig) => pg.Pool):
 
     test('is returned again if the response was lost', async () => {
       const { store, name, first, jobs, held, batchSizes } = await withBatch();
-      expect((await store.exchange(name, [], { ...first, isRepeat: true })).jobs).toEqual(jobs);
+      expect((await store.exchange(name, [], { ...first, isRepeat: true })).jobs).toEqual(
+        jobs.map((job) => ({ ...job, waitedMs: undefined })),
+      );
       const settlements = held.map((each) => ({ ...each, ...COMPLETE }));
       expect((await store.exchange(name, settlements)).rejected).toEqual([]);
       expect(await batchSizes()).toEqual([]);

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { intercept, viewOf } from '../../runtime/intercept.ts';
+import { intercept, viewOf, wrapRequests } from '../../runtime/intercept.ts';
 import type { CoordinatorOptions } from '../../runtime/options.ts';
 import { type Sandbox, sandbox } from '../../testing/sandbox.ts';
 import { errorGroupOf } from './error-groups.ts';
@@ -39,9 +39,10 @@ function withPut(
   options: CoordinatorOptions = {},
 ): Coordinator {
   const real = shared.backend;
-  const records = intercept(real.records, (method, key, send) =>
-    method === 'put' && String(key).startsWith('stats/new/') ? put(send) : send(),
-  );
+  const records = wrapRequests(real.records, (method, send) => (...args) => {
+    const isReport = method === 'put' && String(args[0]).startsWith('stats/new/') && args[1] !== undefined;
+    return isReport ? put(() => send(...args)) : send(...args);
+  });
   const backend = viewOf(real, (name) => (name === 'records' ? records : Reflect.get(real, name)));
   const own = new Coordinator(backend, shared.context.env, undefined, options);
   opened.push(own);

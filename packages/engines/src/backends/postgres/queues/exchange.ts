@@ -203,8 +203,8 @@ export class ExchangeStatements {
     ];
     const lists = `(select lists from (select ${claimedLists(this.#tables, '$7::text')} as lists offset 0) found
     where octet_length(lists) <= ${LOCKED_RESPONSE_MAX_BYTES})`;
-    const picked = `from (select string_agg(id, '${SEPARATOR}') as ids, string_agg((${WAITED})::text, '${SEPARATOR}') as waits
-    from (select * from picked where ${isInBatch} or (id in (select id from claimed)) is true order by n) won) won`;
+    const won = `won as materialized (select string_agg(id, '${SEPARATOR}') as ids, string_agg((${WAITED})::text, '${SEPARATOR}') as waits
+    from (select * from picked where ${isInBatch} or (id in (select id from claimed)) is true order by n) line)`;
     const notified = notifiedColumn(this.#tables, {
       topic: `'${ENDINGS}' || $1`,
       at: !hasClaim ? 3 : shape.readsLists ? 8 : 7,
@@ -214,12 +214,11 @@ export class ExchangeStatements {
     });
     const summary = `select ${joined('id', 'settled')} as settled,
   ${hasSettlements ? `${notified},` : ''}
-  ${hasClaim ? `${ifSmall('picked', joined(FIELDS, jobs))} as jobs, ids, waits,` : ''}
+  ${hasClaim ? `${ifSmall('picked', joined(FIELDS, jobs))} as jobs, (select ids from won), (select waits from won),` : ''}
   ${shape.readsLists ? `${ifSmall('picked', lists)} as lists,` : ''}
   ${isDrained(shape)} as drained,
-  ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due
-  ${hasClaim ? picked : ''}`;
-    return `with ${parts.filter(Boolean).join(', ')} ${summary}`;
+  ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
+    return `with ${[...parts, hasClaim && won].filter(Boolean).join(', ')} ${summary}`;
   }
 
   /**
