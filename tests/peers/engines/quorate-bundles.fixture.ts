@@ -173,7 +173,7 @@ export function testBundles(open: OpenStore, connect: () => Promise<Client>): vo
       await store.add('repeated', jobsFrom(10, 2 * BUNDLE));
       const other = await open();
       expect((await other.exchange('repeated', [], { ...claimOf(1, BUNDLE), isRepeat: true })).jobs).toEqual(
-        first.jobs,
+        first.jobs.map((job) => ({ ...job, waitedMs: undefined })),
       );
       expect(idsOf(await listAll(store, 'repeated', 'waiting', 100))).toEqual(idsOf(jobsFrom(BUNDLE, 35)));
     });

@@ -252,7 +252,7 @@ describe.skipIf(program === undefined)('with shards', () => {
     const first = await shared.backend.queues!.exchange('jobs', [], { ...claim, isRepeat: false });
     const second = await shared.backend.queues!.exchange('jobs', [], { ...claim, isRepeat: true });
     expect(first.jobs.length).toBeGreaterThan(0);
-    expect(second.jobs).toEqual(first.jobs);
+    expect(second.jobs).toEqual(first.jobs.map((job) => ({ ...job, waitedMs: undefined })));
   });
 
   test('work() refuses queueConcurrentMax', async () => {

@@ -27,7 +27,6 @@ import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts'
 import { visibleKeyOf } from './debounce-keys.ts';
 import { JobHistory } from './history.ts';
 import type { QueueBatchHandler, QueueHandler } from './job.ts';
-import type { JobStats } from './job-stats.ts';
 import { type JobOwner, jobViewOf } from './job-view.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueDelay, WorkSettings } from './options.ts';
@@ -84,7 +83,7 @@ export interface WorkerConfig<Tx> {
 /** What the attempts of one worker learn for each other. */
 export interface WorkerState {
   readonly rateLimits: RateLimits;
-  readonly stats: JobStats | undefined;
+  readonly stats: { started(attempt: Pick<Attempt<never>, 'job' | 'since' | 'receivedAt'>): void } | undefined;
   /**
    * When claims are pinned. At first the store decides for `job.transaction()`. After a conflict, the transactions are
    * known to have a snapshot. If it was a handler's own transaction, the claim is pinned before the handler starts.

@@ -78,7 +78,7 @@ export class JobStats {
     this.end = meter.addWorker();
   }
 
-  started({ job: { waitedMs }, since, receivedAt }: Counted): void {
+  started({ job: { waitedMs }, since, receivedAt }: Pick<Counted, 'job' | 'since' | 'receivedAt'>): void {
     if (waitedMs !== undefined) this.#meter.tally(since).wait.add(waitedMs + (since - receivedAt));
   }
 

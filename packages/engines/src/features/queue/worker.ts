@@ -100,7 +100,7 @@ function statusAfter<Tx>(attempt: Attempt<Tx>, outcome: QueueOutcome): Status | 
 export class Worker<Tx> implements QueueWorker {
   readonly #config: WorkerConfig<Tx>;
   readonly #jobs: ClaimedJobs<Tx>;
-  readonly #shared: WorkerState;
+  readonly #shared: WorkerState & { readonly stats: JobStats | undefined };
   readonly #hooks: Hooks<Tx>;
   readonly #retention: Retention;
   readonly #waiting: WaitingClaim<Tx>;
