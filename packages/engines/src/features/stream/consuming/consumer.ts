@@ -128,15 +128,14 @@ export class Consumer<Tx> implements StreamConsumer {
     const { signal } = stopped;
     const open = () => store.wakeups?.(name, signal);
     void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
-    const endStats = config.meter?.addWorker();
-    this.#done = this.#loop().finally(async () => {
+    const reported = this.#loop().then(config.meter?.addWorker());
+    this.#done = reported.finally(() => {
       for (const batch of this.#batches.values()) batch.abandon();
       this.#admission[Symbol.dispose]();
       this.#onStarted();
       this.#draining.abort();
       stopped.abort();
       this.#watch?.[Symbol.dispose]();
-      await endStats?.();
       consumers.delete(this);
       context.holdings.delete(holding);
     });
