@@ -4,7 +4,12 @@ import { actionsOf, commands } from './entry-points.fixture.ts';
 
 /** The flags that every action of their command uses. */
 const COMMON = /^--(engine|endpoints|user|password-file|prefix|schema|json|timeout|tls.*|group)$/;
-const VALUES: Readonly<Record<string, string>> = { '--since': '1h', '--until': '1h' };
+const VALUES: Readonly<Record<string, string>> = {
+  '--since': '1h',
+  '--until': '1h',
+  '--finished-since': '1h',
+  '--finished-until': '1h',
+};
 
 function failureOf(name: string, ...args: string[]): Promise<string> {
   const command = commands().find((each) => each.name() === name)!;

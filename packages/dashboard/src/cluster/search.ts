@@ -8,7 +8,7 @@ import { type ClusterStatus, nameOf } from './status.ts';
 
 export type SearchedCore = Pick<Core, 'range' | 'leaseStatus'>;
 
-const ON_A_NODE = 'Everything. Only the dashboard of a member can check your permissions.';
+const ON_A_NODE = 'everything, because only the dashboard of a member can check your permissions';
 
 /** @param core Undefined unless a node serves the dashboard. */
 export const clusterSearches = (read: () => Promise<ClusterStatus>, core: SearchedCore | undefined): Searchable[] => [
@@ -26,7 +26,7 @@ export const clusterSearches = (read: () => Promise<ClusterStatus>, core: Search
         {
           id: 'keys',
           title: 'Keys',
-          searches: { covered: 'The start of a key', omitted: 'Values, deleted keys, ranges and replicated stores' },
+          searches: { covered: 'The start of a key', omitted: 'values, deleted keys, ranges and replicated stores' },
           find: (_, term) => findKeys(core, term),
         },
         {

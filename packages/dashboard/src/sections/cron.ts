@@ -57,7 +57,7 @@ export const cronSection: Section = {
       return `Resumed ${name}.`;
     },
   },
-  searches: { covered: 'Part of a name', omitted: 'Errors' },
+  searches: { covered: 'Part of a name', omitted: 'errors' },
   async find(shared, term) {
     const names = (await shared.cronJobs()).map(({ name }) => name);
     return findNames(names, term, 'Cron job', (job) => ({ job }));

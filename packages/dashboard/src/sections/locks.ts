@@ -43,7 +43,7 @@ export const locksSection: Section = {
   },
   searches: {
     covered: 'Part of the name of a lock that an instance has reported',
-    omitted: 'Locks that were acquired in the last seconds, and lost locks',
+    omitted: 'locks that were acquired in the last seconds, and lost locks',
   },
   async find(shared, term) {
     // A listing by prefix would scan all keys on Redis, so this uses what the instances have reported.

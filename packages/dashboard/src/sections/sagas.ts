@@ -40,7 +40,7 @@ export const sagasSection: Section = {
         return seen === 'stuck' && admin.retrySaga(id.slice(0, slash), id.slice(slash + 1));
       }),
   },
-  searches: { covered: 'Part of the name or id of an unfinished saga', omitted: 'Sagas that have ended' },
+  searches: { covered: 'Part of the name or id of an unfinished saga', omitted: 'sagas that have ended' },
   async find(shared, term) {
     const sagas = await shared.openSagas(undefined, { search: term, limit: MATCHES_MAX + 1 });
     return {

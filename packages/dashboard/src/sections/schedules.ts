@@ -111,7 +111,7 @@ export const schedulesSection: Section = {
     resume: change('resume', 'Resumed'),
     delete: change('delete', 'Deleted'),
   },
-  searches: { covered: 'The start of an id, or a whole key or tag', omitted: 'Inputs' },
+  searches: { covered: 'The start of an id, or a whole key or tag', omitted: 'inputs' },
   find: async (shared, term) =>
     findInEach(await shared.schedules({ limit: 1 }), 'lists of schedules', (owner) =>
       findSchedules(shared, owner, term),

@@ -1,7 +1,7 @@
 /** The results of the search box, which asks every section that has `find`. */
 import type { Match, Matches, Searchable, Section, Shared } from '../section.ts';
 import { failureOf, HttpError } from '../section.ts';
-import type { Block, Params, Row, Table } from '../views.ts';
+import type { Block, Params, Row, Table, Value } from '../views.ts';
 import { matches, pageBy } from './paging.ts';
 import { badge, link, notice, time } from './values.ts';
 
@@ -102,18 +102,21 @@ function matchesTable(outcomes: readonly Outcome[], params: Params): Table {
   };
 }
 
+function coverageOf({ section: { searches = {} }, failure }: Outcome): Value {
+  if (failure !== undefined) return badge(`Not searched: ${failure}`, 'bad');
+  const { covered, omitted } = searches;
+  return [covered && `${covered}.`, omitted && `Left out: ${omitted}.`].filter(Boolean).join(' ');
+}
+
 const coverageTable = (outcomes: readonly Outcome[]): Table => ({
   kind: 'table',
   title: 'What was searched',
-  columns: ['Page', 'Searched for', 'Not searched'],
-  rows: outcomes.map(({ section: { id, title, searches = { omitted: 'Everything' } }, failure }) => ({
-    id: title,
-    cells: [
-      link(title, { section: id }),
-      failure === undefined ? (searches.covered ?? null) : null,
-      failure === undefined ? (searches.omitted ?? null) : badge(`Everything: ${failure}`, 'bad'),
-    ],
-  })),
+  isSummary: true,
+  columns: ['Page', 'Searched for'],
+  rows: outcomes.map((outcome) => {
+    const { id, title } = outcome.section;
+    return { id: title, cells: [link(title, { section: id }), coverageOf(outcome)] };
+  }),
   empty: { title: 'Nothing' },
 });
 

@@ -35,7 +35,7 @@ export const actorsSection: Section = {
   actions: actorActions,
   searches: {
     covered: 'The whole id of an actor, or part of the name of a type',
-    omitted: 'The start of an id, which the page of a type searches, and states',
+    omitted: 'the start of an id, which the page of a type searches, and states',
   },
   find: async (shared, term) => findActors(shared, await inspectActors(shared), term),
 };

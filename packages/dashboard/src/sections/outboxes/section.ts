@@ -40,7 +40,7 @@ export const outboxesSection: Section = {
   actions: ACTIONS,
   searches: {
     covered: 'Part of a name, or of the id, key, body or error of a dead letter',
-    omitted: 'Pending messages',
+    omitted: 'pending messages',
   },
   async find(shared, term) {
     const outboxes = await shared.outboxes();

@@ -76,7 +76,10 @@ const PLACES: Readonly<Record<Problem['feature'], Place>> = {
 /** Links each number of a summary to what it counts. */
 function linkedState(state: string, counts: Readonly<Record<string, number>> | undefined, to: Params): Value {
   if (counts === undefined) return link(state, to);
-  const links = Object.entries(counts).map(([name, count]) => link(tally({ [name]: count }), { ...to, state: name }));
+  const links = Object.entries(counts).map(([name, count], index, all) => {
+    const text = `${tally({ [name]: count })}${index < all.length - 1 ? ',' : ''}`;
+    return count === 0 ? text : link(text, { ...to, state: name });
+  });
   const prefix = state.replace(tally(counts), '').trim();
   return prefix === '' ? group(...links) : group(prefix, ...links);
 }

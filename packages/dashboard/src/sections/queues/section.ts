@@ -43,7 +43,7 @@ export function queuesSection(): Section {
     actions: ACTIONS,
     searches: {
       covered: 'The whole id or key of a job, or part of the name of a queue',
-      omitted: 'Payloads, errors and the start of an id, which the page of a queue searches',
+      omitted: 'payloads, errors and the start of an id, which the page of a queue searches',
     },
     async find(shared, term) {
       const names = await queueNames(shared);

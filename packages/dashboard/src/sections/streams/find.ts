@@ -9,7 +9,7 @@ const LATEST_EVENTS = 500;
 
 export const STREAM_SEARCHES: NonNullable<Section['searches']> = {
   covered: 'The whole key or id of an event, or part of the name of a stream or a group',
-  omitted: 'Bodies, and the dead letters of groups',
+  omitted: 'bodies, and the dead letters of groups',
 };
 
 export async function findInStreams(shared: Shared, names: readonly string[], term: string): Promise<Matches> {

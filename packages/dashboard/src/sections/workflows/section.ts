@@ -33,7 +33,7 @@ export const workflowsSection: Section = {
   actions: ACTIONS,
   searches: {
     covered: 'The start of the id of a run, its whole key or tag, or part of the name of a workflow',
-    omitted: 'Inputs and errors, which the page of a workflow searches',
+    omitted: 'inputs and errors, which the page of a workflow searches',
   },
   async find(shared, term) {
     const names = await workflowNames(shared);
