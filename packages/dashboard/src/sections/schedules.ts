@@ -34,8 +34,6 @@ import {
 const TITLE = 'Schedules';
 const COUNT_MAX = 10_000;
 const ID_MAX_BYTES = 256;
-/** No index has the keys and tags of schedules, so a search reads this many of each list. */
-const SEARCHED_MAX = 200;
 
 const OUTCOMES: Readonly<Record<ScheduleOutcome['outcome'], Badge>> = {
   started: badge('Started', 'good'),
@@ -113,14 +111,15 @@ export const schedulesSection: Section = {
   },
   searches: { covered: 'The start of an id, or a whole key or tag', omitted: 'inputs' },
   find: async (shared, term) =>
-    findInEach(await shared.schedules({ limit: 1 }), 'lists of schedules', (owner) =>
-      findSchedules(shared, owner, term),
+    findInEach(await shared.schedules({ limit: 1 }), 'lists of schedules', (owner, scanMax) =>
+      findSchedules(shared, owner, term, scanMax),
     ),
 };
 
-async function findSchedules(shared: Shared, owner: Owner, term: string): Promise<Matches> {
+/** No index has the keys and tags of schedules, so only those of the first `scanMax` are compared. */
+async function findSchedules(shared: Shared, owner: Owner, term: string, scanMax: number): Promise<Matches> {
   const all = schedulesOf(shared, owner);
-  const { schedules, next } = await all.list({ limit: SEARCHED_MAX });
+  const { schedules, next } = await all.list({ limit: scanMax });
   const mayBeLater = next !== undefined && Buffer.byteLength(term) <= ID_MAX_BYTES;
   const later = mayBeLater ? (await all.list({ prefix: term, limit: MATCHES_MAX + 1 })).schedules : [];
   const isMatch = ({ id, key, tags }: ScheduleInfo): boolean =>

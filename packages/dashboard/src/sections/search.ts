@@ -11,6 +11,8 @@ const SEARCH_MS_MAX = 8000;
 /** A search makes a few requests for each queue, workflow, stream or actor type, and covers this many of each. */
 const PLACES_MAX = 100;
 const PLACES_AT_A_TIME = 4;
+/** The items that are read one by one, in each of them and in all of one kind. */
+const SCANNED_MAX = { each: 500, all: 3000 };
 /** The matches that are listed for each of them. A link leads to the others. */
 export const MATCHES_MAX = 10;
 
@@ -120,16 +122,23 @@ const coverageTable = (outcomes: readonly Outcome[]): Table => ({
   empty: { title: 'Nothing' },
 });
 
-/** Searches each of the places, such as queues, and says so if there are too many. */
+/**
+ * Searches each of the places, such as queues, and says so if there are too many.
+ *
+ * @param find `scanMax` is how many items it may read to compare what no index covers.
+ */
 export async function findInEach<Place>(
   places: readonly Place[],
   plural: string,
-  find: (place: Place) => Promise<Matches>,
+  find: (place: Place, scanMax: number) => Promise<Matches>,
 ): Promise<Matches> {
   const found: Matches[] = [];
   const searched = places.slice(0, PLACES_MAX);
+  const scanMax = Math.min(SCANNED_MAX.each, Math.ceil(SCANNED_MAX.all / searched.length));
   for (let start = 0; start < searched.length; start += PLACES_AT_A_TIME)
-    found.push(...(await Promise.all(searched.slice(start, start + PLACES_AT_A_TIME).map(find))));
+    found.push(
+      ...(await Promise.all(searched.slice(start, start + PLACES_AT_A_TIME).map((place) => find(place, scanMax)))),
+    );
   const more = found.flatMap((each) => each.more ?? []);
   if (searched.length < places.length)
     more.push({ text: `Only the first ${PLACES_MAX} of ${places.length} ${plural} were searched`, to: {} });

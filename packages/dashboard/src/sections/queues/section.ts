@@ -47,7 +47,7 @@ export function queuesSection(): Section {
     },
     async find(shared, term) {
       const names = await queueNames(shared);
-      const jobs = await findInEach(names, 'queues', (name) => findJobs(shared.queue(name), term));
+      const jobs = await findInEach(names, 'queues', (name, scanMax) => findJobs(shared.queue(name), term, scanMax));
       return merged(
         jobs,
         findNames(names, term, 'Queue', (queue) => ({ queue })),

@@ -4,9 +4,6 @@ import type { Match, Matches, Section, Shared } from '../../section.ts';
 import { findInEach, findNames, MATCHES_MAX, merged } from '../search.ts';
 import { jsonExcerpt } from '../values.ts';
 
-/** No index has the ids of events, so only this many of each stream are compared. */
-const LATEST_EVENTS = 500;
-
 export const STREAM_SEARCHES: NonNullable<Section['searches']> = {
   covered: 'The whole key or id of an event, or part of the name of a stream or a group',
   omitted: 'bodies, and the dead letters of groups',
@@ -23,13 +20,14 @@ export async function findInStreams(shared: Shared, names: readonly string[], te
     };
   });
   return merged(
-    await findInEach(names, 'streams', (name) => findEvents(shared, name, term)),
+    await findInEach(names, 'streams', (name, scanMax) => findEvents(shared, name, term, scanMax)),
     findNames(names, term, 'Stream', (stream) => ({ stream })),
     ...groups,
   );
 }
 
-async function findEvents(shared: Shared, stream: string, term: string): Promise<Matches> {
+/** No index has the ids of events, so only those of the latest `scanMax` are compared. */
+async function findEvents(shared: Shared, stream: string, term: string, scanMax: number): Promise<Matches> {
   const matchOf = ({ position, time, body }: StreamEvent): Match => ({
     type: 'Event',
     name: `Position ${position}`,
@@ -39,7 +37,7 @@ async function findEvents(shared: Shared, stream: string, term: string): Promise
     detail: jsonExcerpt(body),
   });
   const ofKey = await shared.stream(stream).browse({ key: term, reverse: true, limit: MATCHES_MAX });
-  const latest = await shared.stream(stream).browse({ reverse: true, limit: LATEST_EVENTS });
+  const latest = await shared.stream(stream).browse({ reverse: true, limit: scanMax });
   const withId = latest.events.filter(({ id }) => id === term).slice(0, MATCHES_MAX);
   const more: NonNullable<Matches['more']>[number][] = [];
   if (ofKey.next !== undefined) more.push({ text: `All events of ${stream} with this key`, to: { stream, key: term } });

@@ -31,6 +31,9 @@ export function DeletedKeys({ under, isExact = false }: Props): JSX.Element {
   const { deletions = [] } = found.value ?? {};
   return (
     <section class="history" aria-label={isExact ? 'Deletion' : 'Deleted keys'}>
+      <button type="button" disabled={isSearching.value} onClick={() => void search()}>
+        {isExact ? 'Find its last version' : 'Find deleted keys'}
+      </button>
       {deletions.length > 0 && (
         <List class="key-list" columns={['Last version of', 'Deleted at revision']}>
           {deletions.map(({ key, revision }) => (
@@ -47,9 +50,6 @@ export function DeletedKeys({ under, isExact = false }: Props): JSX.Element {
       )}
       {found.value !== undefined && <p class="hint">{describe(found.value)}</p>}
       <Alert text={problem.value} />
-      <button type="button" disabled={isSearching.value} onClick={() => void search()}>
-        {isExact ? 'Find its last version' : 'Find deleted keys'}
-      </button>
     </section>
   );
 }
