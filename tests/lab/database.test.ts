@@ -85,7 +85,10 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await open('');
     await page.getByRole('link', { name: `Dead letters ${dead + 2}` }).click();
     await page.getByRole('heading', { name: 'Problems: Dead letters' }).waitFor();
-    await page.getByRole('link', { name: `${dead} dead letters`, exact: true }).first().click();
+    await page
+      .getByRole('link', { name: `${dead} dead letters`, exact: true })
+      .first()
+      .click();
     await page.getByRole('img', { name: /^Throughput.* The peak is [1-9]\d\d\./ }).waitFor();
     await page.getByRole('img', { name: /^Wait time.* The peak is [\d.]+ s\./ }).waitFor();
     await page.getByRole('link', { name: `Dead ${dead}` }).click();

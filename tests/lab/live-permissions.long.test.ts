@@ -53,6 +53,16 @@ describe.skipIf(path === undefined)('the dashboard of a node with authentication
     expect(await root.getByRole('main').textContent()).not.toContain('failed');
   });
 
+  test('neither the search nor the list of deleted keys shows a key that the user may not read', async () => {
+    const page = await open('stranger', 'search?search=quorate');
+    await page.getByRole('row', { name: /^Keys Not searched: permission denied/ }).waitFor();
+    const response = await page.evaluate(async () => {
+      const reply = await fetch('../deleted', { method: 'POST', body: '{}' });
+      return [reply.status, await reply.text()];
+    });
+    expect(response).toEqual([400, expect.stringContaining('permission denied')]);
+  });
+
   test('Events names the missing permission, and not a lost connection', async () => {
     const page = await open('stranger', 'watch');
     await page.getByText('Your user may not read all keys with this prefix.').waitFor();

@@ -19,8 +19,8 @@ export interface DeletedKeys {
 }
 
 /** Finds the deletions of the keys with the prefix `under`, or with `isExact` of that one key. */
-export function deletedKeys(
-  core: Pick<Core, 'watch' | 'status'>,
+export async function deletedKeys(
+  core: Pick<Core, 'range' | 'watch' | 'status'>,
   query: KeysQuery & { readonly isExact?: unknown },
 ): Promise<DeletedKeys> {
   const under = keyOf(query, 'under');
@@ -28,6 +28,8 @@ export function deletedKeys(
     query.isExact === true
       ? { key: under }
       : { key: under.length === 0 ? Uint8Array.of(0) : under, rangeEnd: prefixEnd(under) };
+  // A watch reports a missing permission only as text.
+  await core.range({ kind: 'range', ...keys, countOnly: true }, { serializable: true });
   const fromRevision = Math.max(0, core.status.compactRevision) + 1;
   const found = new Map<string, number>();
   let hasMore = false;

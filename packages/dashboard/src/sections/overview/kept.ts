@@ -3,14 +3,18 @@ import type { Problem } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Params } from '../../views.ts';
 
-/** Narrows the link of a problem to its period, and counts what that list has. */
+/** Narrows the link of a period's failures to that period, and counts what its list has. */
 export async function keptOf(
   shared: Shared,
-  { since, count }: Pick<Problem, 'since' | 'count'>,
+  { kind, since: finishedSince, count: limit }: Pick<Problem, 'kind' | 'since' | 'count'>,
   to: Params,
 ): Promise<{ readonly to: Params; readonly kept?: number }> {
-  const { workflow, state } = to;
-  if (since === undefined || workflow === undefined || state !== 'failed') return { to };
-  const { failed } = await shared.admin.workflow(workflow).counts({ finishedSince: since, limit: count });
-  return { to: { ...to, finishedSince: since.toISOString() }, kept: failed };
+  if (kind !== 'failed' || finishedSince === undefined) return { to };
+  const period = { ...to, finishedSince: finishedSince.toISOString() };
+  const { workflow, queue } = to;
+  if (workflow !== undefined)
+    return { to: period, kept: (await shared.admin.workflow(workflow).counts({ finishedSince, limit })).failed };
+  if (queue === undefined) return { to };
+  const { jobs } = await shared.queue(queue).list('dead', { finishedSince, limit, valueMaxBytes: 0 });
+  return { to: { ...period, state: 'dead' }, kept: jobs.length };
 }

@@ -114,7 +114,7 @@ function problemCell(section: string, symptom: Symptom): Value {
   const { message, count, isCapped, kept = count } = symptom;
   const problem = { ...badge(message, toneOf(symptom)), to: { section, ...symptom.to } };
   if (kept >= count) return problem;
-  return group(problem, `${(count - kept).toLocaleString('en')}${isCapped ? '+' : ''} deleted or redriven since`);
+  return group(problem, `${(count - kept).toLocaleString('en')}${isCapped ? '+' : ''} no longer kept`);
 }
 
 function problemsTable(problems: readonly Listed[], params: Params): Table {
