@@ -41,6 +41,9 @@ const OUTCOMES: Readonly<Record<ScheduleOutcome['outcome'], Badge>> = {
   missed: badge('Missed', 'warning'),
 };
 
+const outcomeOf = ({ outcome, failure }: ScheduleOutcome): Badge =>
+  outcome === 'started' && failure !== undefined ? badge('Failed', 'bad') : OUTCOMES[outcome];
+
 interface Owner {
   readonly kind: 'queue' | 'workflow';
   readonly name: string;
@@ -183,8 +186,8 @@ async function schedulesTable(shared: Shared, owner: Owner, params: Params): Pro
         group(link(schedule.id, { ...paramsOf(owner), schedule: schedule.id }), ...badgesOf(schedule)),
         timesOf(schedule),
         time(schedule.nextAt[0]),
-        schedule.last === undefined ? null : group(OUTCOMES[schedule.last.outcome], time(schedule.last.scheduledAt)),
-        errorExcerpt(schedule.error),
+        schedule.last === undefined ? null : group(outcomeOf(schedule.last), time(schedule.last.scheduledAt)),
+        errorExcerpt(schedule.error ?? schedule.last?.failure),
       ],
       actions: actionsOf(owner, schedule),
     })),
@@ -203,7 +206,7 @@ async function scheduleView(shared: Shared, owner: Owner, id: string): Promise<V
     ['Overlap', schedule.overlap],
     ['Key', schedule.key ?? null],
     ['Last time', time(last?.scheduledAt)],
-    ['Last outcome', last === undefined ? null : OUTCOMES[last.outcome]],
+    ['Last outcome', last === undefined ? null : outcomeOf(last)],
     [
       owner.kind === 'queue' ? 'Last job' : 'Last run',
       last?.id === undefined ? null : await startedBy(shared, owner, last.id),
@@ -226,6 +229,7 @@ async function scheduleView(shared: Shared, owner: Owner, id: string): Promise<V
     blocks: [
       { kind: 'facts', facts },
       ...errorBlock('It cannot start', schedule.error),
+      ...errorBlock(owner.kind === 'queue' ? 'The last job failed' : 'The last run failed', last?.failure),
       nextTimes,
       ...jsonBlock('Input', schedule.input),
     ],

@@ -292,6 +292,8 @@ export interface Backend<Tx = never> extends DueWork {
    * method, each instance uses its own clock.
    */
   now?(): Promise<number>;
+  /** Lists what makes parts of a cluster refuse requests, such as a range without a quorum. They are problems. */
+  alarms?(): Promise<readonly { readonly store: string; readonly message: string }[]>;
   /** The statements that create the schema, for applications that run their own migrations. */
   readonly migration?: string;
   /** Creates the schema. Must be idempotent. */

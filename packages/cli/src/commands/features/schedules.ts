@@ -29,6 +29,9 @@ function ownerOf(shared: Shared, owner: string, time: ListOptions): Owner {
 const timesOf = ({ cron, timeZone = 'UTC', everyMs }: Omit<ScheduleInfo, 'input'>): string =>
   cron === undefined ? `every ${everyMs} ms` : `${cron} ${timeZone}`;
 
+const outcomeOf = ({ last }: Pick<ScheduleInfo, 'last'>): string | undefined =>
+  last?.outcome === 'started' && last.failure !== undefined ? 'failed' : last?.outcome;
+
 async function listOwners(shared: Shared, time: ListOptions): ReturnType<Listing['ask']> {
   return listed(['NAME', 'ACTIVE', 'OVERDUE'], await shared.schedules(time), ({ kind, name, active, overdueMs }) => [
     `${kind}/${name}`,
@@ -54,7 +57,7 @@ async function listSchedules({ schedules }: Owner, flags: ListingFlags): ReturnT
   if (cursor !== undefined) writeError(`quorate: there are more than ${limit} schedules: raise --limit\n`);
   return listed(['ID', 'SCHEDULE', 'NEXT', 'LAST', 'OUTCOME', 'ERROR'], found, (each) => [
     ...[each.id, timesOf(each), each.isPaused ? 'paused' : each.nextAt[0]],
-    ...[each.last?.scheduledAt, each.last?.outcome, each.error],
+    ...[each.last?.scheduledAt, outcomeOf(each), each.error ?? each.last?.failure],
   ]);
 }
 

@@ -35,9 +35,11 @@ interface Place extends Pick<Check, 'section' | 'noun'> {
   to(name: string, part: string, kind?: Problem['kind']): Params;
 }
 
+const JOB_STATES: Partial<Record<Problem['kind'], string>> = { 'dead-letters': 'dead', failing: 'delayed' };
 const RUN_STATES: Partial<Record<Problem['kind'], string>> = {
   stuck: 'stuck',
   failed: 'failed',
+  failing: 'waiting',
   late: 'queued',
   paused: 'queued',
 };
@@ -49,7 +51,7 @@ const PLACES: Readonly<Record<Problem['feature'], Place>> = {
     to(queue, part, kind) {
       if (part === 'schedules') return { section: 'schedules', queue };
       if (part === 'intake') return { queue: INTAKE_PREFIX + queue };
-      return { queue, ...(kind === 'dead-letters' && { state: 'dead' }) };
+      return { queue, ...(kind && JOB_STATES[kind] && { state: JOB_STATES[kind] }) };
     },
   },
   workflow: {
@@ -71,6 +73,7 @@ const PLACES: Readonly<Record<Problem['feature'], Place>> = {
   cron: { section: 'cron', noun: 'Cron job', to: (job) => ({ job }) },
   actors: { section: 'actors', noun: 'Actor type', to: (group, type) => ({ group, type }) },
   lock: { section: 'locks', noun: 'Lock', to: () => ({}) },
+  cluster: { section: 'members', noun: 'Store', to: () => ({}) },
 };
 
 /** Links each number of a summary to what it counts. */

@@ -23,7 +23,7 @@ import { labelOf, rewindable, workflowOf } from './actions.ts';
 import { childrenBlocks } from './children.ts';
 import { outputBlocks } from './output.ts';
 import { signalAction } from './signal.ts';
-import { isActive, isFinished, STATES, seenOf, TITLE } from './states.ts';
+import { badgeOf, isActive, isFinished, seenOf, TITLE } from './states.ts';
 import { isOpen, timeline } from './timeline.ts';
 
 /** The latest calls that the dialog offers as the place to rewind to. */
@@ -46,7 +46,7 @@ export async function runView(shared: Shared, params: Params): Promise<View> {
   const lastFailure = run.errorDetails === undefined ? failing?.failures.at(-1) : undefined;
   return {
     ...heading,
-    badges: [STATES[run.state], ...(isCancelling ? [badge('Cancellation requested', 'warning')] : [])],
+    badges: [badgeOf(run), ...(isCancelling ? [badge('Cancellation requested', 'warning')] : [])],
     actions: [...redriveActions(name, run), ...rewindActions(name, run), ...otherActions(name, run)],
     isLive: run.state === 'running',
     blocks: [

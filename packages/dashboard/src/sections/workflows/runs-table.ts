@@ -7,7 +7,7 @@ import { counted, elapsed, errorExcerpt, group, jsonExcerpt, link, time } from '
 import { conditionFacts, conditionsIn, FILTERS, filterIn } from './filter.ts';
 import { orderIn, sortsFor } from './order.ts';
 import { redriveActions } from './run.ts';
-import { isFinished, STATES, seenOf } from './states.ts';
+import { badgeOf, isFinished, STATES, seenOf } from './states.ts';
 
 /** A list shows only the start of an input, so it leaves out larger ones. */
 export const LISTED_VALUE_MAX_BYTES = 4096;
@@ -47,7 +47,7 @@ export async function runsTable(
   const linkTo = (text: string, { id }: WorkflowRunSummary): Value => link(text, { workflow: name, run: id });
   const columns: readonly (readonly [string, (run: WorkflowRunSummary) => Value])[] = [
     ['Run', (run) => linkTo(run.id, run)],
-    ['State', (run) => STATES[run.state]],
+    ['State', (run) => badgeOf(run)],
     ['Key', ({ key }) => key ?? null],
     ['Tags', ({ tags }) => (tags.length === 0 ? null : group(...tags))],
     ['Input', (run) => (run.isAbridged ? linkTo('Large: open the run', run) : jsonExcerpt(run.input))],

@@ -13,7 +13,7 @@ import { ACTIONS, PREVIEWS, workflowOf } from './actions.ts';
 import { conditionsIn, filterIn } from './filter.ts';
 import { runView } from './run.ts';
 import { LISTED_VALUE_MAX_BYTES, runsTable } from './runs-table.ts';
-import { COUNT_MAX, STATE_NAMES, STATES, TITLE } from './states.ts';
+import { badgeOf, COUNT_MAX, STATE_NAMES, STATES, TITLE } from './states.ts';
 
 /** A count under a filter intersects indexes, which costs more for each run. */
 const FILTERED_COUNT_MAX = 1000;
@@ -57,7 +57,7 @@ async function findRuns(workflow: WorkflowRuns, term: string): Promise<Matches> 
     name: run.id,
     to: { workflow: name, run: run.id },
     within: name,
-    state: STATES[run.state],
+    state: badgeOf(run),
     at: run.startedAt,
     detail: errorExcerpt(run.error) ?? jsonExcerpt(run.input),
   });

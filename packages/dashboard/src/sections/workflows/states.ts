@@ -17,6 +17,10 @@ export const STATES: Readonly<Record<WorkflowRunState, Badge>> = {
   terminated: badge('Terminated', 'warning'),
 };
 
+/** A run that waits for the next attempt of a step has that step's error. */
+export const badgeOf = ({ state, errorDetails }: Pick<WorkflowRunSummary, 'state' | 'errorDetails'>): Badge =>
+  state === 'waiting' && errorDetails !== undefined ? badge('Retrying', 'warning') : STATES[state];
+
 export const STATE_NAMES = Object.keys(STATES) as readonly WorkflowRunState[];
 
 export const isActive = (state: WorkflowRunState): boolean =>

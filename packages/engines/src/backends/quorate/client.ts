@@ -109,6 +109,12 @@ export interface QuorateClient {
   readonly cluster: {
     keepLeaseAlive(id: number, options: { readonly timeoutMs: number }): Promise<number>;
     revokeLease(id: number): Promise<void>;
+    health?(): Promise<{
+      readonly stores: readonly {
+        readonly store: string;
+        readonly problems: readonly { readonly severity: string; readonly message: string }[];
+      }[];
+    }>;
   };
 }
 
@@ -248,7 +254,7 @@ const REASONS = new Map<unknown, EngineErrorReason>([
 ]);
 
 /** The client's errors also have a code, `retryable` and `outcome`. */
-function translated(error: unknown): EngineError {
+export function translated(error: unknown): EngineError {
   const { code, message = String(error), retryable, outcome } = (error ?? {}) as Partial<EngineError>;
   const details = { reason: REASONS.get(code), cause: error, ...(outcome && { outcome }) };
   if ((code as string) === 'stopped')

@@ -8,7 +8,7 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkFrom, checkKnown, type Names, refuseInherited } from '../../runtime/validation/arguments.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { checkBeforeFirstUse } from '../support/newer-format.ts';
-import { ClientKeyspace, type QuorateClient } from './client.ts';
+import { ClientKeyspace, type QuorateClient, translated } from './client.ts';
 import { draining } from './draining.ts';
 import { checkFormats, formatRecorded } from './formats.ts';
 import { QuorateQueues } from './queues/queues.ts';
@@ -60,6 +60,17 @@ export class QuorateBackend extends KeyspaceEngine {
   /** Creates nothing, but refuses queues and streams in a newer format. */
   prepare(): Promise<void> {
     return checkFormats(this.#client, this.#prefix);
+  }
+
+  /** An alarm concerns the whole cluster, so the connected member knows it. */
+  async alarms(): Promise<{ readonly store: string; readonly message: string }[]> {
+    const health = await this.#client.cluster.health?.().catch((error: unknown) => {
+      // A server that runs only the core has no health report.
+      if (Object(error).code !== 'invalid-request') throw translated(error);
+    });
+    return (health?.stores ?? []).flatMap(({ store, problems }) =>
+      problems.filter(({ severity }) => severity === 'alarm').map(({ message }) => ({ store, message })),
+    );
   }
 
   /** For the dashboard, which shows the cluster's members. @internal */

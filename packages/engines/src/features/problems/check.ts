@@ -2,12 +2,16 @@
 import type { Backend } from '../../ports/backend.ts';
 import type { Context } from '../../runtime/context.ts';
 import { listProcesses, type ProcessInfo } from '../inspection/process-directory.ts';
+import { readSeries } from '../stats/reading.ts';
+import type { Series } from '../stats/series.ts';
+import { periodOf } from '../stats/stats.ts';
+import type { Subject } from '../stats/storage.ts';
 
 /** Something that needs an operator, as listed by `shared.admin.problems()`. */
 export interface Problem {
   /** The kind of thing that has the problem. */
-  readonly feature: 'queue' | 'workflow' | 'stream' | 'outbox' | 'saga' | 'cron' | 'actors' | 'lock';
-  /** Its name. For actors, that of their group. */
+  readonly feature: 'queue' | 'workflow' | 'stream' | 'outbox' | 'saga' | 'cron' | 'actors' | 'lock' | 'cluster';
+  /** Its name. For actors, that of their group. For a cluster, that of the store, such as `kv`. */
   readonly name: string;
   /**
    * The consumer group of a stream, or the type of actors. For a queue or a workflow, `schedules`, or `intake` for the
@@ -17,14 +21,24 @@ export interface Problem {
   /**
    * - `dead-letters`: jobs, events, messages or signals were given up.
    * - `stuck`: runs, sagas, partitions or the keys of a queue wait for an operator.
-   * - `failed`: runs have failed recently.
+   * - `failed`: runs, or jobs that are not kept as dead letters, have failed recently.
    * - `failing`: attempts keep failing.
    * - `late`: work has been due for over five minutes.
    * - `paused`: work is due, but has been paused.
    * - `stalled`: an attempt has exceeded `warnAfterMs`.
    * - `lost`: a lock was lost while in use, in the last hour.
+   * - `unavailable`: a store of the cluster refuses requests, as when a range has no quorum.
    */
-  readonly kind: 'dead-letters' | 'stuck' | 'failed' | 'failing' | 'late' | 'paused' | 'stalled' | 'lost';
+  readonly kind:
+    | 'dead-letters'
+    | 'stuck'
+    | 'failed'
+    | 'failing'
+    | 'late'
+    | 'paused'
+    | 'stalled'
+    | 'lost'
+    | 'unavailable';
   /** A `warning` may pass by itself, or may be intended. */
   readonly severity: 'error' | 'warning';
   /** How many jobs, runs, events or attempts it concerns. Counting may stop at 1,000. */
@@ -35,7 +49,7 @@ export interface Problem {
   readonly since?: Date;
   /** A short description, such as `3 dead letters`. */
   readonly message: string;
-  /** The latest error, if one is known. */
+  /** The most frequent or the latest error, if one is known. */
   readonly error?: string | undefined;
 }
 
@@ -61,6 +75,7 @@ export interface Check {
 export class Inspection {
   readonly context: Context<unknown>;
   readonly timeoutMs: number;
+  #lastHour: Promise<ReadonlyMap<Subject, Series>> | undefined;
   #processes: Promise<readonly ProcessInfo[]> | undefined;
 
   constructor(context: Context<unknown>, timeoutMs: number = 5000) {
@@ -73,6 +88,13 @@ export class Inspection {
     return this.#processes;
   }
 
+  /** The statistics of everything that was active in the last hour, by the minute. */
+  lastHour(): Promise<ReadonlyMap<Subject, Series>> {
+    const { context, timeoutMs } = this;
+    this.#lastHour ??= periodOf(context, {}).then((period) => readSeries(context, { prefix: '' }, period, timeoutMs));
+    return this.#lastHour;
+  }
+
   /** The time on the backend's clock. */
   async now(): Promise<number> {
     await this.context.serverClock.refresh();
@@ -82,6 +104,8 @@ export class Inspection {
 
 /** Counting takes time in proportion to the result, so it stops here. */
 export const COUNT_MAX = 1000;
+/** How many queues or workflows are examined concurrently. The pool is the application's. */
+export const CHECKS_AT_ONCE = 4;
 /** Work that has been due for this long suggests that its workers are missing or overloaded. */
 export const LATE_MS = 300_000;
 export const LATE = 'for over 5 minutes';

@@ -2,6 +2,7 @@ import type { Backend } from '../../ports/backend.ts';
 import type { Context } from '../../runtime/context.ts';
 import { actorsCheck } from './actors.ts';
 import { type Check, Inspection, type Problem } from './check.ts';
+import { clusterCheck } from './cluster.ts';
 import { cronCheck } from './cron.ts';
 import { locksCheck } from './locks.ts';
 import { outboxesCheck } from './outboxes.ts';
@@ -13,6 +14,7 @@ import { workflowsCheck } from './workflows.ts';
 
 /** A check in this list feeds `admin.problems()`, `quorate problems`, the metrics and the dashboard's overview. */
 const CHECKS: readonly Check[] = [
+  clusterCheck,
   queuesCheck,
   workflowsCheck,
   schedulesCheck('queue'),

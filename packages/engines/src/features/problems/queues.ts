@@ -1,10 +1,14 @@
 import { INTAKE_PREFIX } from '../../ports/queue-intake.ts';
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { isInternalQueue } from '../inspection/internal-names.ts';
 import { listQueues, type QueueStatus } from '../inspection/queues.ts';
 import { queueStoreOf } from '../queue/store.ts';
+import { patternOf } from '../stats/error-groups.ts';
+import { activeNames, discardedFailures, retries } from './attempts.ts';
 import {
+  CHECKS_AT_ONCE,
   type Check,
   COUNT_MAX,
   type Finding,
@@ -25,19 +29,12 @@ export const queuesCheck: Check = {
   feature: 'queue',
   isSupported: ({ queues }) => queues !== undefined,
   async run(inspection) {
-    const findings: Finding[] = [];
-    for (const queue of await countQueues(inspection, (name) => !isInternalQueue(name))) {
-      const { name, isPaused, waiting, running, completed } = queue;
-      findings.push({
-        name,
-        state: `${isPaused ? 'Paused: ' : ''}${tally({ waiting, running, completed })}`,
-        counts: { waiting, running, completed },
-        symptoms: [
-          ...(await givenUp(inspection, queue, 'dead-letters', 'dead letter')),
-          ...(await heldKeys(inspection, queue)),
-          ...(await backlog(inspection, queue, 'job')),
-        ],
-      });
+    const queues = await countQueues(inspection, (name) => !isInternalQueue(name));
+    const findings = await readEach(queues, (queue) => findingOf(inspection, queue), CHECKS_AT_ONCE);
+    const listed = new Set(queues.map(({ name }) => name));
+    for (const name of await activeNames(inspection, 'queue')) {
+      const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `queue/${name}`, 'failed job');
+      if (symptoms.length > 0) findings.push({ name, state: '', symptoms });
     }
     for (const intake of await countQueues(inspection, (name) => name.startsWith(INTAKE_PREFIX))) {
       const symptoms = await intakeSymptoms(inspection, intake);
@@ -63,12 +60,33 @@ async function firstJobs(
   return (await withTimeout(context.env, timeoutMs, 'listing jobs', list)).jobs;
 }
 
-/** Reports the keys whose later jobs wait for a dead letter. It looks at the latest dead letters only. */
-async function heldKeys(inspection: Inspection, { name, dead }: QueueStatus): Promise<Symptom[]> {
-  if (dead === 0) return [];
-  const holders = (await firstJobs(inspection, name, 'dead', COUNT_MAX)).filter(({ holdsKey }) => holdsKey);
-  const error = inspection.context.values.inspectText(holders[0]?.error);
-  return symptom('error', 'stuck', holders.length, ['key', 'held by a dead letter'], error);
+async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Finding> {
+  const { name, isPaused, waiting, delayed, running, completed } = queue;
+  const dead = await deadOf(inspection, queue);
+  const holders = dead.filter(({ holdsKey }) => holdsKey);
+  return {
+    name,
+    state: `${isPaused ? 'Paused: ' : ''}${tally({ waiting, running, completed })}`,
+    counts: { waiting, running, completed },
+    symptoms: [
+      ...symptom('error', 'dead-letters', queue.dead, ['dead letter'], commonError(inspection, dead)),
+      ...symptom('error', 'stuck', holders.length, ['key', 'held by a dead letter'], commonError(inspection, holders)),
+      ...(await discardedFailures(inspection, `queue/${name}`, 'failed job')),
+      ...(waiting + delayed + running > 0 ? await retries(inspection, `queue/${name}`) : []),
+      ...(await backlog(inspection, queue, 'job')),
+    ],
+  };
+}
+
+/** The latest dead letters. */
+const deadOf = async (inspection: Inspection, { name, dead }: QueueStatus): Promise<readonly StoredQueueJob[]> =>
+  dead === 0 ? [] : firstJobs(inspection, name, 'dead', COUNT_MAX);
+
+/** Returns the latest error of the group that most of these jobs have. */
+function commonError({ context }: Inspection, jobs: readonly StoredQueueJob[]): string | undefined {
+  const errors = jobs.flatMap(({ error }) => context.values.inspectText(error) ?? []);
+  const groups = [...Map.groupBy(errors, patternOf).values()];
+  return groups.sort((a, b) => b.length - a.length)[0]?.[0];
 }
 
 const hasWorker = async (inspection: Inspection, queue: string): Promise<boolean> =>

@@ -1,6 +1,8 @@
-import { listSchedules } from '../inspection/schedules.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
+import { listSchedules, type ScheduleStatus } from '../inspection/schedules.ts';
 import { queueOf } from '../workflow/storage/format.ts';
-import { type Check, COUNT_MAX, type Finding, LATE, LATE_MS, symptom, tally } from './check.ts';
+import { CHECKS_AT_ONCE, type Check, COUNT_MAX, type Finding, LATE, LATE_MS, symptom, tally } from './check.ts';
+import { failedSchedules } from './failed-schedules.ts';
 
 /** Checks the schedules of the queues, or those of the workflows. */
 export const schedulesCheck = (feature: 'queue' | 'workflow'): Check => ({
@@ -11,7 +13,7 @@ export const schedulesCheck = (feature: 'queue' | 'workflow'): Check => ({
     const owners = all.filter(({ kind }) => kind === feature);
     if (owners.length === 0) return [];
     const tasks = (await inspection.processes()).flatMap((process) => process.tasks);
-    return owners.map(({ name, active, overdueMs }): Finding => {
+    const findingOf = async ({ name, active, overdueMs }: ScheduleStatus): Promise<Finding> => {
       const queue = feature === 'queue' ? name : queueOf(name);
       const failures = tasks.flatMap(
         (task) => (task.kind === 'schedules' && task.name === queue && task.failure) || [],
@@ -24,12 +26,14 @@ export const schedulesCheck = (feature: 'queue' | 'workflow'): Check => ({
         part: 'schedules',
         state: tally({ active }),
         symptoms: [
-          ...symptom('error', 'failing', failing, ['schedule', 'that cannot start'], error),
+          ...symptom('error', 'failing', failing, ['schedule', 'failing to start, or skipping'], error),
+          ...(await failedSchedules(inspection, feature, name)),
           ...(overdueMs > LATE_MS
             ? [{ kind: 'late', severity: 'error', count: 1, message: `Overdue ${LATE}` } as const]
             : []),
         ],
       };
-    });
+    };
+    return readEach(owners, findingOf, CHECKS_AT_ONCE);
   },
 });

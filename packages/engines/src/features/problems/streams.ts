@@ -1,4 +1,5 @@
 import { listStreams } from '../stream/status.ts';
+import { retries } from './attempts.ts';
 import { type Check, type Finding, type Inspection, LATE, LATE_MS, symptom, tally } from './check.ts';
 
 /** A group that was refused is not stored, so only its consumers can report it. */
@@ -19,7 +20,7 @@ export const streamsCheck: Check = {
     const { context, timeoutMs } = inspection;
     const streams = new Map((await listStreams(context, timeoutMs)).map((stream) => [stream.name, stream]));
     const stored = [...streams.values()].flatMap(({ name, groups }) =>
-      groups.map(({ name: part, position, lag, lagMs, stopped, paused, error }): Finding => {
+      groups.map(async ({ name: part, position, lag, lagMs, stopped, paused, error }): Promise<Finding> => {
         const dead = streams.get(`${name}/dead/${part}`);
         // The application may handle dead letters with a group of their own.
         const unhandled = Math.min(dead?.events ?? 0, ...(dead?.groups ?? []).map((group) => group.lag));
@@ -31,12 +32,13 @@ export const streamsCheck: Check = {
           symptoms: [
             ...symptom('error', 'stuck', stopped, ['stopped partition'], error),
             ...symptom('error', 'dead-letters', unhandled, ['dead letter']),
+            ...(lag > 0 && stopped === 0 && !paused ? await retries(inspection, `stream/${name}`, part) : []),
             ...symptom('warning', 'paused', paused ? lag : 0, ['event', 'waiting while paused']),
             ...symptom('warning', 'late', late, ['event', `waiting, the oldest ${LATE}`]),
           ],
         };
       }),
     );
-    return [...stored, ...(await refusedGroups(inspection))];
+    return [...(await Promise.all(stored)), ...(await refusedGroups(inspection))];
   },
 };

@@ -1,9 +1,12 @@
+import { readEach } from '../../runtime/async/read-each.ts';
 import type { QueueStatus } from '../inspection/queues.ts';
 import { summaryOf } from '../workflow/run-info.ts';
 import { WorkflowRuns } from '../workflow/runs.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
 import { RunStores } from '../workflow/storage/run-store.ts';
+import { activeNames, discardedFailures, stepRetries } from './attempts.ts';
 import {
+  CHECKS_AT_ONCE,
   type Check,
   COUNT_MAX,
   type Finding,
@@ -24,25 +27,12 @@ export const workflowsCheck: Check = {
   async run(inspection) {
     const prefixes = [QUEUE_PREFIX, signalQueueOf('')];
     const queues = await countQueues(inspection, (name) => prefixes.some((prefix) => name.startsWith(prefix)));
-    const findings: Finding[] = [];
-    for (const queue of queues.filter(({ name }) => name.startsWith(QUEUE_PREFIX))) {
-      const name = queue.name.slice(QUEUE_PREFIX.length);
-      const counts = {
-        queued: queue.waiting,
-        running: queue.running,
-        waiting: queue.delayed,
-        completed: queue.completed,
-      };
-      findings.push({
-        name,
-        state: tally(counts),
-        counts,
-        symptoms: [
-          ...(await givenUp(inspection, queue, 'stuck', 'stuck run')),
-          ...(await failures(inspection, name, queue)),
-          ...(await backlog(inspection, queue, 'run')),
-        ],
-      });
+    const own = queues.filter(({ name }) => name.startsWith(QUEUE_PREFIX));
+    const findings = await readEach(own, (queue) => findingOf(inspection, queue), CHECKS_AT_ONCE);
+    const listed = new Set(findings.map(({ name }) => name));
+    for (const name of await activeNames(inspection, 'workflow')) {
+      const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `workflow/${name}`, 'failed run');
+      if (symptoms.length > 0) findings.push({ name, state: '', symptoms });
     }
     for (const intake of queues.filter(({ name }) => !name.startsWith(QUEUE_PREFIX))) {
       const symptoms = await intakeSymptoms(inspection, intake);
@@ -52,6 +42,26 @@ export const workflowsCheck: Check = {
     return findings;
   },
 };
+
+async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Finding> {
+  const name = queue.name.slice(QUEUE_PREFIX.length);
+  const counts = { queued: queue.waiting, running: queue.running, waiting: queue.delayed, completed: queue.completed };
+  const [kept, discarded] = [
+    await failures(inspection, name, queue),
+    await discardedFailures(inspection, `workflow/${name}`, 'failed run'),
+  ];
+  return {
+    name,
+    state: tally(counts),
+    counts,
+    symptoms: [
+      ...(await givenUp(inspection, queue, 'stuck', 'stuck run')),
+      ...((discarded[0]?.count ?? 0) >= (kept[0]?.count ?? 0) ? discarded : kept),
+      ...(queue.waiting + queue.delayed + queue.running > 0 ? await stepRetries(inspection, name) : []),
+      ...(await backlog(inspection, queue, 'run')),
+    ],
+  };
+}
 
 /**
  * Some failures are part of the business, such as a declined card. So they are a warning for an hour, and an error only

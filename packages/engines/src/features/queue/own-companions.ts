@@ -18,6 +18,7 @@ export function scheduleTargetOf({ env, values, hooks }: Context<unknown>, queue
     name: queue.name,
     subject: `queue ${queue.name}`,
     unfinished: ['waiting', 'delayed', 'running'],
+    failureOf: ({ error }) => values.inspectText(error),
     start(id, input = values.encode('input', null, VALUE_MAX_BYTES), options) {
       const job = newJob(env, input, { ...options, id }, queue.name, hooks.callerOf(options));
       // A repeat must not bring back a job that has been cancelled meanwhile.

@@ -43,6 +43,8 @@ export interface ScheduleOutcome {
   readonly outcome: 'started' | 'skipped' | 'missed';
   /** The id of the run or job that it started, or of the one that made it skip. */
   readonly id: string | undefined;
+  /** The error of that run or job, if it has failed, is stuck or is a dead letter. It is not read with `tx`. */
+  readonly failure?: string;
   /** The first of the earlier times that were left out in its favour. */
   readonly missedSince: Date | undefined;
 }

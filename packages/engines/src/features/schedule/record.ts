@@ -65,6 +65,12 @@ export interface ScheduleRecord {
 export const startedIdOf = (schedule: string, scheduledAt: number): string =>
   `${schedule}@${new Date(scheduledAt).toISOString()}`;
 
+/** The inverse of `startedIdOf`. The application may have chosen such an id too, so check it against the record. */
+export function scheduleOfStarted(id: string): { readonly schedule: string; readonly scheduledAt: number } | undefined {
+  const [, schedule, time] = /^(.{1,256})@(\d{4}-[\d:.T-]+Z)$/s.exec(id) ?? [];
+  return schedule === undefined ? undefined : { schedule, scheduledAt: Date.parse(time!) };
+}
+
 export const lastStarted = ({ last, started }: ScheduleRecord): StoredOutcome | undefined =>
   last?.outcome === 'started' ? last : started;
 

@@ -13,6 +13,7 @@ import { checkInteger } from '../queue/options.ts';
 import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { checkTags } from '../workflow/finding/terms.ts';
+import { withLastFailures } from './last-failures.ts';
 import type { ScheduleCallOptions, ScheduleDefinition, ScheduleInfo, ScheduleListOptions } from './options.ts';
 import {
   holdUpOf,
@@ -104,7 +105,8 @@ export class Schedules<I = unknown, Tx = never> {
   /** Returns a schedule with its next times and its last outcome, or undefined if it does not exist. */
   async get(id: string, options: ScheduleCallOptions<Tx> = {}): Promise<ScheduleInfo<I> | undefined> {
     const { record } = await this.#store.read(id, txOf(id, options));
-    return record && this.#infoOf(id, record);
+    const info = record && this.#infoOf(id, record);
+    return info && options.tx === undefined ? (await withLastFailures(this.#context, this.#owner, [info]))[0] : info;
   }
 
   /** Lists schedules in the order of their ids. Pass `next` as the `cursor` of the following page. */
@@ -118,7 +120,8 @@ export class Schedules<I = unknown, Tx = never> {
       throw invalid(`cursor must be the next of a page with the same prefix, not ${shown(cursor)}`);
     const ids = await this.#store.ids(prefix, cursor, limit + 1);
     const found = await this.#store.readEach(ids.slice(0, limit));
-    const schedules = found.map(([id, record]) => this.#infoOf(id, record));
+    const infos = found.map(([id, record]) => this.#infoOf(id, record));
+    const schedules = await withLastFailures(this.#context, this.#owner, infos);
     return { schedules, next: ids.length > limit ? ids[limit - 1] : undefined };
   }
 

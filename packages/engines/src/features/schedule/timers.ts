@@ -7,7 +7,7 @@
 
 import { Batcher } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
-import type { QueueJobState, QueueOutcome } from '../../ports/queue-store.ts';
+import type { QueueJobState, QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isOutage, isTransient } from '../../runtime/errors/classify.ts';
@@ -58,6 +58,8 @@ export interface ScheduleTarget {
   readonly subject: string;
   /** The states in which a job makes a time with `overlap: 'skip'` skip. */
   readonly unfinished: readonly QueueJobState[];
+  /** Returns the error of a job that has failed. */
+  failureOf(job: StoredQueueJob): string | undefined;
   /** Adds a job with this id, unless one exists in any state. `input` is as it is stored. */
   start(
     id: string,

@@ -30,15 +30,19 @@ export interface ErrorGroup {
   readonly part?: string | undefined;
 }
 
-/** Returns the id of the group to which an error belongs, and its message with `*` for each variable part. */
+/** Returns a message with `*` for each variable part. */
+export const patternOf = (message: string): string =>
+  truncate(message, MESSAGE_MAX_LENGTH).replace(
+    VARIABLE,
+    (_match, status?: string, origin: string = '') => status ?? `${origin}*`,
+  );
+
+/** Returns the id of the group to which an error belongs, and the pattern of its message. */
 export function errorGroupOf({ name, message }: Pick<ErrorDetails, 'name' | 'message'>): {
   readonly id: string;
   readonly pattern: string;
 } {
-  const pattern = truncate(message, MESSAGE_MAX_LENGTH).replace(
-    VARIABLE,
-    (_match, status?: string, origin: string = '') => status ?? `${origin}*`,
-  );
+  const pattern = patternOf(message);
   return { id: fingerprintOf([`${name}\n${pattern}`]).slice(0, 16), pattern };
 }
 

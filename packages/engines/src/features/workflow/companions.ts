@@ -1,10 +1,12 @@
 /** What the worker of a workflow serves beside its runs. */
+
 import type { OnBehalf } from '../../runtime/handlers/caller.ts';
 import type { Reading } from '../../runtime/values/values.ts';
 import type { Companion } from '../queue/companions.ts';
 import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
 import { deadlineCompanion } from './deadline-timers.ts';
 import type { WorkflowStartOptions } from './options.ts';
+import { summaryOf } from './run-info.ts';
 import type { Requested } from './storage/format.ts';
 import type { RunStore } from './storage/run-store.ts';
 
@@ -20,6 +22,7 @@ export const scheduleTargetOf = (store: RunStore, start: StartRun, reading: Read
   name: store.workflow,
   subject: `workflow ${store.workflow}`,
   unfinished: ['waiting', 'delayed', 'running', 'dead'],
+  failureOf: (job) => summaryOf(store.context.values, store.workflow, job).error,
   // An earlier attempt may have started this time, before the schedule's input was changed.
   start: (id, input, options) => start(id, store.context.values[reading](input), { ...options, whenUsed: 'ignore' }),
 });
