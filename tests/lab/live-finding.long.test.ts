@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { connect } from 'quorate';
+import { quorate } from 'quorate/engines/quorate';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ProcessCluster, type ProcessNode } from '../chaos/process-cluster.ts';
 import { path } from './browser.fixture.ts';
@@ -85,6 +86,11 @@ describe.skipIf(path === undefined)('the dashboard of a cluster of five', { time
     expect(await status.textContent()).toMatch(
       /start the members that are down.*Reachable members: 3 of 5\.(?! The cluster accepts)/,
     );
+    await using shared = quorate(client);
+    const problem = { feature: 'cluster', name: 'kv', kind: 'unavailable', severity: 'error' };
+    await expect.poll(() => shared.admin.problems(), { timeout: 60_000 }).toMatchObject([problem]);
+    await using overview = await open(cluster.nodes.find((node) => !killed.includes(node))!, 'section=overview');
+    await overview.getByRole('row', { name: /^kv .*start the members that are down/ }).waitFor();
     await page.getByRole('button', { name: 'Enable editing' }).click();
     await page
       .locator(`[data-member="${names[0]}"]`)

@@ -36,6 +36,23 @@ describe('SQLite by URL', () => {
     await running;
   });
 
+  test('the command line prints the history of a queue and its errors', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url, { onWarning() {} });
+    const queue = shared.queue('hooks');
+    await queue.addMany([{ data: 1 }, { data: 2 }]);
+    await queue.work(({ data }) => Promise.reject(new Error(`no user ${data}`)), { attemptsMax: 1 }).stopWhenEmpty();
+    const run = (...args: string[]): Promise<string> => quorate('stats', ...args, '--engine', url);
+    const [totals, days, errors] = await Promise.all([
+      run(),
+      run('queue/hooks', '--since', '7d', '--interval', '1d', '--json'),
+      run('errors', 'queue/hooks'),
+    ]);
+    expect(totals).toMatch(/^queue\/hooks +2 +0 +0 +2 +- /m);
+    expect(days.trim().split('\n')).toHaveLength(8);
+    expect(errors).toMatch(/^0 +2 .* Error: no user \*$/m);
+  });
+
   test('the command line refuses a used id, and lists and redrives dead letters by key', async () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { onWarning() {} });

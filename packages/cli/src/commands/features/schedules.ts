@@ -72,9 +72,9 @@ function describe(schedule: ScheduleInfo): string {
     tags: schedule.tags?.join(', '),
     input: toJsonText(schedule.input),
     next: schedule.isPaused ? 'paused' : schedule.nextAt.map((at) => at.toISOString()).join(' ') || 'never',
-    last: last && `${last.scheduledAt.toISOString()} ${last.outcome}`,
+    last: last && `${last.scheduledAt.toISOString()} ${outcomeOf(schedule)}`,
     [last?.outcome === 'skipped' ? 'still unfinished' : 'started']: last?.id,
-    error: schedule.error,
+    error: schedule.error ?? last?.failure,
   });
   return columns(facts.flatMap(([name, text]) => (text === undefined ? [] : [[name, text]]))).trimEnd();
 }

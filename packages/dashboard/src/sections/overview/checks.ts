@@ -125,7 +125,10 @@ export const membersCheck = (read: (waitMs: number) => Promise<ClusterStatus>): 
     const isLeaderless = status.leaderId === null && known.length === status.members.length;
     return known.toSorted(byName).map((member) => {
       const alarm = status.alarms.find(({ memberId }) => memberId === member.id)?.alarm;
-      const problems = member.health?.stores.flatMap((store) => store.problems) ?? [];
+      // A range without a leader is listed once, by the check of the cluster.
+      const problems = (member.health?.stores.flatMap((store) => store.problems) ?? []).filter(
+        ({ code, severity }) => !(code === 'no-leader' && severity === 'alarm'),
+      );
       const fault =
         healthProblem(member, status) ??
         (alarm && `Alarm: ${alarm}`) ??

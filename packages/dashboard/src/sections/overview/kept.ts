@@ -6,10 +6,10 @@ import type { Params } from '../../views.ts';
 /** Narrows the link of a period's failures to that period, and counts what its list has. */
 export async function keptOf(
   shared: Shared,
-  { kind, since: finishedSince, count: limit }: Pick<Problem, 'kind' | 'since' | 'count'>,
+  { since: finishedSince, count: limit }: Pick<Problem, 'since' | 'count'>,
   to: Params,
 ): Promise<{ readonly to: Params; readonly kept?: number }> {
-  if (kind !== 'failed' || finishedSince === undefined) return { to };
+  if (finishedSince === undefined) return { to };
   const period = { ...to, finishedSince: finishedSince.toISOString() };
   const { workflow, queue } = to;
   if (workflow !== undefined)

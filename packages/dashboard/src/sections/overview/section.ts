@@ -125,7 +125,7 @@ function problemsTable(problems: readonly Listed[], params: Params): Table {
     isSummary: true,
     columns: ['Name', 'Problem', 'Type', 'Error or state'],
     rows: items.map(({ check: { section, noun }, finding: { name, state }, symptom }) => ({
-      id: JSON.stringify([section, name, symptom.kind]),
+      id: JSON.stringify([section, name, symptom.kind, symptom.message.replace(/[\d,+]/g, '')]),
       cells: [
         link(name, { section, ...symptom.to }),
         problemCell(section, symptom),

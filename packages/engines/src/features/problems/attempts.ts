@@ -65,7 +65,7 @@ export async function stepRetries(inspection: Inspection, workflow: string): Pro
 }
 
 /** Reports the failures of the last hour whose jobs or runs are not kept for that long. */
-export async function discardedFailures(inspection: Inspection, subject: Subject, noun: string): Promise<Symptom[]> {
+export async function discardedFailures(inspection: Inspection, subject: Subject): Promise<Symptom[]> {
   const series = (await inspection.lastHour()).get(subject);
   const tallies = [...(series?.parts.get(null)?.values() ?? [])];
   if (!tallies.some(({ discarded }) => discarded > 0)) return [];
@@ -74,7 +74,10 @@ export async function discardedFailures(inspection: Inspection, subject: Subject
   const [severity, rest] =
     total.completed > 0 ? (['warning', 'in the last hour'] as const) : (['error', 'and no recent success'] as const);
   const since = new Date(Math.min(...series!.parts.get(null)!.keys()) * MINUTE_MS);
-  return symptom(severity, 'failed', total.discarded, [noun, rest], error).map((each) => ({ ...each, since }));
+  const [kind, noun] = subject.startsWith('queue/')
+    ? (['dead-letters', 'dead letter'] as const)
+    : (['failed', 'failed run'] as const);
+  return symptom(severity, kind, total.discarded, [noun, rest], error).map((each) => ({ ...each, since }));
 }
 
 /** Lists the queues or workflows that were active in the last hour. */
@@ -82,3 +85,7 @@ export const activeNames = async (inspection: Inspection, kind: 'queue' | 'workf
   [...(await inspection.lastHour()).keys()]
     .filter((each) => each.startsWith(`${kind}/`))
     .map((each) => each.slice(kind.length + 1));
+
+/** Of the failures that are kept and those that the statistics have counted, returns the more complete report. */
+export const largerOf = (kept: Symptom[], discarded: Symptom[]): Symptom[] =>
+  (discarded[0]?.count ?? 0) > (kept[0]?.count ?? 0) ? discarded : kept;

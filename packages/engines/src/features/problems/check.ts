@@ -21,7 +21,7 @@ export interface Problem {
   /**
    * - `dead-letters`: jobs, events, messages or signals were given up.
    * - `stuck`: runs, sagas, partitions or the keys of a queue wait for an operator.
-   * - `failed`: runs, or jobs that are not kept as dead letters, have failed recently.
+   * - `failed`: runs have failed recently.
    * - `failing`: attempts keep failing.
    * - `late`: work has been due for over five minutes.
    * - `paused`: work is due, but has been paused.

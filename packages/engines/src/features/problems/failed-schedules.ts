@@ -63,7 +63,7 @@ export async function failedSchedules(
   const error = failing[0] && `${failing[0].id}: ${failing[0].error}`;
   return symptom(
     'error',
-    'failed',
+    'failing',
     failing.length,
     ['schedule', `whose last ${kind === 'queue' ? 'job' : 'run'} failed`],
     error,

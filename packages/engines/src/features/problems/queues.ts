@@ -6,7 +6,7 @@ import { isInternalQueue } from '../inspection/internal-names.ts';
 import { listQueues, type QueueStatus } from '../inspection/queues.ts';
 import { queueStoreOf } from '../queue/store.ts';
 import { patternOf } from '../stats/error-groups.ts';
-import { activeNames, discardedFailures, retries } from './attempts.ts';
+import { activeNames, discardedFailures, largerOf, retries } from './attempts.ts';
 import {
   CHECKS_AT_ONCE,
   type Check,
@@ -33,7 +33,7 @@ export const queuesCheck: Check = {
     const findings = await readEach(queues, (queue) => findingOf(inspection, queue), CHECKS_AT_ONCE);
     const listed = new Set(queues.map(({ name }) => name));
     for (const name of await activeNames(inspection, 'queue')) {
-      const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `queue/${name}`, 'failed job');
+      const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `queue/${name}`);
       if (symptoms.length > 0) findings.push({ name, state: '', symptoms });
     }
     for (const intake of await countQueues(inspection, (name) => name.startsWith(INTAKE_PREFIX))) {
@@ -63,15 +63,15 @@ async function firstJobs(
 async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Finding> {
   const { name, isPaused, waiting, delayed, running, completed } = queue;
   const dead = await deadOf(inspection, queue);
+  const kept = symptom('error', 'dead-letters', queue.dead, ['dead letter'], commonError(inspection, dead));
   const holders = dead.filter(({ holdsKey }) => holdsKey);
   return {
     name,
     state: `${isPaused ? 'Paused: ' : ''}${tally({ waiting, running, completed })}`,
     counts: { waiting, running, completed },
     symptoms: [
-      ...symptom('error', 'dead-letters', queue.dead, ['dead letter'], commonError(inspection, dead)),
+      ...largerOf(kept, await discardedFailures(inspection, `queue/${name}`)),
       ...symptom('error', 'stuck', holders.length, ['key', 'held by a dead letter'], commonError(inspection, holders)),
-      ...(await discardedFailures(inspection, `queue/${name}`, 'failed job')),
       ...(waiting + delayed + running > 0 ? await retries(inspection, `queue/${name}`) : []),
       ...(await backlog(inspection, queue, 'job')),
     ],

@@ -26,7 +26,7 @@ export const schedulesCheck = (feature: 'queue' | 'workflow'): Check => ({
         part: 'schedules',
         state: tally({ active }),
         symptoms: [
-          ...symptom('error', 'failing', failing, ['schedule', 'failing to start, or skipping'], error),
+          ...symptom('error', 'failing', failing, ['schedule', 'that cannot start'], error),
           ...(await failedSchedules(inspection, feature, name)),
           ...(overdueMs > LATE_MS
             ? [{ kind: 'late', severity: 'error', count: 1, message: `Overdue ${LATE}` } as const]

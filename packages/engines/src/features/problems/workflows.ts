@@ -4,7 +4,7 @@ import { summaryOf } from '../workflow/run-info.ts';
 import { WorkflowRuns } from '../workflow/runs.ts';
 import { QUEUE_PREFIX, signalQueueOf } from '../workflow/storage/format.ts';
 import { RunStores } from '../workflow/storage/run-store.ts';
-import { activeNames, discardedFailures, stepRetries } from './attempts.ts';
+import { activeNames, discardedFailures, largerOf, stepRetries } from './attempts.ts';
 import {
   CHECKS_AT_ONCE,
   type Check,
@@ -31,7 +31,7 @@ export const workflowsCheck: Check = {
     const findings = await readEach(own, (queue) => findingOf(inspection, queue), CHECKS_AT_ONCE);
     const listed = new Set(findings.map(({ name }) => name));
     for (const name of await activeNames(inspection, 'workflow')) {
-      const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `workflow/${name}`, 'failed run');
+      const symptoms = listed.has(name) ? [] : await discardedFailures(inspection, `workflow/${name}`);
       if (symptoms.length > 0) findings.push({ name, state: '', symptoms });
     }
     for (const intake of queues.filter(({ name }) => !name.startsWith(QUEUE_PREFIX))) {
@@ -46,17 +46,14 @@ export const workflowsCheck: Check = {
 async function findingOf(inspection: Inspection, queue: QueueStatus): Promise<Finding> {
   const name = queue.name.slice(QUEUE_PREFIX.length);
   const counts = { queued: queue.waiting, running: queue.running, waiting: queue.delayed, completed: queue.completed };
-  const [kept, discarded] = [
-    await failures(inspection, name, queue),
-    await discardedFailures(inspection, `workflow/${name}`, 'failed run'),
-  ];
+  const kept = await failures(inspection, name, queue);
   return {
     name,
     state: tally(counts),
     counts,
     symptoms: [
       ...(await givenUp(inspection, queue, 'stuck', 'stuck run')),
-      ...((discarded[0]?.count ?? 0) >= (kept[0]?.count ?? 0) ? discarded : kept),
+      ...largerOf(kept, await discardedFailures(inspection, `workflow/${name}`)),
       ...(queue.waiting + queue.delayed + queue.running > 0 ? await stepRetries(inspection, name) : []),
       ...(await backlog(inspection, queue, 'run')),
     ],
