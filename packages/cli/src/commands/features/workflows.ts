@@ -62,7 +62,7 @@ function listedRuns(runs: readonly ListedRun[]): ReturnType<typeof listed> {
     run.version,
     run.startedAt,
     run.finishedAt,
-    excerpt(run.error),
+    excerpt(run.error ?? run.retrying?.message),
   ]);
 }
 

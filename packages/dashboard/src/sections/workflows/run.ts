@@ -43,8 +43,7 @@ export async function runView(shared: Shared, params: Params): Promise<View> {
   const isCancelling = run.cancelledAt !== undefined && !isFinished(run.state);
   const isStuck = run.state === 'stuck';
   const failing = run.steps.findLast((step) => isOpen(step) && step.failures.length > 0);
-  const isRetrying = isActive(run.state) && run.errorDetails !== undefined;
-  const lastFailure = isRetrying || run.errorDetails === undefined ? failing?.failures.at(-1) : undefined;
+  const lastFailure = run.errorDetails === undefined ? failing?.failures.at(-1) : undefined;
   return {
     ...heading,
     badges: [badgeOf(run), ...(isCancelling ? [badge('Cancellation requested', 'warning')] : [])],
@@ -55,7 +54,7 @@ export async function runView(shared: Shared, params: Params): Promise<View> {
         ? await abandonedNotice(shared, shared.queue(queueOfWorkflow(name)), 'this run')
         : []),
       { kind: 'facts', facts: factsOf(name, run) },
-      ...errorBlock('Error', isRetrying ? undefined : run.error, isStuck ? undefined : run.errorDetails),
+      ...errorBlock('Error', run.error, isStuck ? undefined : run.errorDetails),
       ...(isStuck ? errorBlock('Cause', run.errorDetails?.message, run.errorDetails) : []),
       ...errorBlock('Last failed attempt', lastFailure?.error.message, lastFailure?.error),
       ...jsonBlock('Progress', run.progress),

@@ -28,7 +28,11 @@ async function findRuns(workflow: WorkflowRuns, state: WorkflowRunState | undefi
   do {
     const page = await workflow.find({ ...filter, cursor: next, limit: SEARCH_BATCH });
     searched += page.runs.length;
-    runs.push(...page.runs.filter(({ id, input, error }) => matches(params, [id, error, toJsonText(input)])));
+    runs.push(
+      ...page.runs.filter(({ id, input, error, retrying }) =>
+        matches(params, [id, error ?? retrying?.message, toJsonText(input)]),
+      ),
+    );
     next = page.next;
   } while (next !== undefined && runs.length < PAGE_ROWS && performance.now() < deadline);
   const rest = next === undefined ? '' : ' The next page continues the search.';
@@ -55,7 +59,7 @@ export async function runsTable(
     ['Started', ({ startedAt }) => time(startedAt)],
     ['Finished', ({ finishedAt }) => time(finishedAt)],
     ['Duration', (run) => (isFinished(run.state) ? elapsed(run.startedAt, run.finishedAt) : null)],
-    ['Error', ({ error }) => errorExcerpt(error)],
+    ['Error', ({ error, retrying }) => errorExcerpt(error ?? retrying?.message)],
   ];
   const shown = columns.filter(([, cellOf]) => runs.some((run) => cellOf(run) !== null));
   const isNarrowed = Object.keys(conditionsIn(params)).length > 0;

@@ -17,9 +17,8 @@ export const STATES: Readonly<Record<WorkflowRunState, Badge>> = {
   terminated: badge('Terminated', 'warning'),
 };
 
-/** A run that waits for the next attempt of a step has that step's error. */
-export const badgeOf = ({ state, errorDetails }: Pick<WorkflowRunSummary, 'state' | 'errorDetails'>): Badge =>
-  state === 'waiting' && errorDetails !== undefined ? badge('Retrying', 'warning') : STATES[state];
+export const badgeOf = ({ state, retrying }: Pick<WorkflowRunSummary, 'state' | 'retrying'>): Badge =>
+  state === 'waiting' && retrying !== undefined ? badge('Retrying', 'warning') : STATES[state];
 
 export const STATE_NAMES = Object.keys(STATES) as readonly WorkflowRunState[];
 

@@ -40,10 +40,11 @@ test('runs that keep retrying a step are an error, and list that error, until th
   ];
   expect(await problemsAfter(1)).toEqual(failing);
   expect(await problemsAfter(17)).toEqual(failing);
-  expect((await orders.list('waiting')).runs).toMatchObject([{ error: 'HTTP 503' }, { error: 'HTTP 503' }]);
+  const errors = async () => (await orders.list('waiting')).runs.map(({ retrying }) => retrying?.message);
+  expect(await errors()).toEqual(['HTTP 503', 'HTTP 503']);
   isDown = false;
   expect(await problemsAfter(11)).toEqual([]);
-  expect((await orders.list('waiting')).runs).toMatchObject([{ error: undefined }, { error: undefined }]);
+  expect(await errors()).toEqual([undefined, undefined]);
 });
 
 test('a queue and a consumer group that keep retrying are errors, until their work is done', async () => {

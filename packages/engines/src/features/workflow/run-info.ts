@@ -82,10 +82,12 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly progress: unknown;
   /** What the function returned. */
   readonly result: R | undefined;
-  /** Why it has not completed, if it has finished, is stuck or is retrying a step, or if no worker has its version. */
+  /** Why it has not completed, if it has finished or is stuck, or if no worker has its version. */
   readonly error: string | undefined;
   /** The class name, stack and causes of the error behind that, if there is one. */
   readonly errorDetails: ErrorDetails | undefined;
+  /** The last error of a step that is being retried. */
+  readonly retrying?: ErrorDetails;
   /** True if `input` and `result` are left out, because one of them exceeds the `valueMaxBytes` of `list()`. */
   readonly isAbridged?: true;
 }
@@ -147,7 +149,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
   const defect = job.state === 'dead' ? stuckOf(values.inspectText(job.error)) : undefined;
   const isOpen = job.finishedAtMs === undefined;
   const retried = isOpen ? historyIn(values, job.options).errors?.at(-1)?.error : undefined;
-  const errorDetails = outcome?.kind === 'failed' ? outcome.error : (defect?.error ?? retried);
+  const errorDetails = outcome?.kind === 'failed' ? outcome.error : defect?.error;
   return {
     id,
     state: stateOf(job),
@@ -166,6 +168,7 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
     result: outcome?.kind === 'done' ? (outcome.value as R) : undefined,
     error: defect?.stuck ?? errorDetails?.message,
     errorDetails,
+    ...(retried && { retrying: retried }),
   };
 }
 
