@@ -130,7 +130,7 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
       return benchCore({ runs, only, ...size }, print);
     }
     case 'dashboard':
-      return benchDashboard({ runs, size: short ? 10_000 : 1_000_000 }, print);
+      return benchDashboard({ runs, size: short ? 10_000 : 1_000_000, minutes: short ? 120 : 2880 }, print);
     case 'embedded':
       return benchEmbedded({ runs, ...(short ? { keys: 1000, forMs: 200 } : { keys: 10_000, forMs: 1000 }) }, print);
     case 'engines':

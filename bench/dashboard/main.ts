@@ -1,4 +1,4 @@
-/** Times the dashboard's pages and searches on a PostgreSQL that holds a million runs and a million jobs. */
+/** Times the dashboard's pages and searches on a PostgreSQL that holds a million runs, a million jobs and their statistics. */
 
 import pg from 'pg';
 import { dashboard } from 'quorate/dashboard';
@@ -6,6 +6,7 @@ import { postgres } from 'quorate/engines/postgres';
 import { median } from '../core/report.ts';
 import { startPostgres } from '../engines/servers.ts';
 import { FILL as COPY_RUN } from '../workflows/find.ts';
+import { fillStatistics, QUEUES } from './statistics.ts';
 
 const TARGET_MS = 1000;
 const FAILED_RUNS = 1500;
@@ -23,7 +24,12 @@ const PAGES = [
   'queues&queue=emails&state=completed',
   'queues&queue=emails&state=dead',
   'queues&queue=emails&state=completed&search=nobody',
+  'queues&sort=dead',
+  ...['hour', 'day', 'week', 'month'].map((period) => `queues&queue=queue-7&period=${period}`),
+  `queues&queue=emails&state=dead&error=none`,
   'workflows',
+  'workflows&workflow=orders&period=month',
+  'workflows&workflow=orders&error=none',
   'workflows&workflow=orders',
   'workflows&workflow=orders&state=failed',
   'workflows&workflow=orders&tag=t7',
@@ -74,7 +80,7 @@ async function fill(pool: pg.Pool, size: number): Promise<void> {
 }
 
 export async function benchDashboard(
-  { runs, size }: { readonly runs: number; readonly size: number },
+  { runs, size, minutes }: { readonly runs: number; readonly size: number; readonly minutes: number },
   print: (text: string) => void,
 ): Promise<number> {
   const server = await startPostgres();
@@ -85,8 +91,12 @@ export async function benchDashboard(
   const pool = new pg.Pool({ connectionString: `postgres://postgres@127.0.0.1:${server.port}/postgres` });
   await fill(pool, size);
   const shared = postgres(pool, { onWarning: () => {} });
+  await fillStatistics(shared, minutes);
+  await pool.query('vacuum analyze');
   const handler = dashboard(shared, { authorize: () => true });
-  print(`${size.toLocaleString('en-US')} runs and as many jobs. Target: ${TARGET_MS} ms.\n\n  first  median  page`);
+  print(
+    `${size.toLocaleString('en-US')} runs, as many jobs, and a month of statistics for ${QUEUES} queues.\nTarget: ${TARGET_MS} ms.\n\n  first  median  page`,
+  );
   let slowestMs = 0;
   for (const page of PAGES) {
     const times: number[] = [];

@@ -9,7 +9,7 @@ import { BROWSER } from './bundle-worker.js';
 const SITE = join(ROOT, 'packages/dashboard/dist/site');
 const SHEETS = [
   'lab/src/parts/base.css',
-  ...['', '/cluster', '/views'].map((folder) => `dashboard/src/page${folder}/style.css`),
+  ...['', '/cluster', '/views', '/history'].map((folder) => `dashboard/src/page${folder}/style.css`),
   'dashboard/src/page/views/fields.css',
   'dashboard/src/page/views/phone.css',
 ];
@@ -24,7 +24,11 @@ const { metafile } = await build({
   format: 'esm',
   metafile: true,
 });
-const style = SHEETS.map((sheet) => readFileSync(join(ROOT, 'packages', sheet), 'utf8')).join('\n');
+const sheets = [
+  new URL(import.meta.resolve('uplot/dist/uPlot.min.css')),
+  ...SHEETS.map((sheet) => join(ROOT, 'packages', sheet)),
+];
+const style = sheets.map((sheet) => readFileSync(sheet, 'utf8')).join('\n');
 writeFileSync(join(SITE, 'database.css'), transformSync(style, { loader: 'css', minify: true }).code);
 writeFileSync(join(SITE, 'licenses.txt'), licensesOf(Object.keys(metafile.inputs)));
 copyFileSync(join(ROOT, 'packages/lab/src/parts/icon.svg'), join(SITE, 'icon.svg'));

@@ -8,14 +8,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
+import { dashboard } from 'quorate/dashboard';
 import { startLabServer } from '../../packages/cli/dist/commands/sim/lab-server.js';
 import { mutants } from '../../packages/scenarios/dist/mutants/index.js';
 import { ROOT } from '../build/entries.js';
 import { bundleWorker } from './bundle-worker.js';
+import { sampleShop } from './sample-shop.js';
 
 const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const FOLDER = new URL('../../docs/pictures/', import.meta.url);
@@ -28,6 +31,7 @@ const BASE_PORT = 17_400;
  * @property {string} name The file name, without `.png`.
  * @property {string} address The URL, relative to the lab or to the server of `start`.
  * @property {() => Promise<{ url: string, stop(): Promise<void> }>} [start] Starts a server.
+ * @property {number} [height] That of the window.
  * @property {string} [mutant] A bug to inject into the simulated cluster.
  * @property {(page: import('playwright-core').Page) => Promise<void>} ready Waits until the page can be captured.
  */
@@ -61,6 +65,13 @@ const PICTURES = [
     },
   },
   {
+    name: 'dashboard-history',
+    address: '#queues?queue=emails',
+    start: startSample,
+    height: 820,
+    ready: (page) => page.getByRole('img', { name: /^Run time/ }).waitFor(),
+  },
+  {
     name: 'dashboard-timeline',
     address: '#workflows?workflow=orders&state=completed',
     start: startShop,
@@ -71,6 +82,18 @@ const PICTURES = [
     },
   },
 ];
+
+/** Serves the shop of the browser tests, which has a history from the start. */
+async function startSample() {
+  const shared = await sampleShop();
+  const http = createServer(dashboard(shared, { authorize: () => true }));
+  await once(http.listen(BASE_PORT, '127.0.0.1'), 'listening');
+  const stop = async () => {
+    http.close();
+    await shared.close({ timeoutMs: 0 });
+  };
+  return { url: `http://127.0.0.1:${BASE_PORT}/`, stop };
+}
 
 /** Runs what `npm start` runs, in a temporary directory. */
 async function startShop() {
@@ -118,9 +141,9 @@ try {
  * @param {Picture} picture
  * @param {string} base
  */
-async function take({ address, start, mutant, ready }, base) {
+async function take({ address, start, mutant, ready, height = start ? 680 : 800 }, base) {
   const page = await browser.newPage({
-    viewport: { width: 1200, height: start ? 680 : 800 },
+    viewport: { width: 1200, height },
     colorScheme: 'light',
     reducedMotion: 'reduce',
   });

@@ -1,5 +1,6 @@
 /** The data of an imaginary shop, for the browser tests of the dashboard. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { attach, writeStats } from '@quorate/engines/internal';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { memory } from 'quorate/engines/memory';
 import { createNodeEnv } from 'quorate/env/node';
@@ -39,6 +40,7 @@ export async function sampleShop() {
   await playEmails(shared, (ms) => {
     playedMs += ms;
   });
+  await writeStats(attach(shared, 'sampleShop'), emailStatistics());
   await shared
     .queue('thumbnails')
     .addMany(Array.from({ length: 60 }, (_, i) => ({ data: { file: `photo-${i}.jpg` } })));
@@ -68,6 +70,23 @@ export async function sampleShop() {
   await shared.lock('invoices').acquire();
   return shared;
 }
+
+/** The last hour of `emails`, with one rush. `playEmails` has no workers that would record it. */
+const emailStatistics = () =>
+  Array.from({ length: 60 }, (_, minutesAgo) => {
+    const rush = Math.exp(-(((minutesAgo - 8) / 3) ** 2));
+    return {
+      kind: /** @type {const} */ ('queue'),
+      name: 'emails',
+      at: new Date(Date.now() - minutesAgo * 60_000),
+      added: Math.round(140 + 15 * Math.sin(minutesAgo / 2) + 240 * rush),
+      completed: Math.round(140 + 15 * Math.sin(minutesAgo / 2) + 200 * rush),
+      backlog: Math.round(80 * rush),
+      waitsMs: [40, 90 + 4000 * rush, 400 + 9000 * rush],
+      runsMs: [180, 240 + 20 * Math.sin(minutesAgo), 420 + 2000 * rush],
+      errors: [{ error: new Error(BOUNCES[minutesAgo % 3]), retried: Math.round(60 * rush) }],
+    };
+  });
 
 /** @param {string} message */
 const fail = (message) => () => Promise.reject(new Error(message));

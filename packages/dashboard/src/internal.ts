@@ -5,4 +5,4 @@ export { handlerOf, send } from './http/frameworks.ts';
 export { type Reply, refusalReply } from './http/replies.ts';
 export { Router } from './http/router.ts';
 export { scheduleText } from './sections/schedule-text.ts';
-export type { Action, Output, Params, Row, Session, Table, Value, View } from './views.ts';
+export type { Action, History, Output, Params, Row, Session, Table, Value, View } from './views.ts';

@@ -102,18 +102,33 @@ export interface Stat {
 export interface Series {
   readonly label: string;
   readonly tone: Tone;
-  /** One value for each step. Null where nothing was measured. */
+  /** One value for each interval. Null where nothing was measured. */
   readonly points: readonly (number | null)[];
+  /** Its value for the whole period. */
+  readonly overall: number | null;
+  readonly style?: 'area' | 'dashed';
 }
 
-/** A time series: stacked bars of rates, or lines of durations in milliseconds. */
 export interface Chart {
-  readonly kind: 'rates' | 'durations';
   readonly title: string;
   readonly caption: string;
-  readonly startMs: number;
-  readonly stepMs: number;
+  /** Durations are in milliseconds. */
+  readonly unit: 'count' | 'duration';
   readonly series: readonly Series[];
+}
+
+/** The statistics of a period, as charts over the same intervals and as tables. The last interval has not ended. */
+export interface History {
+  readonly kind: 'history';
+  readonly title: string;
+  /** Leads from the history of a part back to that of the whole. */
+  readonly back?: Link | undefined;
+  readonly periods: readonly { readonly label: string; readonly to: Params; readonly isSelected: boolean }[];
+  readonly startMs: number;
+  readonly intervalMs: number;
+  /** Empty if nothing was recorded. */
+  readonly charts: readonly Chart[];
+  readonly tables: readonly Table[];
 }
 
 export interface Row {
@@ -137,11 +152,11 @@ export interface Table {
   /** Shown instead of a table without rows. */
   readonly empty: { readonly title: string; readonly hint?: string };
   /** The label of a search box, which sets the parameter `search`. */
-  readonly search?: string;
+  readonly search?: string | undefined;
   /** Says which part of the data the rows cover. */
   readonly note?: string | undefined;
   /** Inputs that each set the parameter of their name. */
-  readonly filters?: readonly Field[];
+  readonly filters?: readonly Field[] | undefined;
   /** The parameter that selects the page, if the table has pages. */
   readonly pageParam?: string | undefined;
   /** Its value for the following page. */
@@ -152,7 +167,7 @@ export interface Table {
   /** Gives the rows checkboxes. These actions get the `id` and `seen` of each checked row in `rows`, as JSON. */
   readonly selectionActions?: readonly Action[];
   /** The orders in which the rows can be shown. Each sets the parameter `sort`, and the first is the default. */
-  readonly sorts?: readonly { readonly id: string; readonly label: string }[];
+  readonly sorts?: readonly { readonly id: string; readonly label: string }[] | undefined;
 }
 
 /** Text that may grow, in a box that scrolls. */
@@ -169,7 +184,7 @@ export type Block =
   | Table
   | Output
   | { readonly kind: 'stats'; readonly stats: readonly Stat[] }
-  | { readonly kind: 'charts'; readonly charts: readonly Chart[] }
+  | History
   | { readonly kind: 'facts'; readonly facts: readonly Fact[] }
   | { readonly kind: 'text'; readonly title: string; readonly text: string; readonly tone?: Tone }
   | { readonly kind: 'notice'; readonly text: string; readonly tone: Tone };

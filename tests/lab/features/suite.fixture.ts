@@ -7,6 +7,7 @@ import { ACTORS } from './actors.fixture.ts';
 import { BACKGROUND } from './background.fixture.ts';
 import { DETAILS } from './details.fixture.ts';
 import { FINDING } from './finding.fixture.ts';
+import { HISTORY } from './history.fixture.ts';
 import { Operator } from './operator.fixture.ts';
 import { OUTBOXES } from './outboxes.fixture.ts';
 import { QUEUES } from './queues.fixture.ts';
@@ -28,6 +29,7 @@ export function describeDashboard(open: () => Promise<Coordinator<unknown>>, { h
     ...FINDING,
     ...BACKGROUND,
     ...ACTORS,
+    ...HISTORY,
     ...DETAILS,
     ...ACTIONS,
     ...(hasOutboxes && OUTBOXES),

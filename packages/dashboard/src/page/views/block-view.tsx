@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { Block, Stat } from '../../views.ts';
-import { ChartView } from './chart-view.tsx';
+import { HistoryView } from '../history/history-view.tsx';
 import { OutputView } from './output-view.tsx';
 import { useScope } from './scope.ts';
 import { TableView } from './table-view.tsx';
@@ -20,14 +20,8 @@ export function BlockView({ block }: { readonly block: Block }): JSX.Element {
           ))}
         </div>
       );
-    case 'charts':
-      return (
-        <div class="charts">
-          {block.charts.map((chart) => (
-            <ChartView key={chart.title} chart={chart} />
-          ))}
-        </div>
-      );
+    case 'history':
+      return <HistoryView history={block} />;
     case 'facts':
       return <FactsView class="card details" facts={block.facts} />;
     case 'text':

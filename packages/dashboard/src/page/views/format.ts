@@ -1,30 +1,25 @@
-const UNITS = [
+export const UNITS: readonly (readonly [unit: string, sizeMs: number])[] = [
   ['d', 86_400_000],
   ['h', 3_600_000],
   ['min', 60_000],
   ['s', 1000],
-] as const;
+];
 
 /** Formats a duration in its largest unit: `40 ms`, `1.5 s`, `12 min`. */
 export function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, size]) => ms >= size) ?? ['ms', 1];
   const amount = ms / size;
-  return `${Number(amount.toFixed(amount < 10 && unit !== 'min' ? 1 : 0))} ${unit}`;
+  return `${Number(amount.toFixed(amount < 10 ? 1 : 0))} ${unit}`;
 }
 
 /** Formats a time relative to `nowMs`: `5 min ago`, `in 2 h`. */
 export function formatRelative(atMs: number, nowMs: number): string {
-  const ms = Math.round(Math.abs(atMs - nowMs) / 1000) * 1000;
+  const exactMs = Math.round(Math.abs(atMs - nowMs) / 1000) * 1000;
+  // Tenths of a minute would change with every refresh.
+  const ms = exactMs < 60_000 ? exactMs : exactMs - (exactMs % 60_000);
   if (ms === 0) return 'now';
   return atMs < nowMs ? `${formatDuration(ms)} ago` : `in ${formatDuration(ms)}`;
 }
-
-const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumFractionDigits: 1 });
-
-export const formatCompact = (amount: number): string => COMPACT.format(amount);
-
-export const formatClock = (atMs: number): string =>
-  new Date(atMs).toLocaleTimeString('en-GB', { hour: '2-digit', minute: '2-digit' });
 
 /** The browser's time zone, such as `Europe/Berlin`. */
 export const ZONE: string = Intl.DateTimeFormat().resolvedOptions().timeZone;

@@ -4,6 +4,7 @@ import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Action, Badge, Block, Params, Row, Table, View } from '../../views.ts';
 import { FINISH_FILTERS } from '../finish-filter.ts';
+import { ofError } from '../history/error-search.ts';
 import { cursorFooter, matches, PAGE_ROWS, pageBy } from '../paging.ts';
 import { serverTime } from '../server-time.ts';
 import {
@@ -22,6 +23,7 @@ import {
 } from '../values.ts';
 import { HOUR_MS, seenOf } from './actions.ts';
 import { jobFilterIn, jobFilterParts } from './filter.ts';
+import { jobsWithError } from './history.ts';
 import { abandonedNotice } from './presence.ts';
 import { scan } from './scan.ts';
 import { isFinished, QUEUE_COUNT_MAX, STATES } from './states.ts';
@@ -85,11 +87,13 @@ export async function jobsTable(queue: Queue, list: JobList, params: Params): Pr
     selectionActions: selectionActions(queue.name, state),
     ...(await jobFilterParts(queue, state, params)),
     ...cursorFooter(next),
+    ...ofError('job', params),
     note,
   };
 }
 
 async function findJobs(queue: Queue, state: QueueJobState, params: Params): Promise<Found> {
+  if ('error' in params) return jobsWithError(queue, LISTED_VALUE_MAX_BYTES, params);
   const { search, page: cursor } = params;
   if (search === undefined)
     return queue.list(state, {

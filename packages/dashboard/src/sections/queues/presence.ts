@@ -2,16 +2,21 @@
 import type { Queue, Schedules } from '@quorate/engines';
 import type { Shared } from '../../section.ts';
 import type { Block } from '../../views.ts';
+import { hasFigures } from '../history/block.ts';
 import { serverTime } from '../server-time.ts';
 import { notice } from '../values.ts';
 
 /** A new worker reports after a second, and may have claimed jobs before. */
 const FIRST_REPORT_MS = 5000;
 
-/** Whether a queue or workflow has no jobs, pause, workers or schedules. */
-export async function isUnused(queue: Queue, owner: { readonly schedules: Schedules }): Promise<boolean> {
+/** Whether a queue or workflow has no jobs, pause, workers, schedules or history. */
+export async function isUnused(
+  queue: Queue,
+  owner: Pick<Queue, 'stats'> & { readonly schedules: Schedules },
+): Promise<boolean> {
   if (Object.values(await queue.counts({ limit: 1 })).some(Boolean) || (await queue.workers()).length > 0) return false;
-  return (await owner.schedules.list({ limit: 1 })).schedules.length === 0;
+  if ((await owner.schedules.list({ limit: 1 })).schedules.length > 0) return false;
+  return !hasFigures((await owner.stats({ since: new Date(0) })).total);
 }
 
 /**

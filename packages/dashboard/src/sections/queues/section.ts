@@ -2,6 +2,8 @@ import type { Queue, QueueCounts, QueueJobState } from '@quorate/engines';
 import { isIntakeQueue, isInternalQueue } from '@quorate/engines/internal';
 import type { Section, Shared } from '../../section.ts';
 import type { Action, Badge, Fact, Params, Row, Table, Value, View } from '../../views.ts';
+import { aroundList, periodIn } from '../history/block.ts';
+import { lastHourCell, lastHourOf } from '../history/last-hour.ts';
 import { oneOf } from '../inputs.ts';
 import { matches, pageOf } from '../paging.ts';
 import { findInEach, findNames, merged } from '../search.ts';
@@ -9,9 +11,9 @@ import { serverTime } from '../server-time.ts';
 import { unknownNameView } from '../unknown-name.ts';
 import { badge, capped, count, duration, group, link, time } from '../values.ts';
 import { ACTIONS, PREVIEWS, queueOf } from './actions.ts';
-import { QueueActivity } from './activity.ts';
 import { deleteQueueAction } from './deletion.ts';
 import { findJobs } from './find.ts';
+import { queueHistory } from './history.ts';
 import { jobsTable, jobView } from './jobs.ts';
 import { abandonedNotice, isUnused } from './presence.ts';
 import { QUEUE_COUNT_MAX, STATE_NAMES, STATES } from './states.ts';
@@ -29,7 +31,6 @@ const SORTS = [
 const SORTED_QUEUES_MAX = 500;
 
 export function queuesSection(): Section {
-  const activity = new QueueActivity();
   return {
     id: 'queues',
     title: TITLE,
@@ -37,7 +38,7 @@ export function queuesSection(): Section {
     async view(shared, params) {
       if (params['queue'] === undefined) return listView(shared, params);
       if (params['job'] !== undefined) return jobView(shared, queueOf(shared, params), params['job'], params);
-      return isIntakeQueue(params['queue']) ? intakeView(shared, params) : queueView(shared, params, activity);
+      return isIntakeQueue(params['queue']) ? intakeView(shared, params) : queueView(shared, params);
     },
     previews: PREVIEWS,
     actions: ACTIONS,
@@ -61,7 +62,8 @@ const queueNames = async (shared: Shared): Promise<string[]> =>
 
 async function listView(shared: Shared, params: Params): Promise<View> {
   // `shared.queues()` would also count the queues on other pages.
-  const names = await queueNames(shared);
+  const lastHour = await lastHourOf(shared, 'queue');
+  const names = [...new Set([...(await queueNames(shared)), ...lastHour.keys()])].sort();
   const counted = new Map<string, QueueCounts>();
   const countsOf = async (name: string): Promise<QueueCounts> => {
     if (!counted.has(name)) counted.set(name, await shared.queue(name).counts({ limit: LIST_COUNT_MAX + 1 }));
@@ -90,10 +92,14 @@ async function listView(shared: Shared, params: Params): Promise<View> {
     const cells = STATE_NAMES.map((state) => countOf(counts, state, LIST_COUNT_MAX));
     const waitingMs = counts.waiting === 0 ? undefined : await shared.backend.queues!.waitingMs?.(name);
     const title = group(link(name, { queue: name }), ...badgesOf(counts));
-    rows.push({ id: name, cells: [title, ...cells, duration(waitingMs)], actions: actionsOf(name, counts) });
+    rows.push({
+      id: name,
+      cells: [title, ...cells, duration(waitingMs), lastHourCell(lastHour.get(name))],
+      actions: actionsOf(name, counts),
+    });
   }
   const empty = { title: 'No queues yet', hint: 'A queue appears here while it has jobs. Add one with queue.add().' };
-  const columns = ['Queue', ...STATE_NAMES.map((state) => STATES[state].label), 'Oldest wait'];
+  const columns = ['Queue', ...STATE_NAMES.map((state) => STATES[state].label), 'Oldest wait', 'Last hour'];
   return {
     title: TITLE,
     blocks: [
@@ -112,7 +118,7 @@ async function listView(shared: Shared, params: Params): Promise<View> {
   };
 }
 
-async function queueView(shared: Shared, params: Params, activity: QueueActivity): Promise<View> {
+async function queueView(shared: Shared, params: Params): Promise<View> {
   const queue = queueOf(shared, params);
   if (await isUnused(queue, queue)) {
     const [parts, known] = ['jobs, workers or schedules', await queueNames(shared)];
@@ -124,8 +130,8 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
   const stats = STATE_NAMES.map((state) => ({
     label: STATES[state].label,
     value: countOf(counts, state, QUEUE_COUNT_MAX),
-    to: { queue: queue.name, state },
-    isSelected: state === selected,
+    to: { queue: queue.name, state, ...periodIn(params) },
+    isSelected: state === selected && !('error' in params),
   }));
   const facts = stats.map(({ label, value }): Fact => [label, value]);
   return {
@@ -135,9 +141,12 @@ async function queueView(shared: Shared, params: Params, activity: QueueActivity
     actions: [...actionsOf(queue.name, counts), deleteQueueAction(queue, atMs, facts)],
     blocks: [
       ...(counts.running > 0 ? await abandonedNotice(shared, queue, 'the running jobs') : []),
-      { kind: 'charts', charts: await activity.charts(shared, queue.name) },
       { kind: 'stats', stats },
-      await jobsTable(queue, { state: selected, count: counts[selected], atMs }, params),
+      ...aroundList(
+        await queueHistory(queue, atMs, params),
+        await jobsTable(queue, { state: selected, count: counts[selected], atMs }, params),
+        params,
+      ),
       await workersTable(queue),
     ],
   };

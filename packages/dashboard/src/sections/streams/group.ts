@@ -7,6 +7,7 @@ import { pageBy } from '../paging.ts';
 import { serverTime } from '../server-time.ts';
 import { badge, count, duration, errorBlock, errorExcerpt, jsonExcerpt, link, time } from '../values.ts';
 import { eventBlocks, eventsTable } from './events.ts';
+import { streamHistory } from './history.ts';
 import { type SelectedGroup, TITLE } from './selection.ts';
 
 const STATES: Readonly<Record<StreamPartitionStatus['state'], Badge>> = {
@@ -28,7 +29,7 @@ export const groupBadges = ({ paused, owner }: StreamGroupStatus): Badge[] => [
   ...(paused ? [badge('Paused', 'warning')] : []),
 ];
 
-export async function groupView({ stream, group }: SelectedGroup, params: Params): Promise<View> {
+export async function groupView(shared: Shared, { stream, group }: SelectedGroup, params: Params): Promise<View> {
   const here = { stream: stream.name, group: group.name };
   const blocked = isFailing(group) ? await stream.blocked(group.name) : [];
   const dead = (await stream.deadLetters(group.name).status())?.events ?? 0;
@@ -58,6 +59,7 @@ export async function groupView({ stream, group }: SelectedGroup, params: Params
       { kind: 'stats', stats },
       ...(blocked.length === 0 ? [] : [blockedTable(blocked, here, params)]),
       ...errorBlock('Last error', group.error, group.errorDetails, !isFailing(group)),
+      await streamHistory(shared, stream, params),
       partitionsTable(group, params),
     ],
   };

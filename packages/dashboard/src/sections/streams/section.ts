@@ -6,6 +6,7 @@ import { ACTIONS, PREVIEWS } from './actions.ts';
 import { eventBlocks, eventsTable } from './events.ts';
 import { findInStreams, STREAM_SEARCHES } from './find.ts';
 import { deadLettersView, groupBadges, groupView, isFailing } from './group.ts';
+import { streamHistory } from './history.ts';
 import { groupIn, type SelectedStream, streamIn, TITLE } from './selection.ts';
 
 export const streamsSection: Section = {
@@ -16,7 +17,7 @@ export const streamsSection: Section = {
     if (params['stream'] === undefined) return { title: TITLE, blocks: [await streamsTable(shared, params)] };
     if (params['group'] === undefined) return streamView(shared, await streamIn(shared, params), params);
     const selected = await groupIn(shared, params);
-    return params['show'] === 'dead' ? deadLettersView(shared, selected, params) : groupView(selected, params);
+    return params['show'] === 'dead' ? deadLettersView(shared, selected, params) : groupView(shared, selected, params);
   },
   previews: PREVIEWS,
   actions: ACTIONS,
@@ -93,6 +94,7 @@ async function streamView(shared: Shared, { stream, status }: SelectedStream, pa
     blocks: [
       { kind: 'stats', stats: stats.map(([label, value]) => ({ label, value: count(value) })) },
       groupsTable,
+      await streamHistory(shared, stream, params),
       await eventsTable(stream, 'Events', here, params),
     ],
   };

@@ -2,9 +2,11 @@
 import type { WorkflowRunPage, WorkflowRunState, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
 import type { Action, Params, Table, Value } from '../../views.ts';
+import { ofError } from '../history/error-search.ts';
 import { matches, PAGE_ROWS } from '../paging.ts';
 import { counted, elapsed, errorExcerpt, group, jsonExcerpt, link, time } from '../values.ts';
 import { conditionFacts, conditionsIn, FILTERS, filterIn } from './filter.ts';
+import { runsWithError } from './history.ts';
 import { orderIn, sortsFor } from './order.ts';
 import { redriveActions } from './run.ts';
 import { badgeOf, isFinished, STATES, seenOf } from './states.ts';
@@ -18,6 +20,7 @@ const SEARCH_BATCH = 200;
 type Found = WorkflowRunPage & Pick<Table, 'note'>;
 
 async function findRuns(workflow: WorkflowRuns, state: WorkflowRunState | undefined, params: Params): Promise<Found> {
+  if ('error' in params) return runsWithError(workflow, params);
   const filter = { ...filterIn(params), ...orderIn(state, params), ...(state !== undefined && { state }) };
   let next = params['page'];
   if (params['search'] === undefined)
@@ -82,6 +85,7 @@ export async function runsTable(
     selectionActions: selectionActions(name, state),
     pageParam: 'page',
     ...footer,
+    ...ofError('run', params),
   };
 }
 

@@ -2,6 +2,8 @@ import type { WorkflowRunState, WorkflowRunSummary, WorkflowRuns } from '@quorat
 import { queueOfWorkflow } from '@quorate/engines/internal';
 import type { Match, Matches, Section, Shared } from '../../section.ts';
 import type { Params, Stat, Table, Value, View } from '../../views.ts';
+import { aroundList, periodIn } from '../history/block.ts';
+import { lastHourCell, lastHourOf } from '../history/last-hour.ts';
 import { oneOf } from '../inputs.ts';
 import { pageOf } from '../paging.ts';
 import { abandonedNotice, isUnused } from '../queues/presence.ts';
@@ -11,6 +13,7 @@ import { unknownNameView } from '../unknown-name.ts';
 import { badge, capped, errorExcerpt, jsonExcerpt, link, notice } from '../values.ts';
 import { ACTIONS, PREVIEWS, workflowOf } from './actions.ts';
 import { conditionsIn, filterIn } from './filter.ts';
+import { workflowHistory } from './history.ts';
 import { runView } from './run.ts';
 import { LISTED_VALUE_MAX_BYTES, runsTable } from './runs-table.ts';
 import { badgeOf, COUNT_MAX, STATE_NAMES, STATES, TITLE } from './states.ts';
@@ -80,19 +83,21 @@ const countOf = (count: number, state: WorkflowRunState, max: number): Value =>
   capped(count, max, state === 'stuck' || state === 'failed' ? 'bad' : undefined);
 
 async function listView(shared: Shared, params: Params): Promise<View> {
-  const { items, footer } = pageOf(await workflowNames(shared), params, (name) => [name]);
+  const lastHour = await lastHourOf(shared, 'workflow');
+  const names = [...new Set([...(await workflowNames(shared)), ...lastHour.keys()])].sort();
+  const { items, footer } = pageOf(names, params, (name) => [name]);
   const rows: Table['rows'][number][] = [];
   // One at a time, because the pool is the application's.
   for (const workflow of items) {
     const counts = await shared.admin.workflow(workflow).counts({ limit: COUNT_MAX + 1 });
     const cells = STATE_NAMES.map((state) => countOf(counts[state], state, COUNT_MAX));
-    rows.push({ id: workflow, cells: [link(workflow, { workflow }), ...cells] });
+    rows.push({ id: workflow, cells: [link(workflow, { workflow }), ...cells, lastHourCell(lastHour.get(workflow))] });
   }
   const table: Table = {
     kind: 'table',
     title: 'All workflows',
     search: 'Search by name',
-    columns: ['Workflow', ...STATE_NAMES.map((state) => STATES[state].text)],
+    columns: ['Workflow', ...STATE_NAMES.map((state) => STATES[state].text), 'Last hour'],
     rows,
     empty: { title: 'No workflows yet', hint: 'A workflow appears here while it has runs. Start one with start().' },
     ...footer,
@@ -113,11 +118,16 @@ async function workflowView(shared: Shared, params: Params): Promise<View> {
   const max = Object.keys(conditions).length === 0 ? COUNT_MAX : filteredMax;
   const atMs = await serverTime(shared);
   const counts = await workflow.counts({ ...filterIn(params), limit: max + 1 });
-  const to = { workflow: workflow.name, ...conditions };
+  const to = { workflow: workflow.name, ...conditions, ...periodIn(params) };
   const total = STATE_NAMES.reduce((sum, state) => sum + Math.min(counts[state], max), 0);
   const isCapped = STATE_NAMES.some((state) => counts[state] > max);
   const stats: Stat[] = [
-    { label: 'All', value: { kind: 'count', count: total, isCapped }, to, isSelected: selected === undefined },
+    {
+      label: 'All',
+      value: { kind: 'count', count: total, isCapped },
+      to,
+      isSelected: selected === undefined && !('error' in params),
+    },
     ...STATE_NAMES.map((state) => ({
       label: STATES[state].text,
       value: countOf(counts[state], state, max),
@@ -136,7 +146,11 @@ async function workflowView(shared: Shared, params: Params): Promise<View> {
       ...(counts.running > 0 ? await abandonedNotice(shared, queue, 'the running runs') : []),
       ...(lacksWorker ? [notice('No worker of this workflow has reported. Start one with work().', 'warning')] : []),
       { kind: 'stats', stats },
-      await runsTable(workflow, selected, atMs, params),
+      ...aroundList(
+        await workflowHistory(workflow, atMs, params),
+        await runsTable(workflow, selected, atMs, params),
+        params,
+      ),
     ],
   };
 }
