@@ -63,6 +63,12 @@ describe.skipIf(path === undefined)('the dashboard of a node with authentication
     expect(response).toEqual([400, expect.stringContaining('permission denied')]);
   });
 
+  test('Leases says why some are hidden', async () => {
+    const page = await open('stranger', 'leases');
+    await page.getByText(/ hidden\. Your user needs the permission/).waitFor();
+    expect(await page.getByRole('row').count()).toBe(0);
+  });
+
   test('Events names the missing permission, and not a lost connection', async () => {
     const page = await open('stranger', 'watch');
     await page.getByText('Your user may not read all keys with this prefix.').waitFor();

@@ -15,7 +15,7 @@ const failing = (error: Error): Core =>
 
 test('leases with unreadable keys do not hide the other leases', async () => {
   const page = await leasesPage(failing(new CoreError('permission-denied', 'permission denied')));
-  expect(page).toMatchObject({ count: 2, leases: [{ id: 2 }] });
+  expect(page).toMatchObject({ count: 2, forbidden: 1, leases: [{ id: 2 }] });
   await expect(leasesPage(failing(new CoreError('no-leader', 'no leader')))).rejects.toThrow('no leader');
 });
 

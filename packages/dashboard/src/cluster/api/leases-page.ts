@@ -10,7 +10,8 @@ type LeasesQuery = { readonly [name in 'id' | 'from']?: string };
 
 /**
  * Returns the response of `/leases`: the lease `id`, or a page of those from the id `from`, in order of expiry. `count`
- * is the total, and `next` the `from` of the following page.
+ * is the total, `forbidden` the number on this page that the user may not read, and `next` the `from` of the following
+ * page.
  */
 export async function leasesPage(
   core: Pick<Core, 'leases' | 'leaseStatus'>,
@@ -26,6 +27,7 @@ export async function leasesPage(
   const asked = (await Promise.all(ids.slice(0, QUERIED_MAX).map(ask))).flat();
   return {
     count: all.length,
+    forbidden: Math.min(ids.length, QUERIED_MAX) - asked.length,
     next: next === undefined ? null : exactLeaseId(next).toString(16),
     leases: asked
       // Drop leases that expired after they were listed.

@@ -19,6 +19,7 @@ interface Lease {
 
 interface Leases {
   readonly count: number;
+  readonly forbidden: number;
   readonly leases: readonly Lease[];
   readonly next: string | null;
 }
@@ -40,11 +41,15 @@ export function LeasesView({ route: { open, from }, mayWrite }: Props): JSX.Elem
         {open === undefined && ' On each page, the next lease to expire is listed first.'}
       </p>
       <Polled<Leases> path={query.size === 0 ? 'leases' : `leases?${query}`}>
-        {({ count, leases, next }, refresh) => (
+        {({ count, forbidden, leases, next }, refresh) => (
           <>
             {count === 0 && open === undefined && <p class="hint">There are no leases.</p>}
-            {leases.length === 0 && open !== undefined && (
-              <p class="hint">Lease {open} has ended, or has keys that you may not read.</p>
+            {leases.length + forbidden === 0 && open !== undefined && <p class="hint">Lease {open} has ended.</p>}
+            {forbidden > 0 && (
+              <p class="hint">
+                {forbidden === 1 ? '1 lease is' : `${forbidden} leases are`} hidden. Your user needs the permission to
+                read all keys of a lease.
+              </p>
             )}
             {leases.length > 0 && (
               <List columns={['Lease ID', 'TTL remaining', 'Keys', ...(mayWrite ? ['Actions'] : [])]}>
