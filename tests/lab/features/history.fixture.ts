@@ -67,7 +67,7 @@ export const HISTORY: Scenarios = {
     await queue.purge('dead');
   },
 
-  async 'the error of a step leads to the runs that keep retrying it'({ shared, operator, name, expect }) {
+  async 'the error of a step leads to the runs that have had it'({ shared, operator, name, expect }) {
     const workflow = shared.workflow(name, async (wf, fails: boolean) => {
       await wf.step('reserve', () => {});
       await wf.step('charge', () => (fails ? Promise.reject(new Error('HTTP 503')) : undefined));
@@ -84,6 +84,17 @@ export const HISTORY: Scenarios = {
     const reserve = async () => legendOf(await operator.open('workflows', targetOf(steps!, 1)), 'Throughput');
     await expect.poll(reserve, WAIT).toEqual({ Completed: 3, Retried: 0, Failed: 0 });
     for (const id of ['a', 'b']) await workflow.terminate(id);
+  },
+
+  async 'the error of a failed run leads to that run'({ shared, operator, name, expect }) {
+    const workflow = shared.workflow(name, async (_, order: number) => {
+      throw finalError(order === 0 ? 'no such shop' : `order ${order} is empty`);
+    });
+    for (const order of range(3)) await workflow.start(`run-${order}`, order);
+    await workflow.work().stopWhenEmpty();
+    const [errors] = historyOf(await operator.open('workflows', { workflow: name })).tables;
+    const runs = await (await operator.open('workflows', targetOf(errors!, 0))).allLines('this error');
+    expect(runs.map((line) => line.slice(0, 5)).sort()).toEqual(['run-1', 'run-2']);
   },
 
   async 'a consumer group has its own history'({ shared, operator, name, expect }) {

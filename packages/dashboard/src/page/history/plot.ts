@@ -7,9 +7,12 @@ export const HEIGHT = 130;
 const FONT = '11px system-ui, sans-serif';
 
 /** A point is drawn in the middle of its interval. */
-export const dataOf = ({ series }: Chart, startMs: number, intervalMs: number): uPlot.AlignedData => [
+export const dataOf = ({ series, unit }: Chart, startMs: number, intervalMs: number): uPlot.AlignedData => [
   series[0]!.points.map((_, index) => startMs + (index + 0.5) * intervalMs),
-  ...series.map(({ points }) => [...points]),
+  // A red line along the axis would suggest failures where there are none.
+  ...series.map(({ points, overall, style }) =>
+    unit === 'count' && overall === 0 && style === undefined ? points.map(() => null) : [...points],
+  ),
 ];
 
 /** @param element The element that the chart fills, and whose style has the colours. */
@@ -25,7 +28,7 @@ export function optionsOf(
     width: element.clientWidth,
     height: HEIGHT,
     ms: 1,
-    padding: [8, 12, 0, 0],
+    padding: [8, 20, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { show: false }, sync: { key: 'history' } },
     scales: {
@@ -37,7 +40,7 @@ export function optionsOf(
       {
         ...axis,
         size: 54,
-        space: 26,
+        space: 19,
         grid: { stroke: colour('line'), width: 1 },
         incrs: isCount ? COUNT_STEPS : DURATION_STEPS,
         values: (_plot, splits) => (isCount ? countTicks(splits) : durationTicks(splits)),

@@ -86,7 +86,7 @@ function errorsTable({ errors }: Stats, source: HistorySource, params: Params): 
     ['Failed', ({ failed }) => count(failed, 'bad')],
     ['First', ({ firstAt }) => time(firstAt)],
     ['Last', ({ lastAt }) => time(lastAt)],
-    ['Example', ({ example }) => errorExcerpt(example.message)],
+    ['Example', ({ example, message }) => (example.message === message ? null : errorExcerpt(example.message))],
     [
       'In',
       ({ example: { id } }) =>

@@ -66,7 +66,9 @@ export async function jobsTable(queue: Queue, list: JobList, params: Params): Pr
     ['Progress', ({ progress }) => jsonExcerpt(progress), state === 'running' && has('progress')],
     ['Last error', ({ error }) => errorExcerpt(error), has('error')],
     ['Attempts', ({ attempts }) => count(attempts)],
-    [timeColumn[0], (job) => time(job[timeColumn[1]])],
+    'error' in params
+      ? ['Last failed', ({ errors }) => time(errors.at(-1)?.at)]
+      : [timeColumn[0], (job) => time(job[timeColumn[1]])],
   ];
   const shown = columns.filter(([, , isShown = true]) => isShown);
   const isWholeList = params['search'] === undefined && jobs.length > 0;

@@ -13,17 +13,16 @@ export async function streamHistory(shared: Shared, stream: Stream, params: Para
       read: (options) => stream.stats({ ...options, group }),
       title: group === undefined ? 'History of all groups' : 'History',
       items: 'events',
-      added: 'Appended',
       backlog: 'the lag in events',
       wait: 'from appended to started',
-      run: 'of one attempt',
+      run: 'of one call of the handler',
       itemsWith({ failed, example: { part = group } }) {
         if (part === undefined) return undefined;
         // The view of a group lists the events that it keeps retrying.
         if (failed === 0) return group === undefined ? toGroup(part) : undefined;
         return { ...toGroup(part), show: 'dead' };
       },
-      parts: { noun: 'Group', to: toGroup },
+      ...(group === undefined && { added: 'Appended', parts: { noun: 'Group', to: toGroup } }),
     },
     await serverTime(shared),
     params,

@@ -55,6 +55,7 @@ export async function runsTable(
   const columns: readonly (readonly [string, (run: WorkflowRunSummary) => Value])[] = [
     ['Run', (run) => linkTo(run.id, run)],
     ['State', (run) => badgeOf(run)],
+    ['Error', ({ error, retrying }) => errorExcerpt(error ?? retrying?.message)],
     ['Key', ({ key }) => key ?? null],
     ['Tags', ({ tags }) => (tags.length === 0 ? null : group(...tags))],
     ['Input', (run) => (run.isAbridged ? linkTo('Large: open the run', run) : jsonExcerpt(run.input))],
@@ -62,7 +63,6 @@ export async function runsTable(
     ['Started', ({ startedAt }) => time(startedAt)],
     ['Finished', ({ finishedAt }) => time(finishedAt)],
     ['Duration', (run) => (isFinished(run.state) ? elapsed(run.startedAt, run.finishedAt) : null)],
-    ['Error', ({ error, retrying }) => errorExcerpt(error ?? retrying?.message)],
   ];
   const shown = columns.filter(([, cellOf]) => runs.some((run) => cellOf(run) !== null));
   const isNarrowed = Object.keys(conditionsIn(params)).length > 0;
