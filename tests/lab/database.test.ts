@@ -96,8 +96,9 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await page.getByRole('main').getByRole('searchbox').fill('etimedout');
     await page.keyboard.press('Enter');
     await page.getByText(`Searched ${dead} jobs.`).waitFor();
-    expect(await row(page, '550 mailbox').count()).toBe(0);
-    await row(page, 'ETIMEDOUT').getByRole('link').click();
+    const found = page.getByRole('region', { name: 'Dead letters' }).getByRole('row');
+    expect(await found.filter({ hasText: '550 mailbox' }).count()).toBe(0);
+    await found.filter({ hasText: 'ETIMEDOUT' }).first().getByRole('link').click();
     await page.getByRole('region', { name: 'Payload' }).getByText('@example.com').waitFor();
     await button(page, 'Redrive').click();
     await page.getByText('Waiting', { exact: true }).waitFor();

@@ -68,7 +68,7 @@ const PICTURES = [
     name: 'dashboard-history',
     address: '#queues?queue=emails',
     start: startSample,
-    height: 820,
+    height: 850,
     ready: (page) => page.getByRole('img', { name: /^Run time/ }).waitFor(),
   },
   {

@@ -74,17 +74,18 @@ export async function sampleShop() {
 /** The last hour of `emails`, with one rush. `playEmails` has no workers that would record it. */
 const emailStatistics = () =>
   Array.from({ length: 60 }, (_, minutesAgo) => {
-    const rush = Math.exp(-(((minutesAgo - 8) / 3) ** 2));
+    const rush = Math.exp(-(((minutesAgo - 6.5) / 1.8) ** 2));
     return {
       kind: /** @type {const} */ ('queue'),
       name: 'emails',
       at: new Date(Date.now() - minutesAgo * 60_000),
-      added: Math.round(140 + 15 * Math.sin(minutesAgo / 2) + 240 * rush),
+      // The jobs that were played have been counted by `addMany()`.
+      added: minutesAgo * 60 < HISTORY_SECONDS ? 0 : Math.round(140 + 15 * Math.sin(minutesAgo / 2)),
       completed: Math.round(140 + 15 * Math.sin(minutesAgo / 2) + 200 * rush),
       backlog: Math.round(80 * rush),
       waitsMs: [40, 90 + 4000 * rush, 400 + 9000 * rush],
       runsMs: [180, 240 + 20 * Math.sin(minutesAgo), 420 + 2000 * rush],
-      errors: [{ error: new Error(BOUNCES[minutesAgo % 3]), retried: Math.round(60 * rush) }],
+      errors: rush < 0.02 ? [] : [{ error: new Error(BOUNCES[minutesAgo % 3]), retried: Math.round(60 * rush) }],
     };
   });
 

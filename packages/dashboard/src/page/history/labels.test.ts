@@ -3,9 +3,10 @@ import { formatDuration, formatRelative } from '../views/format.ts';
 import { durationTicks, formatValue } from './labels.ts';
 
 test.each([
-  [[0, 90_000, 180_000], '0, 90 s, 180 s'],
+  [[0, 90_000, 180_000], '0, 1.5 min, 3 min'],
+  [[0, 40_000, 80_000], '0, 40 s, 80 s'],
   [[0, 120_000, 240_000], '0, 2 min, 4 min'],
-  [[0, 500, 1000], '0, 500 ms, 1000 ms'],
+  [[0, 500, 1000], '0, 0.5 s, 1 s'],
 ])('the ticks %j have one unit and are not rounded', (ticks, text) => {
   expect(durationTicks(ticks).join(', ')).toBe(text);
 });

@@ -19,9 +19,11 @@ const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignif
 
 export const countTicks = (ticks: readonly number[]): string[] => ticks.map((tick) => COMPACT.format(tick));
 
-/** All ticks have the same unit: the largest in which none needs rounding. */
+/** All ticks have the same unit: the largest that the highest reaches, and in which one decimal is exact. */
 export function durationTicks(ticks: readonly number[]): string[] {
-  const [unit, size] = UNITS.find(([, size]) => ticks.every((tick) => tick % size === 0)) ?? ['ms', 1];
+  const [unit, size] = UNITS.find(
+    ([, size]) => size <= ticks.at(-1)! && ticks.every((tick) => (10 * tick) % size === 0),
+  ) ?? ['ms', 1];
   return ticks.map((tick) => (tick === 0 ? '0' : `${tick / size} ${unit}`));
 }
 
