@@ -9,7 +9,7 @@ export interface Job {
   readonly id: string;
   /** The position at which it was added. */
   readonly seq: string;
-  /** Its position among the claimable jobs of its priority, or among the finished ones. */
+  /** The job's position among the claimable jobs of its priority, or among the finished ones. */
   readonly place: string;
   readonly stage: JobStage;
   readonly added: number;
@@ -51,7 +51,7 @@ export interface Job {
   readonly journalFrom?: number | undefined;
   readonly inboxFrom?: number | undefined;
   readonly outputFrom?: number | undefined;
-  /** Its terms in the index, separated by spaces. */
+  /** The job's terms in the index, separated by spaces. */
   readonly terms?: string | undefined;
   readonly ending?: JobEnding | undefined;
 }

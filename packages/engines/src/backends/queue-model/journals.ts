@@ -83,7 +83,7 @@ export function reopen(model: QueueModel, reopening: JobReopening, condition?: J
   const { id, before, data } = reopening;
   if (payload(model, id) !== before) return false;
   const [job] = model.change(model.loadIf([id], condition), (found, at) => reopened(found, reopening, at));
-  // It may have been given a slot since.
+  // The job is read again, because the change may have given it a slot.
   if (job !== undefined) model.table.put(model.table.get(id)!, { data, result: null });
   return job !== undefined;
 }

@@ -38,7 +38,7 @@ import type { QueueModel } from './queue-model.ts';
 export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   readonly limitsRunning: boolean = true;
   readonly listsByFinish: boolean = true;
-  /** These reach only the listeners of this store. */
+  /** The notifiers reach only the listeners of this store object, and no other process. */
   readonly #queued = new Notifier();
   readonly #finished = new Notifier();
   readonly #emitted = new Notifier();
@@ -68,8 +68,8 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
     return this.write(queue, (model) => {
       const exchange = model.exchange(settlements, claim);
-      // A worker that claims takes the jobs that it has unblocked, unless they have another version. One that does not
-      // claim may have made room for others.
+      // A worker that claims takes the jobs that it has unblocked, unless they have another version. A worker that does
+      // not claim may have made room for other workers, so those are woken.
       if (claim?.versions === undefined) model.hasQueued = claim === undefined && settlements.length > 0;
       return exchange;
     });
@@ -199,7 +199,7 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     yield* this.#finished.listen(queue, signal);
   }
 
-  /** The same holds as for `endings`. */
+  /** Like `endings`, this must be overridden by a store that other processes share. */
   async *outputs(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
     yield;
     yield* this.#emitted.listen(queue, signal);

@@ -17,7 +17,7 @@ import type { Job } from './job.ts';
 
 /** When a change happens: the time, and the position that puts a job behind all others. */
 export interface Moment {
-  /** In milliseconds. Delays and claims are measured on this clock. */
+  /** The current time in milliseconds. Delays and claims are measured on this clock. */
   readonly now: number;
   /** The time since the Unix epoch, if `now` is on another clock. */
   readonly wallMs?: number;
@@ -41,7 +41,7 @@ const dueAt = (
   { now, wallMs = now }: Moment,
 ): number => now + Math.ceil(Math.max(delayMs, runAtMs - wallMs));
 
-/** Only an ordered key keeps its slot for a job that is put off. */
+/** Takes the slot from a job that is put off, unless its key is ordered. */
 const withoutSharedSlot = (job: Job): Job => (job.limit > 1 ? { ...job, turn: undefined } : job);
 
 const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment): Job => ({
@@ -93,7 +93,8 @@ export function created(spec: StoredJob, at: Moment): Job {
     turn: undefined,
     dedupe: spec.dedupeKey,
     claim: undefined,
-    // A spread that adds a property is several times slower than one that replaces it.
+    // The unset fields are listed, because a spread that adds a property is several times slower than one that replaces
+    // it.
     started: undefined,
     progress: undefined,
     error: undefined,

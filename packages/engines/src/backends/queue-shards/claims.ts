@@ -20,9 +20,9 @@ interface Attempt {
 
 export class ShardedClaims {
   readonly #shards: ShardSet;
-  /** By id, the shards of the jobs that this process has claimed. */
+  /** The shard of each job that this process has claimed, by job id. */
   readonly #held = new LruMap<number>(HELD_REMEMBERED);
-  /** By claim id. A repeat must start where the previous attempt may have claimed jobs. */
+  /** The latest attempt of each claim, by claim id. A repeat must start where that attempt may have claimed jobs. */
   readonly #attempts = new LruMap<Attempt>(ATTEMPTS_REMEMBERED);
   /** When each shard needs maintenance, as far as is known. */
   readonly #dueAt: number[];

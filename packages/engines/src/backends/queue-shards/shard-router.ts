@@ -24,7 +24,7 @@ export class ShardRouter {
   readonly queues: QueueStore;
   readonly #env: EngineEnv;
   readonly #store: ShardStore;
-  /** Only queues with shards have an entry. */
+  /** The routes by queue name. Only queues with shards have an entry. */
   readonly #routes = new Map<string, Route>();
 
   constructor(env: EngineEnv, store: ShardStore) {
@@ -54,7 +54,7 @@ export class ShardRouter {
     return parts.map(({ length }) => {
       end += length;
       if (length === 1) return answers[end - 1];
-      // It is not `isNotified`: a wake-up on a shard's own server can miss a process that does not listen there.
+      // The answer omits `isNotified`: a wake-up on a shard's own server can miss a process that does not listen there.
       return { dueInMs: Math.min(...answers.slice(end - length, end).map((answer) => answer?.dueInMs ?? 0)) };
     });
   }

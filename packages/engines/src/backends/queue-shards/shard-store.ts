@@ -12,7 +12,7 @@ import type {
 /** One shard of a queue. */
 export interface Shard {
   readonly queue: string;
-  /** From 0. */
+  /** The number of the shard, from 0. */
   readonly index: number;
   readonly count: number;
 }
@@ -45,7 +45,7 @@ export interface StoredForward extends Forward {
 }
 
 export interface ForwardWrite extends Forward {
-  /** The same for a `reserve` and its `confirm`. */
+  /** Identifies the sender. A `reserve` and its `confirm` have the same token. */
   readonly token: string;
   /** The version of a record that is out of date. */
   readonly replaces?: string | undefined;
@@ -63,7 +63,7 @@ export type ShardQueues = QueueStore &
   JournalStore &
   Required<Pick<QueueStore, 'update' | 'delete' | 'waitingMs' | 'listKey' | 'listDeadOfKey'>>;
 
-/** In each method, `home` and `shard` are the name of a shard. */
+/** A backend's operations on shards. In each method, `home` and `shard` are the name of a shard. */
 export interface ShardStore {
   readonly queues: ShardQueues;
   due(queries: readonly DueQuery[]): Promise<readonly (DueAnswer | undefined)[]>;
@@ -89,7 +89,9 @@ export interface ShardStore {
   confirm(home: string, writes: readonly ForwardWrite[]): Promise<readonly boolean[]>;
   /** Returns the shard of each job, or undefined if neither the job nor a record is there. */
   locate(home: string, ids: readonly string[]): Promise<readonly (number | undefined)[]>;
-  /** Returns a page of records whose jobs may have been deleted. Those that stay are returned less and less often. */
+  /**
+   * Returns a page of records whose jobs may have been deleted. A record that stays is returned less and less often.
+   */
   forwardsToCheck(home: string, which: 'due' | 'all'): Promise<readonly StoredForward[]>;
   /** Like `queues.list`, for the jobs that follow a position in the order of `range`. */
   listFinished(

@@ -24,7 +24,7 @@ const HASH_MARK = '#';
 export interface Companion {
   readonly queue: string;
   readonly concurrentMax: number;
-  /** Its jobs are timers, so `stopWhenEmpty()` does not wait for the delayed ones. */
+  /** Set if the queue's jobs are timers. `stopWhenEmpty()` then does not wait for the delayed ones. */
   readonly isRecurring?: boolean;
   /** Called when its worker starts. */
   handler(): OutcomeHandler;

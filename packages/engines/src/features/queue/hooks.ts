@@ -100,7 +100,10 @@ export class Hooks<Tx> {
       hooks.failed(attempt.describe(), 'failed', outcome[FINAL_ERROR]);
   }
 
-  /** Only a confirmed completion needs no read: a job that fails is cancelled instead if that had been requested. */
+  /**
+   * Finds out how a job has ended. Only a confirmed completion needs no read, because a job that fails is cancelled
+   * instead if that had been requested.
+   */
   async #endingOf(
     attempt: Attempt<Tx>,
     outcome: QueueOutcome,
@@ -113,7 +116,7 @@ export class Hooks<Tx> {
     );
     if (isApplied) return { state: stored?.state === 'cancelled' ? 'cancelled' : 'dead' };
     if (stored !== undefined) return stored.attempt === attempt.job.attempt ? stored : undefined;
-    // Its retention is so short that it has been deleted already.
+    // The job's retention is so short that it has been deleted already.
     return attempt.mayBeCompleted && outcome.kind === 'complete'
       ? { state: 'completed', result: outcome.result }
       : undefined;

@@ -26,7 +26,7 @@ import { type RequestedJob, withContent } from './used-ids.ts';
 
 const JOBS_AT_ONCE = 200;
 const BATCH_MAX_LENGTH = 4 * 2 ** 20;
-/** Each may have 1 MiB. */
+/** Bounds the size of a read, because each row may have 1 MiB. */
 const ROWS_PER_READ = 50;
 const RETRY_MS = 1000;
 
@@ -57,7 +57,7 @@ export class Intake {
   readonly #context: Context<unknown>;
   readonly #target: IntakeTarget;
   readonly #name: string;
-  /** One batch at a time, so that jobs are added in the order of their rows. */
+  /** Sends one batch of moves at a time, so that jobs are added in the order of their rows. */
   readonly #moves: Batcher<Move, void>;
 
   constructor(context: Context<unknown>, target: IntakeTarget) {
@@ -138,7 +138,7 @@ export class Intake {
 
   async #rowsOf(id: string): Promise<Row[]> {
     const { name, store, request } = this.#target;
-    // Without an id of the caller's, the job has that of its row.
+    // If the SQL call chose no id, the job has the id of its intake row.
     const prefixes = [
       storedIdOf(name, id).slice(0, INTAKE_ID_PREFIX_LENGTH),
       ...(/^[\da-f]{24}$/.test(id) ? [id] : []),
@@ -196,8 +196,9 @@ export class Intake {
   }
 
   /**
-   * A job takes the place of one that was cancelled before the call in SQL. If it was cancelled later, this is a repeat,
-   * which must not bring it back. For a job that had started, the time of the request is not known.
+   * Adds one job from the intake. It replaces a job that was cancelled before the SQL call. If that job was cancelled
+   * later, this move is a repeat, and must not bring it back. For a job that had started, the time of the cancellation
+   * request is not known.
    */
   async #addOne({ row, job }: Move, isRepeat: boolean): Promise<void> {
     const { name, store, request, add } = this.#target;

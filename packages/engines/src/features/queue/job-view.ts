@@ -42,7 +42,7 @@ const METHODS = checked(
   JOB,
 );
 
-/** It holds a function, so that a job that is logged does not show its attempt. */
+/** The key of a function that returns the job's attempt. As a function, the attempt is hidden when a job is logged. */
 const READ_OWNER = Symbol('attempt');
 type Owned = { readonly [READ_OWNER]: () => Owner };
 
@@ -64,7 +64,7 @@ export function callerOfJob(job: Pick<QueueJob, 'id'>): Caller {
   return { context, trace };
 }
 
-/** Its functions are bound, so that a handler can destructure it. */
+/** Builds the job for a handler. Its functions are bound, so that the handler can destructure it. */
 export function jobViewOf<Tx>(attempt: JobOwner<Tx>, number: number, data: unknown): QueueJob<unknown, unknown, Tx> {
   const owner = attempt as Owner;
   // V8 would name a function under a computed key at run time, which is slow.

@@ -22,7 +22,7 @@ export interface Target {
   request<T>(send: () => Promise<T>): Promise<T>;
 }
 
-/** Has one of the two. */
+/** Selects jobs by either a key or a dedupe key. */
 export type Selection = { readonly key?: string | undefined; readonly dedupeKey?: string | undefined };
 
 /** Returns the filter of a call on the jobs in `state`, or undefined if it has none. */

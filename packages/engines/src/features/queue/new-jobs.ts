@@ -50,11 +50,11 @@ export interface StoredError extends Omit<StoredLogLine, 'message'> {
 /** The fields of {@link StoredOptions} that contain data of the application. */
 export const HISTORY_FIELDS: readonly string[] = ['log', 'errors'];
 
-/** With a codec, the log and the errors are missing. `historyIn` returns them. */
+/** Parses a job's stored options. With a codec, they lack the log and the errors, which `historyIn` returns. */
 export const optionsIn = (text: string | undefined): StoredOptions =>
   (text === undefined ? undefined : JSON.parse(text)) ?? {};
 
-/** Like `optionsIn`, with the log and the errors. Those that cannot be decoded stay as they are stored. */
+/** Like `optionsIn`, with the log and the errors. A field that cannot be decoded stays as it is stored. */
 export function historyIn(values: Values, text: string | undefined): StoredOptions {
   let options = optionsIn(text);
   if (text === undefined) return options;
@@ -65,7 +65,10 @@ export function historyIn(values: Values, text: string | undefined): StoredOptio
   return options;
 }
 
-/** Returns the id by which the application knows a job that it has just added. `storedId` may be that of a twin. */
+/**
+ * Returns the id by which the application knows a job that it has just added. For a duplicate, `storedId` is that of
+ * the existing job.
+ */
 export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string | undefined): string =>
   isNamed ? optionsIn(options).id! : storedId!;
 

@@ -44,7 +44,8 @@ export class PendingAdds {
       earlier.length === 0
         ? add()
         : Promise.all(earlier).then((errors) => {
-            // Otherwise each waiting call would use up its own retries in turn, and the line would grow without bound.
+            // A call fails with an earlier call's transient error. Otherwise each would use up its own retries, one
+            // after another, and the waiting calls would pile up.
             outage = errors.find((error) => error !== undefined);
             return outage === undefined ? add() : Promise.reject(notSent(outage));
           });

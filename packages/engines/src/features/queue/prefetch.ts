@@ -2,7 +2,7 @@ import type { MemoryAccount, MemoryBudget } from '@quorate/patterns/resilience';
 
 /** Jobs are claimed ahead only if they are expected to start within this time. */
 const HORIZON_MS = 50;
-/** With the running jobs, these usually fit into one request. */
+/** The most jobs to prefetch. Together with the running jobs, they usually fit into one request. */
 const JOBS_MAX = 900;
 /** The approximate limit of their payloads, in characters. */
 const LENGTH_MAX = 8 * 2 ** 20;

@@ -15,8 +15,8 @@ import { queueStoreOf } from './store.ts';
 export interface Seen {
   readonly condition: JobCondition;
   /**
-   * Their stored ids. No store records when a job has entered an unfinished state, so a time cannot stand for such a
-   * list.
+   * The stored ids of the jobs that were seen. No store records when a job has entered an unfinished state, so a time
+   * cannot replace this list.
    */
   readonly ids?: ReadonlySet<string> | undefined;
 }

@@ -25,7 +25,7 @@ export class UsedJobIds {
     this.#subjectOf = ({ options }) => `job ${JSON.parse(options!).id} of queue ${queue} was added`;
   }
 
-  /** Returns what stands for two jobs of one call that share their id, or throws `mismatch`. */
+  /** Merges two jobs of one call that share their id, or throws `mismatch`. */
   merge(first: RequestedJob, repeat: RequestedJob): RequestedJob {
     return withRepeat(this.#values, first, repeat, this.#subjectOf);
   }

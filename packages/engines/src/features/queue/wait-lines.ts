@@ -33,7 +33,7 @@ type Wake<Waiter> = (waiter: Waiter) => Promise<boolean>;
 /** A waiter is a list of strings that identifies it. */
 export interface WaitLinesOptions<Waiter, Stage> {
   readonly queue: string;
-  /** In the order in which waiters pass them. */
+  /** The stages of the lines, in the order in which waiters pass them. */
   readonly stages: readonly Stage[];
   readonly wake: Wake<Waiter>;
   /** Whether a waiter whose turn has begun still needs its place. It may have ended without leaving. */
@@ -197,7 +197,7 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     const isWoken = wasPassedOn && later.length === 0;
     if ((wasPassedOn || !isPassedOn) && !(await isWaiting(waiter, { sinceMs, isWoken }))) {
       await this.leave(waiter);
-      // It may have begun to wait again meanwhile, with the tickets that are now gone.
+      // The waiter may have begun to wait again, relying on the tickets that have just been removed.
       await wake(waiter);
       return RELEASE;
     }

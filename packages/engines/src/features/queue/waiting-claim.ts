@@ -12,9 +12,12 @@ import type { WorkerConfig } from './attempt.ts';
 
 /** A worker that is paused or cut off can be given jobs for this long. They then wait until the claim expires. */
 const SILENT_MAX_MS = 1000;
-/** The same while jobs are rare, so that an idle process sends few requests. */
+/** Replaces `SILENT_MAX_MS` while jobs are rare, so that an idle process sends few requests. */
 const QUIET_SILENT_MAX_MS = 5000;
-/** Each waiting claim needs a connection and regular requests. With more workers, a coordinator has none. */
+/**
+ * A coordinator with more workers than this uses no waiting claims, because each needs a connection and regular
+ * requests.
+ */
 const WORKERS_MAX = 4;
 /** A stopping worker waits this long for jobs that are on their way to it. */
 const CANCEL_MAX_MS = 1000;
@@ -59,7 +62,7 @@ export class WaitingClaim<Tx> {
     this.#config = config;
     this.#onEnd = onEnd;
     this.#startedAt = context.env.clock.monotonic();
-    // With a limit for the queue, a job does not become claimable by being added.
+    // With `queueConcurrentMax`, adding a job does not make it claimable, so no claim waits for that.
     const couldWait = settings.isInternal !== true && settings.queueConcurrentMax === undefined;
     this.#waiter = couldWait ? store.claimWaiter?.(name, listener) : undefined;
     if (this.#waiter === undefined) {

@@ -172,7 +172,7 @@ export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockO
   });
 }
 
-/** Returns whether a cursor is the one that the caller has seen blocked. */
+/** Returns a test of whether a cursor is the one that the caller has seen blocked. */
 async function chooser<Tx>(
   log: Log<Tx>,
   { partition, position }: StreamBlockOptions,
@@ -182,7 +182,7 @@ async function chooser<Tx>(
     const { slot, value } = cursor;
     if ((partition ?? slot) !== slot) return false;
     if (position === undefined) return true;
-    // The status of such a partition has its offset as the position.
+    // If retention has deleted a partition's next event, its status reports the offset in place of a position.
     if (snapshot.isBehind(cursor)) return partition !== undefined && position === value.offset + 1;
     return event?.partition === slot && event.offset === value.offset + 1;
   };

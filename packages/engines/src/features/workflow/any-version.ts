@@ -10,7 +10,10 @@ import { type Requested, type RunData, runJob, storedLimits } from './storage/fo
 import { type RunCode, replacementOf } from './storage/next-run.ts';
 import type { RunStore } from './storage/run-store.ts';
 
-/** The version of such a run until it is claimed. Its job has no version, so any worker may claim it. */
+/**
+ * The version of a run that was started without the code, until it is claimed. Its job has no version, so any worker
+ * may claim it.
+ */
 export const ANY_VERSION = 0;
 
 const CODEC_RETRY_MS = 5000;

@@ -8,7 +8,9 @@ import { REQUESTED_AT } from './storage/format.ts';
 import type { RunStore, Start } from './storage/run-store.ts';
 import type { RelayedStart } from './storage/signal-relay.ts';
 
-/** Only signals to a run that does not exist can be ahead of its start. */
+/**
+ * The most jobs of the signal queue to look at. Only signals to a run that does not exist can be ahead of its start.
+ */
 const REQUESTS_MAX = 16;
 
 /** Reads the job of a run. It looks for a start from SQL only if there is none. */
@@ -32,7 +34,7 @@ export async function committedRun(
       continue;
     }
     await startAnyVersion(store, request.id!, input, { [REQUESTED_AT]: job!.addedAtMs });
-    // Otherwise it would start the run again after that has been deleted.
+    // Otherwise the job of the signal queue would start the run again after the run has been deleted.
     await store.call(() => port.cancel(signalQueue.name, [id]));
     break;
   }

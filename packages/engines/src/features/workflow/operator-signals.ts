@@ -74,7 +74,7 @@ function outcomeOf(run: Inspected, signal: OperatorSignal, sent: Signal): Operat
   if (wasReceived(data, sent) || (isInInbox && !unread.some(({ id }) => id === sent.id))) return { kind: 'received' };
   if (run.isTruncated) return { kind: 'pending' };
   if (isFinished(job) || (signal.wait !== undefined && !isOpen(run, signal))) return { kind: 'late' };
-  // A signal wakes its run, so one that waits again has read it.
+  // A signal wakes its run, so a run that waits again has read the signal.
   return { kind: job.state === 'delayed' && job.startedAtMs !== undefined ? 'kept' : 'pending' };
 }
 

@@ -79,7 +79,7 @@ export function pendingRedrive(
   return { entry: { kind: 'redriven', atMs, epoch: redrive.epoch, plan: stored }, calls };
 }
 
-/** `epoch` is the one that the call has had so far. */
+/** A planned call, with the epoch that it has had so far. */
 export type CallWithEpoch = PlannedCall & { readonly epoch: number };
 
 function planOf({ restart }: Pick<RunData, 'restart'>, entries: readonly Entry[], choices: RedriveChoices) {

@@ -91,7 +91,7 @@ async function reopen(
   await serverClock.refresh();
   const redrive: Redrive = { ...terms, epoch: terms.epoch ?? nextEpochOf(before), messages };
   const deadline = deadlineOf(serverClock.now(), { deadlineMs: before.deadline?.ms });
-  // Unless the parent has asked for it, the redrive does not depend on the parent's journal.
+  // The proof is dropped: unless the parent has asked for the redrive, that does not depend on the parent's journal.
   const parent = before.parent && { ...before.parent, proof: undefined };
   const data = JSON.stringify({ ...before, parent, ...changes, deadline, redrive });
   return store.send(async (isRepeat) => {

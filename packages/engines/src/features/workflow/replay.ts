@@ -68,7 +68,7 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
     end,
   } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
   if (format > FORMAT) return 'it was written by a newer release of Quorate';
-  // It was started without the code, and has not begun.
+  // The run was started without the code, and has not begun.
   if (version === 0) return undefined;
   const run = definition.functions.get(version);
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;

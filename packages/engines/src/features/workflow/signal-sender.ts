@@ -78,7 +78,7 @@ export class SignalSender {
     comparesContent(options);
     if (typeof ifRunning !== 'boolean') throw invalid(`ifRunning must be true or false, not ${shown(ifRunning)}`);
     if (ifRunning && startWith !== undefined) throw invalid('set either ifRunning or startWith, not both');
-    // They share a record of the inbox.
+    // The value and `startWith` share a record of the inbox, so the size limit applies to both together.
     if (startWith !== undefined) storableInput('the value of a signal together with startWith', [value, startWith]);
     return withFingerprint({
       kind: 'signal',
@@ -129,7 +129,7 @@ export class SignalSender {
     if (result !== 'ended' || signal.start === undefined) return result;
     const code = () => ({ version: limits?.version ?? ANY_VERSION, limits: limits && storedLimits(limits) });
     const job = () => committedRun(store, jobId, this.#schemas?.schema);
-    // One of its writes may have been applied before another has failed.
+    // `signalOrStart` makes several writes. One may have been applied before another has failed.
     return signalOrStart(store, { id, signal, limits, code, job }).catch((error: unknown) => {
       throw error instanceof EngineError && isTransient(error) ? asUnknown(error) : error;
     });

@@ -33,7 +33,7 @@ export async function terminate(store: RunStore, id: string): Promise<boolean> {
     isChanged = (await store.call(() => port.cancel(queue, [jobId]))) > 0;
   }
   if (job?.state === 'running') {
-    // It can record nothing more, but stays running until its worker has noticed, or its claim has expired.
+    // The run can record nothing more, but stays running until its worker has noticed, or its claim has expired.
     await tell();
     await jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
     job = await store.job(jobId);

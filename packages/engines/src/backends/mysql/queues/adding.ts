@@ -39,7 +39,10 @@ function replacedTwin(jobs: readonly NewQueueJob[]): string {
     .join(',\n');
 }
 
-/** It sorts after all UTF-8. Null would sort into the gap that a duplicate locks before its twin, and wait there. */
+/**
+ * The dedupe key of a job without one. It sorts after all UTF-8. Null would sort into the index gap that a duplicate
+ * locks before the existing job, and the insert would wait there.
+ */
 const NO_DEDUPE_KEY = Buffer.of(0xff);
 
 const optionalBytes = (text: string | undefined): Buffer | null => (text === undefined ? null : bytes(text));
@@ -107,7 +110,8 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
   const rows = part.map(({ job, offsetUs }, index) => {
     const line = `${job.priority} ${job.key}`;
     const needsHint = job.key !== undefined && !hinted.has(line);
-    // One hint for each key and priority is enough, but a duplicate is not inserted.
+    // One hint for each key and priority is enough. A job that may be a duplicate may not be inserted, so its hint does
+    // not count.
     if (needsHint && !mayCollide(job)) hinted.add(line);
     return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job, offsetUs)}, ${needsHint ? hintAt('added_at') : 'null'})`;
   });
@@ -139,7 +143,7 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
   return [sql, values];
 }
 
-/** Returns, by the id of each job with a dedupe key that was just added, its id or that of its twin. */
+/** For each job with a dedupe key that was just added, returns its id and that of the job that has the key. */
 export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueueJob[]): Promise<[string, string][]> {
   const { query, queue, tables } = table;
   const candidates = jobs.flatMap(({ id, dedupeKey }) => (dedupeKey === undefined ? [] : [[id, dedupeKey]]));

@@ -98,7 +98,7 @@ for update skip locked`;
   }
 }
 
-/** Each message that is not acknowledged yet counts as a signal. */
+/** Reads the state of the inboxes. Each message that is not acknowledged yet counts as a signal. */
 async function readInboxes(table: JobTable, writes: readonly InboxWrite[], where: string): Promise<Map<string, Row>> {
   const given = byId(writes.map(({ id }) => id));
   const pending = (total: string): string =>

@@ -11,14 +11,17 @@ const hex = (value: string, digits: number): string => `lpad(lower(hex(${value})
 
 export const INDEX_POSITION: string = `concat(${hex('added_at div 1000', 14)}, ${hex('added_at mod 1000', 3)}, ${hex('seq', 14)}, id)`;
 
-/** The servers do not turn a comparison of rows into an index range. */
+/**
+ * A condition on the position. It is spelled out, because the servers do not turn a comparison of rows into an index
+ * range.
+ */
 function beyond(operator: '<' | '>', position: string | undefined): string {
   if (position === undefined) return '';
   const { addedAt, seq } = columnsOf(position);
   return `and added_at ${operator}= ${addedAt} and (added_at ${operator} ${addedAt} or seq ${operator} ${seq})`;
 }
 
-/** Its parameters are the phase and the queue. */
+/** Returns a query for the jobs in a phase. Its parameters are the phase and the queue. */
 function inPhase({ tables }: JobTable, columns: string, range: JobIndexRange, limit: number): string {
   const direction = range.isReversed ? 'desc' : 'asc';
   return `select ${columns} from ${tables.queueJob} force index (by_phase)
@@ -45,7 +48,7 @@ export async function countPhase(table: JobTable, phase: JobPhase, limit: number
 const insertingTerms = ({ tables }: JobTable): string =>
   `${INSERT} ignore into ${tables.queueList} (job, list, position, record, term)`;
 
-/** For a transaction at `read committed` that has just inserted these jobs. */
+/** Returns the insert of the jobs' terms, for a transaction at `read committed` that has just inserted these jobs. */
 export function termInsertion(table: JobTable, jobs: readonly Omit<UnindexedJob, 'phase'>[]): Insert {
   const prefix = termPrefixOf(table.queue.toString());
   const rows = jobs.flatMap(({ id, terms }) => terms.map((term, position) => [id, position, `${prefix}${term}/`]));

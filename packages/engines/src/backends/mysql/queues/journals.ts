@@ -184,7 +184,7 @@ export async function dropRecords(
   lists: readonly { readonly id: string; readonly list: List; readonly before: number }[],
 ): Promise<void> {
   const { queueList } = table.tables;
-  // One range at a time, which no server turns into a scan of the table.
+  // Deletes one range per statement, so that no server plans a scan of the table.
   for (const { id, list, before } of lists.filter((each) => each.before > 0)) {
     const sql = `delete ${queueList} from ${queueList} ${BY_KEY} where job = ? and list = '${list}' and position < ${before}`;
     await table.query(withoutSafeUpdates(sql), [bytes(id)]);
@@ -222,7 +222,7 @@ export async function jobsOfKey(table: JobTable, key: string, limit: number): Pr
   return rows.map(({ id }) => String(id));
 }
 
-/** Only a locking read sees a job that was added after the transaction's snapshot. */
+/** Reads a payload in a transaction. Only a locking read sees a job that was added after the snapshot. */
 export async function payloadWithin(table: JobTable, id: string): Promise<string | undefined> {
   const sql = `select data from ${table.tables.queueJob} force index (by_id) where id = ? and queue = ? limit 1`;
   for (const lock of ['', ' lock in share mode']) {
@@ -261,7 +261,7 @@ function keyJobsOf(
   return { sql, values: parametersOf(given), count: rows.length };
 }
 
-/** It reads the sizes first, so that the records of a page are bounded. */
+/** Reads a page of records. It reads their sizes first, so that the size of the page is bounded. */
 export async function load(table: JobTable, asked: readonly JournalRead[]): Promise<JournalPage> {
   const reads = await withStoredStarts(table, asked);
   const from = (wanted: readonly (readonly [number, number])[]): [string, unknown[]] => {

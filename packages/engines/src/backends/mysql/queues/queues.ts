@@ -60,7 +60,7 @@ import { CANCELLED, CANCELLED_UNCLAIMED, IS_QUEUED, REDRIVEN, updated } from './
 export interface MysqlQueueOptions extends ProducerOptions {
   readonly connection: LeaseConnection<MysqlClient>;
   readonly previews: Previews;
-  /** For workers. These can use the reserved connection. */
+  /** Returns the query function for workers, which can use the reserved connection. */
   queryIn(lane: Lane): Query;
 }
 

@@ -130,7 +130,7 @@ from ${range(table, stage, state)}${period} ${stage === cursorStage ? afterCurso
   };
 }
 
-/** The index has the finished jobs of the key among those without a turn. A page leaves them out. */
+/** Lists the unfinished jobs of a key. Where `turn` is null, the index also has finished jobs, which are left out. */
 export async function listKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const [, first, after] = KEY_CURSOR.exec(cursor ?? '0 0') ?? [];
   if (first === undefined) throw invalidCursor(cursor);
@@ -152,7 +152,7 @@ order by turn, seq limit ${limit})`,
   };
 }
 
-/** It passes over the other finished jobs of the key, which the index has among those without a turn. */
+/** Lists the dead letters of a key. It passes over the key's other finished jobs, which share their index range. */
 export async function listDeadOfKey(table: JobTable, key: string, limit: number, cursor?: string): Promise<KeyedJobs> {
   const before = checkCursor(cursor, /^\d{1,18}$/) ?? Number.MAX_SAFE_INTEGER;
   const parts = ['null', HAS_SLOT].map(

@@ -26,7 +26,10 @@ export type Assignments = Readonly<Record<string, string>>;
 /** Hints are handled in order, so a step of priority counts as eleven days. */
 export const hintAt = (time: string): string => `${time} - priority * 1000000000000`;
 
-/** It differs from the previous value, so that clearing the hint that was read cannot clear a later one. */
+/**
+ * A job's next `hint`. It differs from the previous value, so that clearing the hint that was read cannot clear a later
+ * one.
+ */
 const NEW_HINT = `greatest(ifnull(hint, 0) + 1, ${hintAt(NOW)})`;
 
 function choose(condition: string, ifTrue: Assignments, ifFalse: Assignments): Assignments {
@@ -149,7 +152,7 @@ export const IS_QUEUED = `stage in ('ready', 'suspect', 'blocked', 'delayed')`;
 export const dueAfter = (time: string, { delayMs, runAtMs = 0 }: Pick<NewQueueJob, 'delayMs' | 'runAtMs'>): string =>
   `greatest(${time} + ${microseconds(delayMs)}, ${Math.ceil(runAtMs)} * 1000)`;
 
-/** Limits the time to which a debounce puts off a job. One that is overdue keeps its place. */
+/** Limits the time to which a debounce puts off a job. A job that is overdue keeps its place. */
 export const dueWithin = (wanted: string, waitMaxMs: string): string =>
   `least(${wanted}, greatest(added_at + (${waitMaxMs}) * 1000, least(due_at, ${NOW})))`;
 

@@ -11,7 +11,7 @@ import { table } from '../migrations/steps.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { after, GIVEN, IN_QUEUE, idIn, NOW } from './fragments.ts';
 
-/** For fewer jobs, a batch costs about as much as it saves. */
+/** The fewest jobs in a batch. For fewer, a batch costs about as much as it saves. */
 export const BATCH_MIN = 32;
 /** Every claim has to pass over the jobs of all batches. So none is added if they have this many times its own. */
 const BATCHED_FACTOR_MAX = 8;
@@ -92,7 +92,10 @@ export const newlyBatched = ({ queue, queueBatch, queueBatchedJobs }: Tables, lo
     array(select ${BATCH_KEY} from ${queueBatch} where queue = $1), txid_current_snapshot()::text)
   where (select count(*) from ${locked}) >= 0`;
 
-/** For a change that anybody may ask for: locks the jobs of a condition as `locked`, and says which are `batched`. */
+/**
+ * Locks the jobs that meet a condition as `locked`, and lists those in a batch as `batched`. It is for changes that
+ * need no claim.
+ */
 export const lockedJobs = (tables: Tables, condition: string): string => `locked as materialized (
   select id, ${IS_PLAIN} as is_plain from ${tables.queueJob} where ${condition} for no key update
 ), batched as materialized (
@@ -106,7 +109,7 @@ export interface GivenClaims {
   claimOf(id: string): string;
 }
 
-/** For an object that has a `QueueClaim` for each id. */
+/** Describes the claims in a JSON object that has a `QueueClaim` for each job id. */
 export const claimObjects = (json: string): GivenClaims => ({
   json,
   claimOf: (id) => `(${json} -> ${id} ->> 'claimId')`,
@@ -114,7 +117,7 @@ export const claimObjects = (json: string): GivenClaims => ({
 
 const CLAIM_OBJECTS = claimObjects(GIVEN);
 
-/** It only narrows the search, so it may also match by accident. */
+/** Finds the batches whose claim id occurs in `$2`. This only narrows the search, so a false match is harmless. */
 const IS_GIVEN = 'queue = $1 and strpos($2::text, claim) > 0';
 
 /** Finds the jobs that are running under the given claims, in their own rows or in a batch. */

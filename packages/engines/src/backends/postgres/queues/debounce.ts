@@ -13,7 +13,10 @@ export const DEBOUNCE: Debounce = {
 
 const WAIT_MAX_MS = `((select jsonb_object_agg(id, wait_max) from given) ->> excluded.id)::float8`;
 const LATEST = `coalesce(twin.added_at + ${WAIT_MAX_MS} * interval '1 millisecond', 'infinity')`;
-/** Such a job keeps its place. An earlier time could also be below the floor of the claims. */
+/**
+ * Whether the debounced job is overdue. It then keeps its `due_at`, because an earlier time could be before the start
+ * of the claims' scans (see `floors.ts`).
+ */
 const IS_OVERDUE = `greatest(${LATEST}, twin.due_at) <= ${NOW}`;
 
 export const LIMITED_DEBOUNCE: Debounce = {

@@ -14,7 +14,7 @@ import type { Query } from '../client.ts';
 /** The earliest `due_at` that scans consider, in milliseconds since the Unix epoch. */
 export interface Floors {
   readonly waiting: number;
-  /** For delayed jobs, running jobs and hints. */
+  /** The floor for delayed jobs, running jobs and hints. */
   readonly timed: number;
   readonly completed: number;
   /** Batches cannot have a floor, because none may be missed. So none is added while their dead rows slow scans down. */

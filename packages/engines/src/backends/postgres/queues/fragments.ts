@@ -29,7 +29,10 @@ export const CHANGED = 'returning id, key, key_slots, state, due_at, keeps_slot,
 export const since = (floorMs: number | undefined): string =>
   floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
 
-/** One hint for now, and for a delayed job of an unordered key another for when it is due, without a priority. */
+/**
+ * Inserts hints for the keys of the `changed` jobs. One is due now. A delayed job of an unordered key gets a second,
+ * without a priority, for when it is due.
+ */
 export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hints as (
   insert into ${queueHint} (queue, key, due_at, priority)
   select distinct $1::text, key, at, case when at <= ${NOW} then priority end from ${changed}, unnest(array[${NOW}, greatest(${NOW}, ${TURN})]) at
@@ -37,8 +40,8 @@ export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hin
 )`;
 
 /**
- * Has a row if the statement advances the queue's epoch from the value in its own snapshot. That snapshot then contains
- * the changes of every statement that had the turn before.
+ * Defines `turn`, which has a row if the statement advances the queue's epoch from the value in its own snapshot. The
+ * statement then "has the turn": its snapshot contains the changes of every statement that advanced the epoch before.
  */
 export const turn = ({ queue }: Tables, condition: string): string => `turn as (
   insert into ${queue} as current (name, epoch) select $1, 1 where ${condition}

@@ -41,13 +41,15 @@ import { HAS_SLOT, TURN } from './tables.ts';
 /** JSON text cannot contain this character, so records are passed in one parameter without being escaped. */
 const SEPARATOR = '\u0001';
 
-/** With the name of a queue, the topic on which new records of its outputs are announced. */
+/** Followed by a queue's name, this is the topic on which new records of its outputs are announced. */
 export const OUTPUTS = '\u0001emitted ';
 
 export interface JournalQueries {
-  /** For a worker's rare statements. */
+  /** Sends a worker's rare statements. */
   readonly worker: Query;
-  /** For frequent statements. A run alone would otherwise spend most of its time waiting for plans. */
+  /**
+   * Sends a worker's frequent statements. Without cached plans, a single run would spend most of its time on planning.
+   */
   readonly workerBatch: BatchQuery;
   readonly applicationBatch: BatchQuery;
 }
@@ -266,7 +268,10 @@ select id, 'locked', null from ${queueJob} where ${ids} and id not in (select id
     return { withoutKeyJobs, ...pageOf(reads, records) };
   }
 
-  /** Each row has the number of its read. A negative one says that the read's `keyQueue` has no job of that key. */
+  /**
+   * The statement of `load`. Each row has the number of its read. A negative number says that the read's `keyQueue` has
+   * no job of that key.
+   */
   #loading(): string {
     const { queueList } = this.#tables;
     return `with wanted as materialized (

@@ -7,7 +7,7 @@ import type { Tables } from '../schema.ts';
 import { heldJobs, keptRunning } from './batches.ts';
 import { after, FENCED, GIVEN, IN_QUEUE, NOW } from './fragments.ts';
 
-/** The key of such a hint has this prefix, followed by the ids of the job and of the claim. */
+/** The key of a hint that holds a pinned claim's renewals: this prefix, and then the ids of the job and the claim. */
 const PREFIX = '\u0001pin ';
 const PIN_KEY = `'${PREFIX}' || id || last_claim`;
 

@@ -101,12 +101,12 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #index: PostgresJobIndex;
   readonly #floors: ScanFloors;
   readonly #warnings: Warnings;
-  /** For the application's calls. */
+  /** Sends the statements of the application's calls. */
   readonly #query: Query;
   readonly #mergedQuery: Query;
-  /** For workers. These can use the reserved connection. */
+  /** Sends the statements of workers, which can use the reserved connection. */
   readonly #workerQuery: Query;
-  /** For frequent statements, which take as long to plan as to run. */
+  /** Sends frequent statements, which take as long to plan as to run. */
   readonly #batchQuery: BatchQuery;
   readonly #claims: PostgresClaims;
   readonly #batcher: AddBatcher;
@@ -168,7 +168,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   #insert(queue: string, jobs: readonly NewQueueJob[], [statement, values = []]: Parameters<Query>): ReturnType<Query> {
     const notifying = `${statement}, ${notifiedColumn(this.#tables, { topic: '$1', at: values.length + 1 })}`;
-    // With nothing to look for, the statement reads no table, so its plan suits any size.
+    // Without duplicates or intake jobs to look for, the statement reads no table, so its plan suits any size.
     const query = this.#batchQuery(jobs.some(mayCollide) || jobs.some(isBehindIntake) ? jobs.length : 0);
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
       query(notifying, [...values, ...this.#wakeups.parametersFor(queue)]).catch((error: unknown) =>

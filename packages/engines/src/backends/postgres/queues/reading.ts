@@ -34,7 +34,10 @@ export const STORED_STATES: Readonly<Record<QueueJobState, readonly string[]>> =
   cancelled: ['cancelled'],
 };
 
-/** The jobs of a stored state that are in a public one. Those of no batch are one range of the index. */
+/**
+ * A condition for the jobs of a stored state that are in the public `state`. Outside batches, they are one range of the
+ * index.
+ */
 function range(tables: Tables, stored: string, state: QueueJobState): string {
   if (stored === 'batched') return batchedJobs(tables);
   if (stored === 'waiting') return `queue = $1 and state = 'waiting' and not ${isBatched(tables)}`;
@@ -100,8 +103,8 @@ export class ReadingStatements {
   }
 
   /**
-   * `$2` is the key, and `$3` the limit. The line comes first, from the turn `$4` and the `seq` `$5`. Then come the
-   * jobs with a slot, from the `seq` `$6`.
+   * Lists the unfinished jobs of the key `$2`, up to the limit `$3`. Those in its line come first, from the `TURN` `$4`
+   * and the `seq` `$5`. Then come the jobs with a slot, from the `seq` `$6`.
    */
   listKey(): string {
     const ofKey = `${this.#tables.queueJob} where key = $2 and ${IN_QUEUE}`;

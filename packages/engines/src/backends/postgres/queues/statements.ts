@@ -89,9 +89,7 @@ export class QueueStatements {
     this.#tables = tables;
   }
 
-  /**
-   * For the commonest call: one job without a key, a dedupe key or a delay. It takes a fraction of the time to plan.
-   */
+  /** Adds one job without a key, a dedupe key or a delay. This commonest call is much quicker to plan than `add`. */
   addPlain(): string {
     return `insert into ${this.#tables.queueJob} (queue, id, priority, data, options, size, state, due_at, key_slots)
 values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text), 'waiting', ${NOW}, 1) on conflict (id) do nothing returning 1 as added`;

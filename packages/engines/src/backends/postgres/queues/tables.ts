@@ -143,7 +143,10 @@ export const queueVersionSchema = ({ queueJob, queueList, queueHint }: Tables): 
   droppedForeignKeys(queueList),
 ];
 
-/** Finds dead letters by key. Those of an intake used to hold their key, which only those of the application now do. */
+/**
+ * Adds the index of dead letters by key. It also frees the keys that dead letters in an intake held in earlier
+ * releases.
+ */
 export const queueDeadLetterSchema = ({ queueJob, queueHint }: Tables): MigrationStep[] => [
   index('quorate_queue_job_dead', queueJob, `(key, ${QUEUE_NAME}, seq) where state = 'dead' and key is not null`),
   {

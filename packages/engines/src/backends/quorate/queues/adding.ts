@@ -48,10 +48,10 @@ interface Batch {
   readonly isCommitted: boolean;
 }
 
-/** By the id of each duplicate, that of its twin. A named job that has been inserted stands for itself. */
+/** Maps the id of each duplicate to that of the existing job. A named job that has been inserted maps to itself. */
 type Twins = Map<string, string>;
 
-/** One line of JSON, followed by the payloads. Escaping them could make a chunk too large. */
+/** Encodes a chunk as one line of JSON, followed by the raw payloads. Escaping them could make it too large. */
 const chunkText = (additions: readonly Addition[]): string =>
   `${JSON.stringify(additions.map(({ data: _data, ...fields }) => fields))}\n${additions.map(({ data }) => data).join('')}`;
 

@@ -28,7 +28,10 @@ const PREFIXES: ReadonlySet<string> = new Set([READY, stagePrefix('running'), st
 /** The fields in which the jobs of a bundle may differ. */
 const OWN_FIELDS: ReadonlySet<string> = new Set<keyof Job>(['id', 'seq', 'place', 'size', 'resultSize']);
 
-/** JSON omits these, and a spread that adds a property is several times slower than one that replaces it. */
+/**
+ * The optional fields of a job, which JSON omits. They are preset, because a spread that adds a property is several
+ * times slower than one that replaces it.
+ */
 const UNSET = {
   resultSize: undefined,
   options: undefined,
@@ -67,7 +70,10 @@ export const bundleIndexKey = (jobs: readonly Job[]): string => BUNDLED + stageK
 /** Whether the value of `job/<id>` is the id of the job's bundle instead of a record. */
 export const isBundleId = (value: string): boolean => value.length === ID_LENGTH;
 
-/** Extends the position of the first job, so that no job of a concurrent `add` sorts between those of the bundle. */
+/**
+ * Gives the jobs of a bundle positions that extend the first job's, so that no job of a concurrent `add` sorts between
+ * them.
+ */
 export function positioned(jobs: readonly Job[]): Job[] {
   const base = jobs[0]!.seq + jobs[0]!.id;
   return jobs.map((job, index) => {
@@ -82,7 +88,7 @@ function isAlike(job: Job, other: Job): boolean {
   return job.stage !== 'ready' || job.place === job.seq;
 }
 
-/** Whether one record and one index key can stand for these jobs. */
+/** Whether these jobs can share one record and one index key. */
 export function canBundle(jobs: readonly Job[]): boolean {
   if (jobs.length !== BUNDLE_JOBS) return false;
   const first = jobs[0]!;

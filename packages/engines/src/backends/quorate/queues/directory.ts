@@ -15,7 +15,7 @@ const OPERATIONS_MAX = 16_000;
 export type Change = Extract<Operation, { kind: 'txn' }>;
 
 export interface Entry {
-  /** Without the prefix of the directory. */
+  /** The key, without the prefix of the directory. */
   readonly key: string;
   readonly value: string;
   readonly revision: number;
@@ -160,7 +160,7 @@ export class Directory {
     for await (const entries of this.entries(key, revision, signal)) yield entries.map(({ value }) => value);
   }
 
-  /** Like `values`, with the keys and their revisions. That of a deletion is 0. */
+  /** Like `values`, with the keys and their revisions. A deletion has the revision 0. */
   async *entries(prefix: string, revision: number, signal: AbortSignal): AsyncGenerator<Entry[], void> {
     const batches = this.#client.watch({ prefix: this.#prefix + prefix }, { fromRevision: revision + 1, signal });
     for await (const { events } of batches)
@@ -171,7 +171,7 @@ export class Directory {
       }));
   }
 
-  /** Holds if the key was last written at `revision`. That of a missing key is 0. */
+  /** Holds if the key was last written at `revision`. A missing key has the revision 0. */
   isAt(key: string, revision: number): Compare {
     return { key: this.#bytes(key), target: 'mod', result: 'equal', operand: revision };
   }

@@ -20,7 +20,7 @@ const WAITING = 'waiting/';
 
 /** The most recent claims, of which a producer chooses one. */
 const CANDIDATES_MAX = 8;
-/** A process whose clock is further behind that of a worker hands it no job. */
+/** A producer whose clock is further behind a worker's than this hands that worker no job. */
 const SKEW_MAX_MS = 1000;
 /** A claim that has not been renewed for this long is deleted. */
 const ABANDONED_MS = 10_000;

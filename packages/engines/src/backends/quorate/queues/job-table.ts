@@ -122,7 +122,7 @@ export class JobTable {
         const bundle = bundleIn(entry.value);
         for (const job of bundle.jobs) found.set(job.id, { job, revision: entry.revision, bundle });
       } else if (!isRepeat) {
-        // It has just been split or deleted.
+        // A bundle has been split or deleted between the two reads, so its jobs are read again.
         for (const stored of (await this.#read(wanted, true)).values()) found.set(stored.job.id, stored);
       }
     };

@@ -18,7 +18,7 @@ export interface Edit {
   readonly also: readonly Operation[];
 }
 
-/** One atomic change, and what holds if it succeeds. */
+/** One atomic change, with the edits and records that it stores if it succeeds. */
 export interface Plan {
   readonly change: Change;
   /** The edits that it applies. */
@@ -127,7 +127,7 @@ export function planEdits(directory: Directory, edits: readonly Edit[], onlyIf: 
     if (planned.has(id)) continue;
     planned.add(id);
     const own = bundle.jobs.map((job) => byId.get(job.id));
-    // Its jobs were read at different times, and a request must not write a key twice.
+    // The bundle's jobs were read at different revisions, and a request must not write a key twice.
     if (own.some((each) => each !== undefined && each.before.revision !== revision)) continue;
     const conditions = [directory.isAt(bundleKey(id), revision), ...onlyIf];
     const plan = keeping(directory, bundle, own, conditions) ?? splitting(directory, bundle, own, conditions);

@@ -39,7 +39,10 @@ const prefixOf = (id: string, list: JournalRead['list']): string => `${listsPref
 export const recordKey = (id: string, list: JournalRead['list'], position: number): string =>
   prefixOf(id, list) + positionKey(position);
 
-/** Only a write confirms a remembered record, so a repeated call, which writes nothing, must read its job. */
+/**
+ * Looks up the records that this process remembers. Only a write confirms such a record, so a repeated call, which
+ * writes nothing, must read its job.
+ */
 function remembered(
   { running }: JobTable,
   writes: ReadonlyMap<string, JournalWrite | OutputWrite>,
@@ -154,7 +157,7 @@ export async function post(
     );
     return [committed === undefined ? 'locked' : results.get(job.id)!];
   }
-  // One attempt, so that a job that keeps changing cannot delay or fail the others.
+  // There is only one attempt, so that a job that keeps changing cannot delay or fail the others.
   const { lost } = await table.tryUpdate(jobs, transition, { wakes: true, also });
   for (const id of lost) results.set(id, 'locked');
   return writes.map(({ id }) => results.get(id) ?? 'ended');

@@ -78,8 +78,8 @@ export const TERMS = 'term/';
 
 export const linePrefix = (key: string): string => `line/${encodeURIComponent(key)}/`;
 /**
- * The line of an unordered key again, by priority. In data from earlier releases a job may lack such a key,
- * and one may outlive its job's place in the line.
+ * The prefix of a second index of an unordered key's line, by priority. In data from earlier releases, a job may lack
+ * its entry, and an entry may outlive its job's place in the line.
  */
 export const rankPrefix = (key: string): string => `rank/${encodeURIComponent(key)}/`;
 export const slotPrefix = (key: string): string => `slot/${encodeURIComponent(key)}/`;

@@ -113,7 +113,7 @@ export class QuorateQueues implements QueueStore {
     const claiming = claim === undefined ? [] : claimJobs(table, claim);
     // Settlements change what is due. The claim only adds its own expiry, so it need not be awaited.
     const nextDue = settling.then(() => dueInMs(table));
-    // A repeat of this call must find the jobs that it has claimed.
+    // Both must end before this call fails, because a repeat of it must find the jobs that it has claimed.
     await Promise.allSettled([nextDue, claiming]);
     const rejected = without(settlements, await settling);
     const due = await nextDue;
@@ -248,7 +248,7 @@ export class QuorateQueues implements QueueStore {
       const name = first.key.slice(0, first.key.indexOf('/'));
       const used = await Promise.all(['job/', 'paused'].map((key) => root.scan(`${name}/${key}`, { limit: 0 })));
       if (used.some(({ count }) => count > 0)) names.push(decodeURIComponent(name));
-      // This digit follows the slash.
+      // "0" is the character after "/", so this skips all keys of that queue.
       from = `${name}0`;
     }
   }

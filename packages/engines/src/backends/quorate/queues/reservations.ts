@@ -18,7 +18,7 @@ import { stagePrefix, urgencyIn } from './layout.ts';
 const READY = stagePrefix('ready');
 /** The prefix of the reservations. It is also a key that each of them writes, so that only one succeeds at a time. */
 const RESERVED = 'reserved/';
-/** For a smaller claim, a conflict costs less than a reservation. */
+/** The fewest jobs that a claim reserves. For fewer, a conflict costs less than a reservation. */
 const RESERVED_JOBS_MIN = 32;
 /** The most reservations that are read. Any others are ignored. */
 const RESERVATIONS_MAX = 64;
@@ -134,7 +134,7 @@ function reservationsIn(
       continue;
     }
     const reservation = JSON.parse(value) as Reservation;
-    // One that was written by a clock far ahead must not last for longer.
+    // The upper bound ignores a reservation from a clock that is far ahead, which would last too long.
     const isCurrent = reservation.until > now && reservation.until <= now + 2 * RESERVATION_MS;
     if (isCurrent && key !== own) spans.push(...reservation.spans);
     else outdated.push(key);

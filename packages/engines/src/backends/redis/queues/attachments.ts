@@ -3,7 +3,7 @@
  * server would escape and parse them, which takes several times longer than storing them.
  */
 
-/** For a shorter text, an argument of its own costs more than it saves. */
+/** The shortest text that is attached. For a shorter one, an argument of its own costs more than it saves. */
 const ATTACHED_MIN_LENGTH = 512;
 
 /** Returns what the input has in place of a text. The script passes that to `textOf`. */

@@ -92,9 +92,9 @@ export interface JobRecord {
   /** The number of records in its journal, and in its inbox. */
   readonly journal?: number;
   readonly inbox?: number;
-  /** In hexadecimal digits of fixed length, because Lua encodes only 14 digits of a number. */
+  /** The version in hexadecimal digits of fixed length, because Lua encodes only 14 digits of a number. */
   readonly version?: string;
-  /** Its member of `offers`. */
+  /** The job's member of the sorted set `offers`. */
   readonly offer?: string;
   /** Set if its id was derived from a name. */
   readonly named?: true;
@@ -109,7 +109,7 @@ export interface JobRecord {
   readonly journalFrom?: number;
   readonly inboxFrom?: number;
   readonly outputFrom?: number;
-  /** Its terms, separated by spaces, and its phase in the index. */
+  /** The job's terms, separated by spaces, and its phase in the index. */
   readonly terms?: string;
   readonly phase?: JobPhase;
 }

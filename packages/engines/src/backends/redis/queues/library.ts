@@ -20,7 +20,7 @@ const ARGUMENTS_MAX = 4000;
 
 /** Appended to the wake-up channel, it names the channel on which finished jobs are announced. */
 export const ENDINGS = ':ended';
-/** Likewise, for new records of outputs. */
+/** Appended to the wake-up channel, it names the channel on which new records of outputs are announced. */
 export const OUTPUTS = ':emitted';
 
 /** The keys besides `meta` and the stages. */

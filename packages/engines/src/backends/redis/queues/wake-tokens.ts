@@ -11,7 +11,10 @@ import { queueKey, versionText } from './layout.ts';
 /** A token is needed only by a worker whose next wait is on its way. Old versions must not leave keys behind. */
 const TOKEN_MS = 10_000;
 
-/** The token of a version has the version as its suffix. That of other jobs has none. No claim waits on a shard. */
+/**
+ * The Lua for the tokens. The key of a version's token has the version as its suffix, and the key for other jobs has
+ * none. No claim waits on a shard.
+ */
 export const WAKE_TOKENS: string = `
 local function tokenKey(suffix) return START .. 'wake:' .. suffix end
 

@@ -39,7 +39,7 @@ const INSERT =
 const DELETE_DATA = 'delete from quorate_job_data where seq = ?';
 
 const TERMS = 'quorate_job_term where queue = ? and key >= ? and key < ?';
-/** It changes with each record of any output, which tells the readers in other processes. */
+/** Reads a counter that changes with each record of any output. Readers in other processes poll it. */
 export const OUTPUT_COUNT = "select value from quorate_counter where name = 'output'";
 const COUNT_OUTPUT =
   "insert into quorate_counter values ('output', 1) on conflict (name) do update set value = value + 1";

@@ -7,7 +7,9 @@ import type { IsolatedTurn, Suspects } from '../../../runtime/handlers/suspects.
 /** An event is poisoned after this many crashes. From the third on, it was the only event of its batch. */
 export const CRASHES_MAX = 5;
 
-/** For a claim that runs no handler, or whose turn ends in `afterRound`. */
+/**
+ * The result of `admit` if the batch has nothing to release: it runs no handler, or `afterRound` ends its isolation.
+ */
 const ADMITTED: Disposable = { [Symbol.dispose]() {} };
 
 export class Admission implements Disposable {

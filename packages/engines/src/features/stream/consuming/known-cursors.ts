@@ -30,7 +30,7 @@ export class KnownCursors {
   readonly #suspects = new Set<number>();
   #round = 0;
   #scope: Scope = 'all';
-  /** As of the latest round. */
+  /** The group and the last offset of each partition, as of the latest round. */
   #last: { readonly group: Group; readonly offsets: readonly number[] } | undefined;
 
   constructor(group: string, consumer: string) {

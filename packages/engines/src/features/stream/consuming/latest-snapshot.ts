@@ -17,7 +17,7 @@ export class LatestSnapshot {
   /** Whether the next round only has to act on the response that has just arrived. */
   isNew = false;
   #latest: (View & { readonly receivedAt: Instant; readonly offsets: number[] }) | undefined;
-  /** From a wake-up. Only one estimate uses it, because it may concern another stream. */
+  /** The numbering from a wake-up. Only one estimate uses it, because it may concern another stream. */
   #announced: StreamNumbering | undefined;
 
   set({ snapshot, sentAt }: View, receivedAt: Instant): void {

@@ -22,7 +22,7 @@ export interface StreamBrowseOptions {
 
 /** The result of {@link Stream.browse}. */
 export interface StreamPage {
-  /** Their bodies are not validated. One that cannot be decoded is an `EncodedValue`. */
+  /** The events. Their bodies are not validated, and a body that cannot be decoded is an `EncodedValue`. */
   readonly events: readonly StreamEvent[];
   /** The `from` of the next page, or undefined if this is the last. */
   readonly next: number | undefined;

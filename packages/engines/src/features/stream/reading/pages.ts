@@ -63,7 +63,7 @@ async function* readPages<Tx>(
       const earlier = handle.feed;
       const fedThrough = earlier?.position ?? 0;
       await request(refresh);
-      // It keeps events that a failover has lost, or that have been deleted.
+      // The shared feed still has events that a failover has lost, or that have been deleted.
       if (fedThrough > reader.head) earlier!.end();
       while (reader.hasMore && !signal.aborted) yield await request(() => reader.next());
       if (!follow || signal.aborted) return;

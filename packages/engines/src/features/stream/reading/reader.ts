@@ -17,7 +17,7 @@ export class Reader<Tx> {
   readonly #key: string | undefined;
   /** The last event that was read. Undefined before the first, if the caller wants the earliest. */
   #last: Mark | undefined;
-  /** With a key: the events after `#last` up to this position are of other keys. */
+  /** For a reader of one key: the events after `#last` up to this position have other keys. */
   #searched = 0;
   #trimmed = 0;
 

@@ -200,7 +200,7 @@ export class Appender<Tx> {
       }
       const isRefused = error instanceof EngineError && !error.retryable && error.outcome === 'not-applied';
       if (calls.length === 1 || !isRefused) return new Map(calls.map((call) => [call, error]));
-      // An event that the server refuses must not fail the other calls. They are sent in turn, to keep their order.
+      // An event that the server refuses must not fail the other calls. They are sent one by one, to keep their order.
       const errors: [Call, unknown][] = [];
       for (const call of calls) errors.push(...(await this.#writeEach([call], randomId(this.#log.context.env), false)));
       return new Map(errors);

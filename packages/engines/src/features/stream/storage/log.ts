@@ -22,7 +22,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { hasRetention, PARTITIONS_DEFAULT, type StreamSettings } from '../options.ts';
 import { type Header, Snapshot, type Versioned, writeOf } from './records.ts';
 
-/** With their pauses, these take about ten seconds. */
+/** The most attempts of a conflicting change. With their pauses, they take about ten seconds. */
 const CONFLICTS_MAX = 60;
 /** Groups that start together conflict over the header, and each attempt lets one of them in. These need no pause. */
 const CONFLICTS_WITHOUT_PAUSE = 10;

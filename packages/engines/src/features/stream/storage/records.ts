@@ -54,7 +54,7 @@ export interface Group {
   readonly id?: string | undefined;
   /** When it got its `start`. Missing in format 1. */
   readonly sinceMs?: number | undefined;
-  /** It was moved to this time while that was in the future, and passes over older events. */
+  /** Set if a seek has moved the group to this time while it was in the future. The group passes over older events. */
   readonly notBeforeMs?: number | undefined;
   readonly isPaused?: true | undefined;
   readonly owner?: StreamGroupOwner | undefined;
@@ -65,7 +65,7 @@ export interface Group {
 /** Tells a group from an earlier or later one of the same name. */
 export const idOf = ({ id, epoch }: Group): string => id ?? epoch;
 
-/** A group that was removed on purpose. One that is missing without this was lost by the backend. */
+/** A group that was removed on purpose. If a group is missing without such a record, the backend has lost it. */
 export interface Removal {
   readonly name: string;
   readonly id: string;
@@ -93,7 +93,7 @@ export interface Cursor {
   readonly error?: Failure | undefined;
 }
 
-/** In a cursor, it is the result of `packFailure`. */
+/** The last error of a partition. A cursor stores it as `packFailure` returns it. */
 export interface Failure {
   readonly message: string;
   readonly atMs: number;
@@ -180,7 +180,9 @@ export class Snapshot {
     return this.#retention(this.header.value.keepMs ?? this.header.value.defaultKeepMs);
   }
 
-  /** The same for everything else, which deletes only what the application has asked for. */
+  /**
+   * Like `keepMs`, for all other callers. They delete only what the application has asked for, and apply no default.
+   */
   get chosenKeepMs(): number {
     return this.#retention(this.header.value.keepMs);
   }

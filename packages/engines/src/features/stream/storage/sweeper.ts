@@ -105,7 +105,7 @@ export class Sweeper<Tx> {
     const sweep = async (): Promise<void> => {
       const nextInMs = await this.#handleDue().catch((error: unknown) => (isOutage(error) ? MINUTE_MS : IDLE_MS));
       this.#isSweeping = false;
-      // Without other processes, new reminders come from calls that set the timer.
+      // An in-process backend needs no polling, because each call that stores a reminder also sets the timer.
       if (nextInMs < Infinity || context.backend.isInProcess !== true) this.expect(nextInMs);
     };
     void context.state(PendingWrites).track(withoutAsyncContext(sweep));

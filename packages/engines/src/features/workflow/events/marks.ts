@@ -17,13 +17,13 @@ const TOPICS_MAX = 500;
  * Without a limit, each generation would read the history of the key again.
  */
 const TAKEN_MAX = 100;
-/** The same limit for all topics together. The latest come first. */
+/** Like `TAKEN_MAX`, for all topics together. The topics that were used last take precedence. */
 const ALL_TAKEN_MAX = 2000;
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 
 /** A call that has begun to wait. */
 export interface Wait extends WorkflowEventSource {
-  /** Differs from that of every other wait, also after a restart or a redrive. */
+  /** A unique id of the wait, which no other has, even after a restart or a redrive. */
   readonly id: string;
   readonly topic: Topic;
   /** Set once it is known to be registered. */
@@ -33,7 +33,7 @@ export interface Wait extends WorkflowEventSource {
 /** What a worker has found out about a run. It stays in memory while the run is suspended. */
 export interface SearchState {
   origin: Origin | undefined;
-  /** By the key of the call. */
+  /** The scan of each `waitFor`, by the key of the call. */
   readonly scans: Map<string, Scan>;
   /** The revisions of the registrations, by the id of the wait. */
   readonly revisions: Map<string, bigint>;
@@ -48,13 +48,13 @@ export class EventMarks {
   /** The topics that restarts have forgotten took their last event no later than this. */
   readonly forgottenMs: number | undefined;
   readonly #data: Pick<RunData, 'token' | 'restart'>;
-  /** By digest. The one that was used last comes last. */
+  /** The topics by their digests, from the least to the most recently used. */
   readonly #topics = new Map<string, Topic>();
-  /** By the key of the call. */
+  /** The waits that have not ended, by the key of the call. */
   readonly #open = new Map<string, Wait>();
-  /** By the id of the wait. The inbox may be read before the journal. */
+  /** The positions that each wait has been told of, by its id. The inbox may be read before the journal. */
   readonly #announced = new Map<string, number[]>();
-  /** By the key of the call. */
+  /** The event that each call has taken, by the key of the call. */
   readonly #takers = new Map<string, { readonly topic: Topic; readonly position: number }>();
   #redrives = 0;
 

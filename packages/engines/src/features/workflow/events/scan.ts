@@ -37,7 +37,7 @@ interface Page {
 /** What a scan needs of its run, during one search. */
 export interface ScanningRun {
   readonly origin: Origin;
-  /** As in `EventMarks`. */
+  /** The latest time at which a topic that restarts have forgotten took an event. */
   readonly forgottenMs: number | undefined;
   /** The read that is in flight for each topic, which its other calls may need too. */
   readonly reads: Map<Topic, { readonly beyond: number; readonly limit: number; readonly page: Promise<Page> }>;

@@ -38,7 +38,7 @@ export interface SearchOptions {
   readonly wakers: Wakers;
   /** Keeps the run claimed until the work has ended. */
   track(work: Promise<unknown>): void;
-  /** The same for a write of the journal. */
+  /** Like `track`, for a write of the journal. */
   trackWrite(written: Promise<void>): void;
 }
 

@@ -4,16 +4,19 @@ import type { SearchNote } from '../storage/format.ts';
 export class Topic {
   /** The positions of the events that these calls have got. */
   readonly taken: Set<number> = new Set();
-  /** The same, including those that a redrive or a lost race has given back. */
+  /** Like `taken`, including the events that a redrive or a lost race has returned. */
   readonly everTaken: Set<number> = new Set();
   /** The greatest position that they have got, or 0, and when they last got one. */
   lastTaken = 0;
   takenAtMs = 0;
-  /** Set if they have got events in an earlier generation: its `floor`, and how many they had got after that. */
+  /**
+   * Set if the calls have got events in an earlier generation: its `floor`, and how many events they had got beyond
+   * that.
+   */
   inherited: { readonly floor: number; readonly count: number } | undefined;
   /** None of the events up to this position is left for a later call. */
   floor = 0;
-  /** They have looked at the events up to this position, so retention may delete those. */
+  /** The calls have looked at the events up to this position, so retention may delete those. */
   examined = 0;
   /** When that was stored. */
   examinedAtMs: number | undefined;

@@ -19,7 +19,7 @@ import { BATCH } from '../storage/records.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { forWaits } from './registry.ts';
 
-/** As for the other work that a worker stands by for. */
+/** How often a worker looks for new streams. It equals the interval of a companion queue on standby. */
 const STANDBY_POLL_MS = 5000;
 const STREAMS_MAX = 1000;
 const RETRY_MAX_MS = 5000;
@@ -40,7 +40,7 @@ export class Wakers {
   readonly #options: Pick<WorkflowWorkOptions, 'ttlMs' | 'pollMs'>;
   readonly #owner: StreamGroupOwner;
   readonly #prefix: string;
-  /** By the name of the stream. */
+  /** The running consumers, by the name of their stream. */
   readonly #consumers = new Map<string, Consumer>();
   readonly #joining = new Map<string, Promise<void>>();
   /** The revisions of the records that have been acted on, by key. */
@@ -170,7 +170,7 @@ export class Wakers {
       }),
     );
     this.#consumers.set(stream, consumer as Consumer);
-    // It stops by itself if its group is removed. The next poll then looks at the stream again.
+    // The consumer stops if its group is removed. The next poll then looks at the stream again.
     (consumer as Consumer).stopping.addEventListener('abort', () => this.#seen.delete(this.#keyOf(stream)));
   }
 

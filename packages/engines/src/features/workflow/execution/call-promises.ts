@@ -20,7 +20,7 @@ type Callback = (outcome: unknown) => unknown;
 const NativePromise = /* @__PURE__ */ (() => (async () => {})().constructor as PromiseConstructor)();
 const RESOLVED = /* @__PURE__ */ NativePromise.resolve();
 const links = /* @__PURE__ */ promiseField<Link>();
-/** By resolving function, the promises whose `then()` has returned for it. */
+/** The members of each combinator: the promises whose `then()` has got one resolving function, by that function. */
 const rivals = new WeakMap<object, Link[]>();
 /** The link whose `constructor` was read last. That is an `await`, unless the `then()` of a combinator follows. */
 let lastRead: Link | undefined;

@@ -6,7 +6,7 @@ import type { WorkflowCauses } from '@quorate/patterns/transactions';
 const PARTS_MAX = 1_000_000;
 
 export class CallErrors {
-  /** By the error that a call has thrown into the function, the number of its outcome. */
+  /** Maps each error that a call has thrown into the function to the number of that call's outcome. */
   readonly #outcomes = new Map<Error, number>();
 
   add(error: Error, outcome: number): Error {

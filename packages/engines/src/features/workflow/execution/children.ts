@@ -39,7 +39,7 @@ interface NewChild extends Child {
 
 /** What children need of the run that starts them. */
 export interface ParentRun extends ClaimedRun {
-  /** Its key, if that has only one slot. */
+  /** The run's key, if that has only one slot. */
   readonly orderedKey: string | undefined;
   /** The call that started it. Its children inherit the context. */
   readonly caller: Caller;
@@ -75,14 +75,14 @@ export class Children {
   readonly #addressed = new Map<string, Child>();
   /** The keys of the calls that were cancelled under this claim. */
   readonly #cancelled = new Set<string>();
-  /** By workflow and key, the id of the run that holds it: this one or an ancestor. */
+  /** Maps a workflow and an ordered key to the id of the run that holds the key: this run or an ancestor. */
   #holders: Promise<Map<string, string>> | undefined;
 
   constructor(run: ParentRun) {
     this.#run = run;
   }
 
-  /** Each child is recorded only once it exists, so a crash in between starts it again. */
+  /** Starts children. Each is recorded only once it exists, so a crash in between starts it again. */
   async start(children: readonly NewChild[]): Promise<void> {
     const wanted = children.filter((child) => !child.isCancelled || this.#mayExist(child));
     await this.#checkKeys(children);
@@ -104,7 +104,7 @@ export class Children {
         await this.#add(workflow, group.slice(first, next), jobs, proof);
       }
     }
-    // One that ended before a redrive sends nothing, and its outcome must not wait until the run is idle.
+    // A child that ended before a redrive sends no message, and its outcome must not wait until the run is idle.
     await this.#checkAll(repeated.filter(({ call }) => this.#addressed.has(workflowCallKey(call))));
   }
 
@@ -136,8 +136,8 @@ export class Children {
   }
 
   /**
-   * A request of an earlier worker may still create such a child. It is therefore created in any case, and then
-   * cancelled. The first format did not announce its children.
+   * Whether an earlier worker may have asked to create this child. Its request may still arrive, so the child is
+   * created in any case, and then cancelled. Runs of format 1 did not announce their children.
    */
   #mayExist({ call, workflow }: Child): boolean {
     return this.#run.data.token === undefined || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));

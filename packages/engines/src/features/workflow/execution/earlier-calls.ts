@@ -10,7 +10,7 @@ export class EarlierCalls {
   #hasEnded = false;
   #hasStarted = false;
 
-  /** Adds an entry of the journal. Those that are written after the function has started are its own. */
+  /** Adds an entry of the journal. It ignores entries after the function's start, which this execution has written. */
   add(entry: Entry): void {
     if (this.#hasStarted) return;
     if ('call' in entry) this.#unmade.add(keyOf(entry.call));

@@ -19,7 +19,7 @@ const END = new Operation('workflow.end');
 const STUCK = new Operation('workflow.stuck');
 
 const ERROR_MAX_LENGTH = 2000;
-/** With delays of up to five minutes, a codec or schema may fail for about an hour. */
+/** The attempts of a run whose codec or schema fails. With delays of up to five minutes, they span about an hour. */
 const CALLBACK_ATTEMPTS_MAX = 20;
 const CALLBACK_DELAY_MAX_MS = 300_000;
 const POSTPONED_MIN_MS = 1000;

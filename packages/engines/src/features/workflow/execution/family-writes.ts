@@ -30,7 +30,10 @@ const POSTS_MAX = 4;
 
 type Run = ClaimedRun & { readonly journal: Journal };
 
-/** Sends a message that has a proof until it is safe. It will not be at a position before `first`. */
+/**
+ * Posts a message. One with a proof is posted until it has been read back after a checkpoint. `first` is a lower bound
+ * for its position in the inbox.
+ */
 export async function post(run: Run, store: RunStore, id: string, message: Message, first: number): Promise<void> {
   const { journal } = run;
   let from = Math.max(first, store.receipts.nextPosition(id));
@@ -54,12 +57,15 @@ export interface Added {
 
 interface Additions {
   readonly jobs: readonly NewQueueJob[];
-  /** Those that a redrive of this run continues. */
+  /** The children that a redrive of this run continues. */
   readonly retried: ReadonlySet<NewQueueJob>;
   readonly proof: Proof | undefined;
 }
 
-/** Adds or continues children until that is safe. One that a lost history has started or continued is replaced. */
+/**
+ * Adds or continues children, until they have been read back after a checkpoint. A child is replaced if a failover has
+ * lost the parent's record that started or continued it.
+ */
 export async function add(run: Run, store: RunStore, { jobs, retried, proof }: Additions): Promise<Added[]> {
   const { journal } = run;
   if (proof === undefined) {
@@ -108,15 +114,15 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
 }
 
 /**
- * A failover keeps all the jobs that one request has added, or none. So the first stands for the others. Shards fail
- * over independently, so no read could prove anything about their jobs.
+ * Whether the jobs of one request are still stored. A failover keeps all of them or none, so reading the first is
+ * enough. Shards fail over independently, so no read could prove anything about their jobs.
  */
 async function isRequestStored({ journal }: Run, store: RunStore, [first]: readonly NewQueueJob[]): Promise<boolean> {
   const found = await journal.persist(() => store.jobs([first!.id]));
   return found.get(first!.id)?.data === first!.data;
 }
 
-/** A lost history of its parent has started or continued this run. */
+/** Thrown if a failover has lost the parent's record that started or continued this run. */
 export class Orphaned extends Error {}
 
 /** An orphaned child must end before it is replaced. It may be waiting for the slot that its parent occupies. */
@@ -153,7 +159,10 @@ export function orphanOutcome({ definition: { context, name }, id }: Run): Queue
   return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true };
 }
 
-/** Reopens a child that had not begun when a lost history cancelled it. Returns whether it is such a child. */
+/**
+ * Reopens a child that was cancelled before it began, if a failover has lost the parent's record behind that
+ * cancellation. Returns whether it is such a child.
+ */
 export async function revive({ journal }: Run, store: RunStore, job: StoredQueueJob | undefined): Promise<boolean> {
   if (job?.state !== 'cancelled') return false;
   const { proof } = JSON.parse(job.result ?? '{}') as Partial<RunFailure>;
@@ -194,18 +203,21 @@ const verify = ({ journal, definition }: Run, proof: Proof): Promise<boolean> =>
 const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: string): Promise<boolean> =>
   store.request(() => store.port.reopen(store.queue, { id, before, data, version: JSON.parse(data).version }));
 
-/** Such a child records nothing. It ends here, or else when a worker claims it. Returns false until then. */
+/**
+ * Replaces an orphaned child, which records nothing. It ends here, or else when a worker claims it. Returns false until
+ * it has ended.
+ */
 async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<boolean> {
   const { id, redrive } = JSON.parse(stored.data) as RunData;
   if (!isFinished(stored)) {
-    // With the lost proof, this cannot cancel a replacement that another worker has made meanwhile.
+    // The cancellation carries the lost proof, so it cannot cancel a replacement that another worker has made.
     await store.cancel(job.id, { ...cancelMessage(store.workflow, id, stored.addedAtMs), proof: lost });
     await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
     const now = await store.job(job.id);
     if (now?.data === stored.data && !isFinished(now)) return false;
   }
-  // One that the lost history has continued has a journal from before. Its epoch stays, because its steps may have
-  // run under those keys in another lost history.
+  // A child that was orphaned in a redrive keeps its earlier journal. Its epoch stays, because its steps may have run
+  // under those keys before another failover.
   if (redrive === undefined) await reopen(store, stored, job.data);
   else await redriveChild(store, stored, job.data, redrive, redrive.epoch);
   return true;

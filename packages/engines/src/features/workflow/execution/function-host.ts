@@ -141,11 +141,14 @@ export class FunctionHost implements ScopeTarget {
   readonly #pending = new Map<string, Pending>();
   /** The tasks of the calls that have ended, and have a compensation. */
   readonly #undoable = new Map<string, Task>();
-  /** The errors that calls have thrown into the function, and whether each is that of a cancellation. */
+  /** The errors that calls have thrown into the function, and whether each comes from a cancellation. */
   readonly #thrown = new WeakMap<object, boolean>();
   readonly #errors = new CallErrors();
   readonly #owner = new PromiseOwner((error) => this.#thrown.get(error as object) === true);
-  /** It takes effect after the turn, so that it does not depend on the number of promise callbacks before it. */
+  /**
+   * How the function has ended. That takes effect after the turn, so that it does not depend on the number of promise
+   * callbacks before it.
+   */
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
   readonly #races = (): WorkflowReplay['races'] | undefined => (this.#isInTurn ? this.kernel.races : undefined);
   #isInTurn = false;
@@ -210,7 +213,7 @@ export class FunctionHost implements ScopeTarget {
     }
   }
 
-  /** Returns the task of a call, or for a compensation that of the call which it undoes. */
+  /** Returns the task of a call. For a compensation, it returns the task of the call that is undone. */
   taskOf(call: WorkflowCallId): Task {
     const key = taskKey(call);
     return this.#pending.get(key)?.task ?? this.#undoable.get(key)!;

@@ -14,7 +14,7 @@ interface Run extends ClaimedRun {
 export const spawnsLast = <Effect extends { readonly kind: string }>(effects: readonly Effect[]): Effect[] =>
   effects.toSorted((a, b) => Number(a.kind === 'spawn') - Number(b.kind === 'spawn'));
 
-/** Returns false if the effect does not begin such a call. */
+/** Records the outcome of a kept call again. Returns false if the effect does not begin a kept call. */
 export function recordKept(
   run: Run,
   { kept }: ContinuedJournal<ErrorDetails>,

@@ -5,7 +5,7 @@ import type { Entry, Message, Proof } from '../storage/format.ts';
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];
 
 export class LostSenders {
-  /** Set when such a message has been found. The children must then be checked. */
+  /** Set when a message has been found whose sender's record is lost. The run must then check its children. */
   needsCheck = false;
   readonly #isLost: (proof: Proof) => Promise<boolean>;
   /** The child calls that have ended. A replay need not check their results again. */

@@ -42,7 +42,7 @@ export class Messages {
   readonly fingerprints: Map<string, string> = new Map();
   /** The part of the inbox's totals that the signals of this generation account for. */
   readonly totals = { count: 0, sizeBytes: 0 };
-  /** By the id of the restart. */
+  /** The copies of signals that each attempt to restart has made, by the id of that attempt. */
   readonly copies: Map<string, Copies> = new Map();
   cancellation: Cancellation | undefined;
   /** How often it has been sent or copied. */

@@ -6,7 +6,7 @@ import { workflowCallKey } from '@quorate/patterns/transactions';
 import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import type { Entry, Note } from '../storage/format.ts';
 
-/** By its details, and by each error that was rebuilt from them. */
+/** Maps an error's details, and each error that was rebuilt from them, to the value that was originally thrown. */
 const originals = new WeakMap<object, unknown>();
 
 /** Like `errorDetailsOf`. If `thrown` is the copy that a call has thrown, the original is that of the call. */

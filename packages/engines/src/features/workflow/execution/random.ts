@@ -2,7 +2,7 @@
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import type { RunData } from '../storage/format.ts';
 
-/** It is a digest, so that a history does not reveal the keys of steps. */
+/** Returns the seed of a run's random numbers. It is a digest, so that a history does not reveal the keys of steps. */
 export const seedOf = (workflow: string, { id, token, restart }: RunData): string =>
   fingerprintOf([JSON.stringify(['random', token ?? `${workflow}/${id}`, restart?.epoch ?? 0])]).slice(0, 32);
 

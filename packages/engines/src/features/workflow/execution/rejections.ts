@@ -16,7 +16,10 @@ const REJECTIONS_MAX = 100;
 
 /** A microtask checks its stack whenever it has made this many promises. */
 const PROMISES_PER_CHECK = 32;
-/** As arguments, these take 128 KiB of the stack. V8 pushes integers three times as fast as `undefined`. */
+/**
+ * Arguments that take 128 KiB of the stack, to test that so much is left. V8 pushes integers three times as fast as
+ * `undefined`.
+ */
 const STACK_RESERVE: readonly number[] = /* @__PURE__ */ Array.from(/* @__PURE__ */ new Uint8Array(16_384));
 
 /** The promises of one workflow function. */
@@ -138,7 +141,7 @@ export function watchPromises(): () => void {
     // Bun only declares this API.
   }
   const events = globalThis as { addEventListener?(type: string, listener: typeof excuseThrown): void };
-  // The event comes after the turn, so the listener stays. Adding it again has no effect.
+  // Deno fires the event after the turn, so the listener is never removed. Adding it again has no effect.
   if (stopHooks === undefined) events.addEventListener?.('unhandledrejection', excuseThrown);
   return () => {
     stopHooks?.();

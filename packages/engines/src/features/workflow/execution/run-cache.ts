@@ -18,7 +18,7 @@ export interface SuspendedRun {
 }
 
 export class RunCache {
-  /** By job id. */
+  /** The suspended runs, by job id. */
   readonly #runs: LruMap<SuspendedRun>;
 
   constructor(budget: MemoryBudget) {

@@ -13,11 +13,14 @@ import type { StepRequest, Task } from './function-host.ts';
 import { detailsOfThrown } from './original-errors.ts';
 
 const ATTEMPTS_MAX = 3;
-/** With their delays, these span about an hour. */
+/** The attempts of a compensation. With their delays, they span about an hour. */
 const COMPENSATION_ATTEMPTS_MAX = 20;
 /** Once a call has waited this long after failures that use no attempt, they do use one. */
 const DEFERRED_MAX_MS = 86_400_000;
-/** Each such wait is at least this fraction of those before, so that a day of them takes a few hundred entries. */
+/**
+ * The wait after a failure that uses no attempt is at least this fraction of the earlier such waits, so that a day of
+ * them takes a few hundred entries.
+ */
 const DEFERRED_FRACTION = 0.05;
 const DEFERRED_MIN_MS = 10;
 /** ORMs and `retry()` wrap the error that matters. */
@@ -58,7 +61,7 @@ export function eventAfter(failed: FailedAttempt, thrown: unknown): WorkflowCall
     : decideRetry(thrown, { hasAttemptsLeft: request.attempt < attemptsMax, delayMs: () => delayMs(failed, thrown) });
   if (decision.kind === 'give-up')
     return isCompensation ? { kind: 'retry', error } : { kind: 'failed', error, ...(isRefused && { isRefused }) };
-  // This promises no retry, because the call may be cancelled first.
+  // The warning promises no retry, because the call may be cancelled first.
   const what = `${describeWorkflowCall(request.call)} of workflow ${name}`;
   const count = isDeferred ? 'without using an attempt' : `in attempt ${request.attempt} of ${attemptsMax}`;
   const message = `${what} failed in run ${runId}, ${count}: ${reasonOf(thrown)}`;

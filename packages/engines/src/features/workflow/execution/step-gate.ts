@@ -20,7 +20,10 @@ import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.t
 
 const WAIT = new Operation('workflow.wait');
 
-/** Nothing reports the release of a permit whose holder was in no line, so the steps that have their turn poll. */
+/**
+ * A step whose ticket has a slot polls for its permit, after this fraction of the time waited. Nothing reports the
+ * release of a permit whose holder was in no line.
+ */
 const POLL_FRACTION = 0.05;
 const POLL_MIN_MS = 100;
 const POLL_MAX_MS = 5000;
@@ -124,7 +127,7 @@ export class StepGate {
   async #check(limits: WorkflowLimitOptions, { call, blockedAtMs }: GatedStep): Promise<Admission | Refusal> {
     const { context, name: workflow } = this.#run.definition;
     const { rateLimit, concurrencyKey: key, concurrentMax: size } = limits;
-    // The name of a lease has no room for those of both a workflow and a step.
+    // The names are hashed, because the name of a lease has no room for both a workflow's and a step's.
     const name = key === undefined ? `workflow-step/${fingerprintOf([workflow, call.name])}` : `workflow-key/${key}`;
     const [step, lines] = [this.#stepOf(call), linesOf(name, limits)];
     const join = (rest: typeof lines): Promise<Refusal> =>
@@ -157,7 +160,7 @@ export class StepGate {
     if (usage?.taken === false) {
       await permit?.[Symbol.asyncDispose]();
       const rest = lines.slice(lines.findLastIndex(({ stage }) => stages.includes(stage)) + 1);
-      // Otherwise all steps that have their turn at a high rate would come back for each single token.
+      // Without this minimum, all woken steps of a high rate limit would come back for each single token.
       const leastMs = Math.min(POLL_MIN_MS, POLL_FRACTION * rateLimit!.windowMs);
       return rest.length > 0 ? join(rest) : Math.max(leastMs, usage.retryAfterMs);
     }

@@ -14,9 +14,9 @@ export type Stage = (typeof STAGES)[number];
 
 export type WaitingStep = readonly [workflow: string, jobId: string, callKey: string];
 
-/** As many steps have their turn as a rate limit admits in this time, which is enough for them to be woken. */
+/** A rate limit's line has as many slots as the limit admits steps in this time, which is enough to wake them. */
 const WAKE_MS = 300;
-/** The first check of a step that has been woken, and that of one which waits in a further line. */
+/** The time until the first check of a step that has been woken, and of a step that waits in a further line. */
 const WOKEN_CHECK_MS = 1000;
 const WAITING_CHECK_MS = 10_000;
 
@@ -42,7 +42,10 @@ export function linesOf(key: string, { rateLimit, concurrentMax }: WorkflowLimit
 export class StepLines extends WaitLines<WaitingStep, Stage> {
   constructor(context: Context<unknown>) {
     const stores = context.state(RunStores);
-    /** A run that is executing cannot be changed, and may be about to wait without having seen its turn. */
+    /**
+     * Ends the delay of a step's run. Returns false if the run is executing: it cannot be changed then, and may be
+     * about to wait without having seen that its ticket has a slot.
+     */
     const wake = async ([workflow, jobId]: WaitingStep): Promise<boolean> => {
       const store = stores.of(workflow);
       const due = { delayMs: 0, runAtMs: undefined };

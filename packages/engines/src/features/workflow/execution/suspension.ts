@@ -41,7 +41,7 @@ export function waitsBegunBy(effects: readonly WorkflowEffect<ErrorDetails>[]): 
 export async function suspend({ definition, store, jobId }: ClaimedRun, suspension: Suspension): Promise<QueueOutcome> {
   const { data, host, journal, cache, children, seenBefore, untilMs = Infinity, unsent } = suspension;
   host.onDefect = defectReporter({ definition, store }, cache, jobId, journal.count);
-  // A claim that has brought nothing new may be the one that was scheduled to check all children.
+  // A claim with no new entry or message may be the one that was scheduled to check all children.
   const isRoutine = !journal.hasWritten && journal.seen <= seenBefore;
   const all = isRoutine || journal.lostSenders.needsCheck ? host.kernel.children : undefined;
   journal.lostSenders.needsCheck = false;

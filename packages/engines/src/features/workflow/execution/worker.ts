@@ -149,7 +149,7 @@ function runWorker(
   };
   const stopWhenEmpty: QueueWorker['stopWhenEmpty'] = async (emptyOptions) => {
     try {
-      // The runs would seem to be done while a step is being given its turn, so the two alternate.
+      // The runs would seem to be done while a step is about to be woken, so runs and lines are served alternately.
       const alternates = emptyOptions?.includeDelayed !== true;
       if (alternates) await Promise.all([stopServingLines(), wakers.catchUp()]);
       // The signals go first, because they wake runs.

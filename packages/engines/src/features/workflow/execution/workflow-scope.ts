@@ -60,7 +60,7 @@ export interface CallArguments {
   readonly isCleanup: boolean;
   readonly waitMs?: number | undefined;
   readonly endMs?: number | undefined;
-  /** For a receive that returns more than the value of its signal. */
+  /** Builds the result of a receive that returns more than the value of its signal. */
   readonly wrap?: (value: unknown, replyTo: string | undefined) => unknown;
   /** The request that a reply answers. */
   readonly replyTo?: string | undefined;
@@ -92,7 +92,7 @@ export interface BranchCall {
 /** A function that was passed to `wf.race()`. */
 export class Branch {
   readonly #parent: Branch | undefined;
-  /** Its calls that have not ended, including those of the branches within it. */
+  /** The branch's calls that have not ended, including those of the branches within it. */
   readonly #calls = new Set<BranchCall>();
   #isCancelled = false;
   #isAwaited = true;
@@ -152,7 +152,7 @@ export interface ScopeTarget {
   refuse(what: string, error: unknown): Promise<never>;
 }
 
-/** Its methods are bound, so that the function can destructure it. */
+/** Builds the `wf` of a function or a branch. Its methods are bound, so that the function can destructure it. */
 export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): WorkflowScope<unknown> {
   const refuse: Refuse = (method, objection) => target.refuse(`wf.${method}()`, invalid(objection));
   const step =

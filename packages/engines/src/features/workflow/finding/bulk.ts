@@ -8,7 +8,7 @@ import type { RunStore } from '../storage/run-store.ts';
 import { isUnfiltered, queryOf, type WorkflowRunFilter } from './filter.ts';
 import { changeAll } from './queries.ts';
 
-/** It goes newest first, so that no run gets its key only to be cancelled. */
+/** Cancels the matching runs, newest first, so that no run gets its key only to be cancelled. */
 export async function cancelRuns(
   store: RunStore,
   filter: WorkflowRunFilter,
@@ -35,7 +35,7 @@ export interface WorkflowRedriveAllOptions extends Pick<WorkflowRedriveOptions, 
   readonly onSkipped?: ((id: string, error: EngineError) => void) | undefined;
 }
 
-/** It goes oldest first, so that the runs of a key continue in their order. */
+/** Redrives the matching runs, oldest first, so that the runs of a key continue in their order. */
 export async function redriveRuns(
   store: RunStore,
   filter: WorkflowRunFilter,

@@ -55,7 +55,7 @@ export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[
     if (ids.length === 0) continue;
     changed += await store.send(async () => {
       if ((await store.call(() => port.delete!(queue, ids, state, store.seen?.condition))) === ids.length) return 0;
-      // The others are gone already, have been redriven, or were locked.
+      // The runs that were not deleted are gone already, have been redriven, or were locked.
       const left = await store.jobs(ids);
       const seen = [...left.values()].filter((job) => store.isSeen(job));
       for (const job of seen) checkFinished(store, job);

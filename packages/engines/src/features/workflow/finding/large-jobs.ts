@@ -1,7 +1,7 @@
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { RunStore } from '../storage/run-store.ts';
 
-/** Each may have more than a megabyte. */
+/** Bounds the size of a read, because each job may have more than a megabyte. */
 const LARGE_JOBS_PER_READ = 25;
 
 /** Yields jobs in order. It reads the abridged ones again, a few at a time, and leaves out those that are gone. */

@@ -113,7 +113,10 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
   );
 }
 
-/** The ids are the result of an earlier query, so they stand for its order and for all conditions but the phase. */
+/**
+ * Yields the runs with these ids. An earlier query has returned them in its order, so only their phase is checked
+ * again.
+ */
 async function* seenGroups(
   store: RunStore,
   left: string[],

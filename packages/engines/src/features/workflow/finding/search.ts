@@ -14,7 +14,10 @@ import { ANY_RUN, idTerm, isAmbiguous } from './terms.ts';
 const PAGE_MAX = 1000;
 /** The runs in an open state are not ordered by time. Up to this many are read whole and sorted. */
 const UNORDERED_MAX = 10_000;
-/** The same for the other lists that lack the order of a query. Their runs are often all old, behind many others. */
+/**
+ * Like `UNORDERED_MAX`, for the other lists that lack the order of a query. It is higher, because their runs are often
+ * all old, and so behind many others in the ordered lists.
+ */
 const SORTED_MAX = 120_000;
 const SORTED_PAGE = 200;
 const GROWTH = 4;

@@ -87,9 +87,9 @@ async function neededChildren({ context }: RunStore, jobs: readonly StoredQueueJ
     for await (const parent of withValues(store, parents)) {
       const { restart } = JSON.parse(parent.data) as RunData;
       for (const { job, epoch = 0 } of byParent.get(parent.id)!) {
-        // Otherwise a later run has taken the parent's id, or a restart has dropped the call.
+        // If this is false, a later run has taken the parent's id, or a restart has dropped the call.
         const isCurrent = parent.addedAtMs <= job.addedAtMs && epoch >= (restart?.epoch ?? 0);
-        // A rewind takes such a result from the parent's journal, or starts another child.
+        // If both have completed, a rewind takes the result from the parent's journal, or starts another child.
         if (isCurrent && !(parent.state === 'completed' && job.state === 'completed')) needed.add(job);
       }
     }

@@ -7,7 +7,7 @@ export const TAGS_MAX = 16;
 /** A term keeps this many characters of a name. */
 const KEPT_LENGTH = 200;
 
-/** It keeps prefixes, and leaves only the characters that a term may have. */
+/** Escapes the characters that a term must not have. A prefix of the text yields a prefix of the result. */
 const escaped = (text: string): string =>
   encodeURIComponent(text.replace(/\p{Surrogate}/gu, '\ufffd')).replaceAll('~', '%7E');
 
@@ -25,7 +25,7 @@ export const PARENT_PREFIX = 'parent:';
 export const parentTerm = (workflow: string, id: string): string =>
   PARENT_PREFIX + fingerprintOf([`${workflow}/${id}`]).slice(0, 32);
 
-/** The term of an id starts with that of each of its prefixes. */
+/** The term of a run's id. It starts with the term of each prefix of that id. */
 export const idTerm = (id: string): string => `id:${escaped(id).slice(0, KEPT_LENGTH)}`;
 /** Whether the term of this prefix also fits ids that do not start with it. */
 export const isAmbiguous = (prefix: string): boolean => escaped(prefix).length > KEPT_LENGTH;

@@ -7,7 +7,7 @@ export interface OutputSource {
   readonly call: WorkflowCallId;
   readonly key: string;
   readonly attempt: number;
-  /** Set if its one chunk only withdraws those of that attempt. */
+  /** Set if the source has a single chunk, which only withdraws the earlier chunks of that attempt. */
   readonly isReset?: true | undefined;
 }
 
@@ -28,7 +28,7 @@ export interface OutputRecord {
   readonly id: string;
   /** The `id` of the record before it. */
   readonly follows?: string | undefined;
-  /** The places at which the output can be cut. The first is that of the oldest record that is kept. */
+  /** The places at which the output can be cut. The first is the place of the oldest record that is kept. */
   readonly marks: readonly OutputMark[];
   /** The total size of the records before it. */
   readonly bytesBefore: number;

@@ -29,7 +29,7 @@ export class OutputStore {
   readonly #states: Batcher<string, QueueJobState | undefined>;
   /** The readers' callbacks, with the ids of their jobs. */
   readonly #readers = new Map<() => void, string>();
-  /** By their time. With a timer each, the readers would not poll in the same tick. */
+  /** The readers' poll timers, by their time. With a timer each, the readers would not poll in the same tick. */
   readonly #alarms = new Map<number, { readonly callbacks: Set<() => void>; readonly timer: Disposable }>();
   readonly #outputs: Announcements;
   readonly #endings: Announcements;
@@ -48,7 +48,7 @@ export class OutputStore {
     const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
     this.#states = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readStates(ids) });
-    // This only merges equal reads. The store of the runs batches the others, and limits its requests.
+    // This batcher only merges equal reads. `RunStore` batches the others, and limits its requests.
     this.#reads = new Batcher({ defer: BATCH.defer, send: async (reads) => this.#readOnce(reads) });
   }
 

@@ -69,11 +69,11 @@ export class OutputWriter {
   readonly #run: WritingRun;
   readonly #store: OutputStore;
   readonly #track: (work: Promise<unknown>) => void;
-  /** By call, the latest source of each step that has not ended. */
+  /** The latest source of each step that has not ended, by call. */
   readonly #sources = new Map<string, OutputSource>();
   /** The calls that have emitted chunks under this claim, and whose result has not been recorded. */
   readonly #unconfirmed = new Set<string>();
-  /** By call, how its latest attempt under this claim has ended. */
+  /** How the latest attempt of each call has ended under this claim. */
   readonly #endings = new Map<string, CallEntry['kind']>();
   readonly #recent: OutputWrite[] = [];
   #recentLength = 0;

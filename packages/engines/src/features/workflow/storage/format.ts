@@ -85,7 +85,7 @@ export interface SearchNote {
   readonly kind: 'searched';
   /** The key of the call. */
   readonly wait: string;
-  /** It has no match up to this position. */
+  /** The call has no match up to this position. */
   readonly through: number;
   /** The consumer group with this epoch tells it of each event after this position. */
   readonly coverage?: { readonly epoch: string; readonly after: number } | undefined;
@@ -116,7 +116,7 @@ export interface Proof {
   readonly jobId: string;
   readonly position: number;
   readonly digest: string;
-  /** For a result: until this time, its sender is not deleted for its age. */
+  /** Set for a child's result: retention does not delete the child before this time. */
   readonly keptUntilMs?: number;
 }
 
@@ -140,7 +140,10 @@ export type Note =
 export const isNote = (item: Entry | Note | Message): item is Note =>
   item.kind === 'starting' || item.kind === 'searched' || item.kind === 'checkpoint';
 
-/** Only the first message with a key counts. A `dedupeKey`, which is in the id, belongs to one name. */
+/**
+ * Returns the key that identifies repeats of a message. Only the first message with a key counts. A signal's
+ * `dedupeKey`, which is in its id, belongs to one name.
+ */
 export const messageKey = (message: Message): string =>
   message.kind === 'signal' ? `${message.name.length} ${message.name} ${message.id}` : message.id;
 
@@ -151,7 +154,7 @@ export interface RunLimits {
 
 export const DEFAULT_LIMITS: RunLimits = { entriesMax: 25_000, sizeMaxBytes: 32 * 2 ** 20 };
 
-/** For a signal whose sender has been told that it is stored. Only the size of the store's counters limits it. */
+/** The limits for a signal whose sender has been told that it is stored. They are the size of the store's counters. */
 export const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
 
 /** Returns the `limits` of a {@link RunData}. */
@@ -161,8 +164,8 @@ export const storedLimits = ({ entriesMax, sizeMaxBytes }: RunLimits): RunLimits
     : { entriesMax, sizeMaxBytes };
 
 /**
- * Each restart and each such redrive of a run has a higher epoch than those before. It is part of the keys of steps and
- * of the ids of children, unless it is 0.
+ * Each restart, and each redrive that changes the journal, has a higher epoch than those before. The epoch is part of
+ * the keys of steps and of the ids of children, unless it is 0.
  */
 interface Epoch {
   readonly epoch: number;
@@ -182,7 +185,7 @@ export interface Parent extends Partial<Epoch> {
 }
 
 export interface Restart extends Epoch {
-  /** Tells its copies of signals from those of attempts that were never stored. */
+  /** A random id, which tells this restart's copies of signals from those of attempts that were never stored. */
   readonly id: string;
   /** Identifies the input that the run was started with. Earlier releases omitted it. The codec applies to it. */
   readonly inputFingerprint?: string | undefined;
@@ -229,13 +232,13 @@ export interface RunData {
   readonly id: string;
   readonly version: number;
   readonly input?: unknown;
-  /** Unless they are the defaults. They apply to senders that do not have the workflow's options. */
+  /** The run's limits, omitted if they are the defaults. They apply to senders that lack the workflow's options. */
   readonly limits?: RunLimits | undefined;
   /** Tells it from other runs that have had its id. Missing in the first format. */
   readonly token?: string | undefined;
   /** Set if it has a key with one slot. */
   readonly isOrdered?: true | undefined;
-  /** Unless it has none. */
+  /** The run's tags, omitted if it has none. */
   readonly tags?: readonly string[] | undefined;
   /** The run that waits for this one, and its call. */
   readonly parent?: Parent | undefined;
@@ -253,7 +256,7 @@ export interface RunData {
 export interface RunFailure {
   readonly state: 'failed' | 'cancelled';
   readonly error: ErrorDetails;
-  /** That of the cancellation, if it has ended the run without a worker. */
+  /** The proof that the cancellation carried, if it has ended the run without a worker. */
   readonly proof?: Proof | undefined;
 }
 
@@ -262,7 +265,7 @@ export const NO_PROGRESS = '"quorate/no-progress"';
 
 export const QUEUE_PREFIX = 'workflow/';
 export const queueOf = (workflow: string): string => QUEUE_PREFIX + workflow;
-/** Its jobs are signals that were sent in a transaction. */
+/** The name of the queue whose jobs are the signals that were sent in a transaction. */
 export const signalQueueOf = (workflow: string): string => `workflow-signals/${workflow}`;
 
 export const jobIdOf = (workflow: string, id: string): string => storedIdOf(queueOf(workflow), id);
@@ -309,7 +312,10 @@ export function stepKeyOf(workflow: string, { id, token }: RunData, call: Workfl
   return fingerprintOf([JSON.stringify([token, workflowCallKey(call), ...(epoch === 0 ? [] : [epoch])])]).slice(0, 32);
 }
 
-/** It is not random, so that a child keeps the keys of its steps if a failover makes its parent start it again. */
+/**
+ * Derives a child's token from its parent's. With a random token, a child would lose the keys of its steps if a
+ * failover made its parent start it again.
+ */
 export const childTokenOf = (parent: RunData, call: WorkflowCallId, epoch: number): string | undefined =>
   parent.token && stepKeyOf('', parent, call, epoch);
 

@@ -108,7 +108,10 @@ export const isStrayCopy = ({ restart }: Generation, message: Message): boolean 
 export const carriedDigests = (signals: readonly Signal[]): string | undefined =>
   signals.slice(0, KEYED_MAX).map(digestOf).join('') || undefined;
 
-/** Whether a signal repeats one that was carried over. It can be ahead of the copy, and must not take its place. */
+/**
+ * Whether a signal repeats one that a restart has copied. The repeat can be ahead of the copy, and must not take its
+ * place.
+ */
 export const repeatsCopy = ({ restart }: Generation, signal: Signal): boolean =>
   signal.carriedBy === undefined && restart?.carried?.includes(digestOf(signal)) === true;
 

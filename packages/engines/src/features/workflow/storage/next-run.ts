@@ -73,7 +73,7 @@ export function nextRunText(
     id: before.id,
     ...code,
     input,
-    // With the new epoch, it yields new keys. The replies to repeated requests are still found under it.
+    // With the new epoch, the same token yields new step keys. Repeated requests still find their replies under it.
     token: before.token ?? id,
     isOrdered: before.isOrdered,
     tags: before.tags,

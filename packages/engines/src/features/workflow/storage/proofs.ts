@@ -38,7 +38,10 @@ export const isLost = async (context: Context<unknown>, proof: Proof): Promise<b
 /** The children that a worker begins together name the same record of their parent, and share its check. */
 export class ParentChecks {
   readonly #context: Context<unknown>;
-  /** By digest. One that has begun is not shared, because its read could be older than that of a later child. */
+  /**
+   * The checks that have not begun, by the digest of their proof. A check that has begun is not shared, because its
+   * read could be older than the start of a later child.
+   */
   readonly #waiting = new Map<string, Promise<ProofState>>();
 
   constructor(context: Context<unknown>) {

@@ -12,7 +12,7 @@ export interface Receipt {
   readonly id: string;
   /** No later than the position of the message. */
   readonly from: number;
-  /** That of its proof. */
+  /** The digest in the message's proof. */
   readonly digest: string;
 }
 
@@ -20,7 +20,9 @@ type Reader = (id: string, from: number) => AsyncIterable<string>;
 
 export class Receipts {
   readonly #read: Reader;
-  /** By job id, the last known length of the inbox. Otherwise each of many children would read all earlier results. */
+  /**
+   * The last known length of each inbox, by job id. Without it, each of many children would read all earlier results.
+   */
   readonly #lengths = new LruMap<number>(INBOXES_MAX);
   readonly #checks: Batcher<Receipt, boolean>;
 

@@ -50,7 +50,7 @@ export async function rejectionsOf(
 /** The replies of one coordinator. */
 export class Replies {
   readonly #context: Context<unknown>;
-  /** By key, the callers in this process. */
+  /** The callers in this process that wait for a reply, by its key. */
   readonly #listeners = new Map<string, Set<() => void>>();
   readonly #reads: Batcher<string, StoredRecord | undefined>;
 

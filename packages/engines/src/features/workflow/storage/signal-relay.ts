@@ -12,7 +12,7 @@ import type { Behind } from './inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
 import { type StartingSignal, signalOrStart } from './start-with.ts';
 
-/** Each may have 512 KiB. */
+/** Bounds the size of a read, because each signal may have 512 KiB. */
 const SIGNALS_PER_READ = 16;
 
 /**

@@ -37,6 +37,6 @@ export async function snapshotOf(store: RunStore, first: StoredQueueJob, options
       return { job, journal: journal.items, inbox: inbox.items, isTruncated: !journal.isComplete || !inbox.isComplete };
     job = after;
   }
-  // It restarts faster than it can be read. This is how the latest generation has begun.
+  // The run restarts faster than it can be read. Empty lists are how its latest generation has begun.
   return { job, journal: [], inbox: [], isTruncated: true };
 }

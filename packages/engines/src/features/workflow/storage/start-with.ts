@@ -36,7 +36,7 @@ const HELD_MS = 10_000;
 export interface StartingSignal {
   readonly id: string;
   readonly signal: Signal;
-  /** As for `RunStore.signal`. */
+  /** The limits to apply. By default, those that the run was started with. */
   readonly limits: RunLimits | undefined;
   /** Reads the run's job. */
   job(): Promise<StoredQueueJob | undefined>;

@@ -19,7 +19,7 @@ export class UnreadSignals {
     return this.#unread.size;
   }
 
-  /** Their positions in the inbox. */
+  /** The positions of the unread signals in the inbox. */
   get positions(): Iterable<number> {
     return this.#unread;
   }
