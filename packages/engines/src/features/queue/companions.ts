@@ -17,7 +17,10 @@ import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './o
 import { queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 
-/** A shorter interval would keep the wait loop of an idle process from slowing down. */
+/**
+ * How often a companion without a worker is checked for jobs. A shorter interval would keep the wait loop of an idle
+ * process from slowing down.
+ */
 const STANDBY_POLL_MS = 5000;
 const HASH_MARK = '#';
 
@@ -26,7 +29,7 @@ export interface Companion {
   readonly concurrentMax: number;
   /** Set if the queue's jobs are timers. `stopWhenEmpty()` then does not wait for the delayed ones. */
   readonly isRecurring?: boolean;
-  /** Called when its worker starts. */
+  /** Returns the handler of the companion's jobs. Called when its worker starts. */
   handler(): OutcomeHandler;
 }
 
@@ -90,7 +93,7 @@ export class Standby {
     await this.#worker?.stopWhenEmpty(this.#companion.isRecurring === true ? {} : options);
   }
 
-  /** Returns false if it has left before. */
+  /** Stops watching for the first job. Returns false if that has happened before. */
   #leaveStandby(): boolean {
     if (!this.#isStandingBy) return false;
     this.#isStandingBy = false;

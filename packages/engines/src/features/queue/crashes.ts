@@ -7,10 +7,16 @@ import type { ClaimedQueueJob } from '../../ports/queue-store.ts';
 
 /** No job is dead-lettered after fewer crashes. */
 const CRASHES_MIN = 5;
-/** A job that waits for other work in its process never stays alone. It is dead-lettered after this many tries. */
+/**
+ * The most isolated attempts. A job that waits for other work in its process never runs alone, so it is dead-lettered
+ * after this many.
+ */
 const ROUNDS_MAX = 3;
 
-/** The note. It is stored in the job's options, and removed when the attempt ends without a crash. */
+/**
+ * Says that an isolated attempt has begun. It is stored in the job's options, and removed when the attempt ends without
+ * a crash.
+ */
 export interface IsolationNote {
   /** The job's attempts minus its crashes. If that has changed, the job has made progress, and the note is obsolete. */
   readonly attempts: number;

@@ -4,7 +4,7 @@ import type { MemoryAccount, MemoryBudget } from '@quorate/patterns/resilience';
 const HORIZON_MS = 50;
 /** The most jobs to prefetch. Together with the running jobs, they usually fit into one request. */
 const JOBS_MAX = 900;
-/** The approximate limit of their payloads, in characters. */
+/** The approximate limit of the prefetched jobs' payloads, in characters. */
 const LENGTH_MAX = 8 * 2 ** 20;
 /** What a job occupies beyond its payload, which may have two bytes per character. */
 const JOB_BYTES = 1000;

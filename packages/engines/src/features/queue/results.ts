@@ -21,7 +21,7 @@ import { historyIn } from './new-jobs.ts';
 /** A busy queue announces all the time. So a caller's reads are up to this far apart, and further for each caller. */
 const GAP_MAX_MS = 10;
 const GAP_PER_CALLER_MS = 0.25;
-/** A sandbox loses no announcement. */
+/** While a sandbox skips time, a pause lasts this fraction of the time waited. A sandbox loses no announcement. */
 const SKIPPING_FRACTION = 0.1;
 /** A read may take this long even if `waitMaxMs` ends sooner, so that a result that exists is always returned. */
 const READ_MIN_MS = 1000;

@@ -23,11 +23,11 @@ export interface Line<Stage> {
   readonly stage: Stage;
   readonly key: string;
   readonly slots: number;
-  /** How long after the beginning of its turn a waiter is first checked. */
+  /** How long after its ticket has got a slot a waiter is first checked. */
   readonly checkMs: number;
 }
 
-/** Tells a waiter to look at its place. Returns false if it may have missed that. */
+/** Wakes a waiter, so that it calls `placeOf`. Returns false if it may have missed the wake-up. */
 type Wake<Waiter> = (waiter: Waiter) => Promise<boolean>;
 
 /** A waiter is a list of strings that identifies it. */
@@ -40,13 +40,13 @@ export interface WaitLinesOptions<Waiter, Stage> {
   isWaiting(waiter: Waiter, turn: { readonly sinceMs: number; readonly isWoken: boolean }): Promise<boolean>;
 }
 
-/** The payload of a ticket. It is in the first of `lines`. */
+/** The payload of a ticket. The ticket is in the first of `lines`, and the waiter joins the others later. */
 interface Ticket<Waiter, Stage> {
   readonly waiter: Waiter;
   readonly lines: readonly Line<Stage>[];
 }
 
-/** The `options` of a ticket whose turn has begun. */
+/** The `options` of a ticket that has got a slot. */
 interface Turn {
   readonly sinceMs: number;
   /** Whether the waiter has joined its next line, or has been woken. */
@@ -99,7 +99,7 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     });
   }
 
-  /** Begins the turns of waiters until the returned function is called. All callers share one worker. */
+  /** Handles the tickets that get a slot, until the returned function is called. All callers share one worker. */
   serve(options: CompanionOptions): () => Promise<void> {
     this.#serving ??= { standby: this.#standby(options, this.#options.wake), users: 0 };
     const serving = this.#serving;
@@ -113,7 +113,9 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     return () => (stopping ??= stop());
   }
 
-  /** Begins the turns that have come, and then stops. Returns whether it has woken one of the caller's own waiters. */
+  /**
+   * Handles the tickets that have a slot, and then stops. Returns whether it has woken one of the caller's own waiters.
+   */
   async serveOnce(options: CompanionOptions, isOwn: (waiter: Waiter) => boolean): Promise<boolean> {
     let hasWoken = false;
     const wake = (waiter: Waiter): Promise<boolean> => {
@@ -136,8 +138,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   /**
-   * Puts a waiter into the first of `lines`. It joins the others as its turns come. Returns false if it may have been
-   * there already, as after a crash. Its turn may then have begun, so it must look at its place.
+   * Puts a waiter into the first of `lines`. It joins each further line once it has a slot in the one before. Returns
+   * false if it may have been there already, as after a crash. It may then have a slot, so it must call `placeOf`.
    */
   async join(waiter: Waiter, lines: readonly Line<Stage>[]): Promise<boolean> {
     const { stage, key, slots } = lines[0]!;
@@ -166,7 +168,7 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     return { stages: stages.filter((_, index) => tickets[index] !== undefined), isWaiting };
   }
 
-  /** Never rejects, because a ticket that is left behind ends at a later check. */
+  /** Removes a waiter's tickets. Never rejects, because a ticket that is left behind ends at a later check. */
   async leave(waiter: Waiter, stages: readonly Stage[] = this.#options.stages): Promise<void> {
     await Promise.allSettled(stages.map((stage) => this.#removals.add(this.#idOf(waiter, stage))));
   }
@@ -183,7 +185,10 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     return new Standby(this.#context, companion, options);
   }
 
-  /** Begins or checks the turn of a ticket. Releasing it with a delay keeps its slot. */
+  /**
+   * Handles a ticket that has a slot: passes its waiter on to the next line or wakes it, and later checks that it still
+   * waits. Releasing the ticket with a delay keeps its slot.
+   */
   async #handle({ job }: HeldJob, wake: Wake<Waiter>): Promise<QueueOutcome> {
     const { waiter, lines }: Ticket<Waiter, Stage> = JSON.parse(job.data);
     const { isWaiting } = this.#options;

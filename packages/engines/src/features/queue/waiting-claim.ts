@@ -29,7 +29,7 @@ class WaitingWorkers {
 
 export interface ReceivedClaim extends AwaitedClaim {
   readonly request: QueueClaimRequest;
-  /** The claim lasts `ttlMs` from then at least. */
+  /** A time from which the claim lasts at least `ttlMs`. */
   readonly claimedAt: Instant;
 }
 

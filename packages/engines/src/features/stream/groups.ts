@@ -22,7 +22,7 @@ import {
 } from './storage/records.ts';
 import { offsetsAt, positionBefore } from './storage/search.ts';
 
-/** The header has an entry for each group. */
+/** The number of groups is limited, because the stream's header has an entry for each. */
 const GROUPS_MAX = 100;
 
 /** The result of {@link Stream.seek}. */
@@ -44,7 +44,10 @@ async function newGroup<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string, from
   return (await placed(log, snapshot, name, from ?? 'earliest')).group;
 }
 
-/** A group without an owner is taken over, so that a trigger can replace a consumer and continue at its position. */
+/**
+ * Joins for a trigger or for event waits. It takes over a group without an owner, so that a trigger can replace a
+ * consumer and continue at its position.
+ */
 async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declaredAt }: OwnedStart): Promise<Group> {
   const ageMs = Math.floor(log.context.env.clock.monotonic() - declaredAt);
   const subject = `${owner.kind} ${owner.name}`;
@@ -69,8 +72,8 @@ async function joinAsOwner<Tx>(log: Log<Tx>, name: string, { owner, from, declar
 }
 
 /**
- * Creates a group again that a failover has lost. The numbers before its start may have been lost too and used for new
- * events, so it starts no later than at the time at which it did.
+ * Creates a group again that a failover has lost. The offsets before its start may have been lost too, and reused for
+ * new events. So it starts no later than the time at which it first started.
  */
 export function rejoin<Tx>(log: Log<Tx>, lost: Group): Promise<Group> {
   return create(log, lost.name, async (snapshot) => {
@@ -108,7 +111,8 @@ export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Pro
     const { isPaused, owner } = former ?? {};
     return withGroup(log, snapshot, { ...group, id: former && idOf(former), isPaused, owner });
   });
-  // A transaction checks only its cursor, so the batches of the former epoch are fenced by these writes.
+  // A batch's transaction checks only its cursor. Rewriting the cursors therefore fences the batches from before the
+  // seek.
   await changeCursors(log, name, (cursor, snapshot) => {
     const stored = snapshot.record<Cursor>(cursor.set, cursor.slot).value;
     return stored?.epoch === cursor.value.epoch ? undefined : cursor.value;
@@ -116,7 +120,10 @@ export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Pro
   return result;
 }
 
-/** A view that is rebuilt from the remaining events would be wrong, without any sign of it. */
+/**
+ * Refuses a start that would miss deleted events. A projection that is rebuilt from the remaining ones would be
+ * silently wrong.
+ */
 function checkNotTrimmed(stream: string, { trimmed, trimmedMs = -Infinity }: Header, to: StreamStart): void {
   const missesEvents = to === 'earliest' ? trimmed > 0 : typeof to === 'object' && to.getTime() <= trimmedMs;
   if (!missesEvents) return;
@@ -154,7 +161,8 @@ export async function skip<Tx>(log: Log<Tx>, name: string, options: StreamBlockO
       ? withGroup(log, snapshot, { ...group, skipped: snapshot.state.head })
       : undefined;
   });
-  // A consumer that retries also writes the cursor, so the change may be repeated.
+  // A consumer that retries also writes the cursor, so the change may be repeated. Each event gets only one dead
+  // letter.
   const lettered = new Set<number>();
   return changeCursors(log, name, async (cursor, snapshot) => {
     const { slot: partition, value } = cursor;
@@ -206,7 +214,7 @@ export function existing<Tx>(log: Log<Tx>, snapshot: Snapshot, name: string): Gr
   throw new EngineError('refused', `stream ${log.name} has no group named ${name}`, { reason: 'not-found' });
 }
 
-/** Returns the number of changed cursors. */
+/** Applies `next` to each cursor of a group, and returns the number that it has changed. */
 function changeCursors<Tx>(
   log: Log<Tx>,
   name: string,

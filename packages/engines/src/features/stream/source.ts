@@ -8,7 +8,7 @@ import type { Log } from './storage/log.ts';
 export interface OwnedConsumer {
   readonly group: string;
   readonly owner: StreamGroupOwner;
-  /** As in a `Declaration`. */
+  /** The values that tell a repeated declaration of this consumer from a conflicting one. See `Declaration`. */
   readonly identity: readonly unknown[];
   readonly options: StreamConsumeOptions;
   readonly handle: StreamBatchHandler<unknown, unknown>;

@@ -87,7 +87,7 @@ export interface StreamStatus {
   readonly groups: readonly StreamGroupStatus[];
 }
 
-/** Sorted. */
+/** Returns the names of all streams, sorted. */
 export async function streamNames<Tx>(context: Context<Tx>, timeoutMs: number = REQUEST_TIMEOUT_MS): Promise<string[]> {
   const store = streamStoreOf(context);
   return (await withTimeout(context.env, timeoutMs, 'listing streams', () => store.names())).toSorted();

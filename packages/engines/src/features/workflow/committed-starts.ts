@@ -8,9 +8,7 @@ import { REQUESTED_AT } from './storage/format.ts';
 import type { RunStore, Start } from './storage/run-store.ts';
 import type { RelayedStart } from './storage/signal-relay.ts';
 
-/**
- * The most jobs of the signal queue to look at. Only signals to a run that does not exist can be ahead of its start.
- */
+/** The most signal-queue jobs to look at. Only signals to a run that does not exist can be ahead of its start. */
 const REQUESTS_MAX = 16;
 
 /** Reads the job of a run. It looks for a start from SQL only if there is none. */
@@ -30,7 +28,7 @@ export async function committedRun(
     try {
       if (schema !== undefined) await validated(schema, input, 'the input');
     } catch {
-      // A worker makes a dead letter of it.
+      // This job is skipped, and a worker makes a dead letter of it.
       continue;
     }
     await startAnyVersion(store, request.id!, input, { [REQUESTED_AT]: job!.addedAtMs });
@@ -38,7 +36,7 @@ export async function committedRun(
     await store.call(() => port.cancel(signalQueue.name, [id]));
     break;
   }
-  // A worker may also just have started it.
+  // The run is read again in any case, because a worker may also just have started it.
   return store.job(jobId);
 }
 

@@ -9,7 +9,7 @@ import { queueOf } from './storage/format.ts';
 const AGE_MIN_MS = 2000;
 /** Listing the workers takes a request for each process, so callers that poll share one list for this long. */
 const REUSE_MS = 1000;
-/** Every worker may need the versions all the time. */
+/** The same for `versionsOf`. It is longer, because every worker may ask all the time. */
 const VERSIONS_REUSE_MS = 5000;
 
 export class MissingVersions {

@@ -33,7 +33,7 @@ export class SignalSender {
   readonly #store: RunStore;
   /** Undefined without the workflow's code or contract. */
   readonly #schemas: CheckedSchemas | undefined;
-  /** Undefined without its code. */
+  /** Undefined without the workflow's code. */
   readonly #definition: Definition | undefined;
 
   constructor(store: RunStore, known: Definition | CheckedSchemas | undefined) {
@@ -93,7 +93,7 @@ export class SignalSender {
     });
   }
 
-  /** The schema gets a copy, which it may change. */
+  /** Applies the signal's schema to a copy of its value, which the schema may change. */
   validate({ name, value }: Signal): Promise<unknown> {
     const what = `the signal ${shown(name)}`;
     return validated(schemaOf(this.#schemas?.signals, name)!, storable(what, value), what, 'workflow');

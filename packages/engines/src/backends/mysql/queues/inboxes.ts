@@ -110,7 +110,10 @@ signal_bytes + if(${end} > inbox, ${pending('sum(length(record))')}, 0) as size 
   return new Map((await table.query(sql, table.parameters(given))).rows.map((row) => [String(row['id']), row]));
 }
 
-/** Returns those that it has inserted. The jobs of the others are locked, or have changed since they were read. */
+/**
+ * Inserts messages, and returns the writes that were stored. The jobs of the others are locked, or have changed since
+ * they were read.
+ */
 async function insertMessages(table: JobTable, writes: readonly Planned[], where: string): Promise<readonly Planned[]> {
   const only = writes.length === 1 ? writes[0] : undefined;
   const rows = writes.map(({ id, position, record, signals }) => [
@@ -131,7 +134,10 @@ async function insertMessages(table: JobTable, writes: readonly Planned[], where
   );
 }
 
-/** Returns those whose jobs know of them. It waits only for a job that has been locked since its insert. */
+/**
+ * Raises the jobs' `inbox` to include these messages, and returns the writes for which that holds. It waits only for a
+ * job that has been locked since its insert.
+ */
 async function acknowledge(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
   const givenOf = (some: readonly Planned[]): Given => ({
     by: 'id',

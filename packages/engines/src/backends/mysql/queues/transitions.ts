@@ -23,7 +23,7 @@ export const HAS_SLOT = 2;
 /** The new value of each column. */
 export type Assignments = Readonly<Record<string, string>>;
 
-/** Hints are handled in order, so a step of priority counts as eleven days. */
+/** The value of a hint. Hints are handled in this order, and each step of priority moves one ahead by eleven days. */
 export const hintAt = (time: string): string => `${time} - priority * 1000000000000`;
 
 /**
@@ -121,7 +121,7 @@ export const restarted = ({ data, signals }: JobRestart): Assignments => ({
 
 export const renewed = (ttlUs: number): Assignments => ({ due_at: `${NOW} + ${ttlUs}` });
 
-/** The caller adds `last_claim`. */
+/** Claims a job. The caller adds `last_claim`. */
 export const claimed = (ttlUs: number): Assignments => ({
   stage: `'running'`,
   place: '0',
@@ -166,7 +166,7 @@ export function updated({ priority, due }: QueueJobChange): Assignments {
 
 export const CANCELLED: Assignments = choose(`stage = 'running'`, { cancelling: '1' }, TERMINATED);
 
-/** The caller adds the result. */
+/** Cancels a job that has never been claimed. The caller adds the result. */
 export const CANCELLED_UNCLAIMED: Assignments = finished(`'cancelled'`, `'cancelled'`);
 
 export const ONLY_ID: Assignments = {

@@ -5,7 +5,7 @@ import { epochMs, NOW } from './fragments.ts';
 /** The public state of a job that is in no batch. */
 const STATE = `case when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end`;
 
-/** The same for a statement that has the results of `lockedJobs`. */
+/** The public state of any job, for a statement that has the results of `lockedJobs`. */
 export const LOCKED_STATE: string = `case when id in (table batched) then 'running' else ${STATE} end`;
 
 /** @param json An expression of the type `jsonb` for the condition. */

@@ -38,7 +38,10 @@ import { termInsertion } from './job-index.ts';
 import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
 import { PHASE, RANK, TURN, USES_SLOT } from './tables.ts';
 
-/** Floors stay this far behind the clock, so that a job whose `add` commits within this time is not missed. */
+/**
+ * The floors of `floors.ts` stay this far behind the clock, so that a job whose `add` commits within this time is not
+ * missed.
+ */
 const FLOOR_MARGIN_MS = 1000;
 /** A probe looks at this many waiting jobs that have a priority. If there are more, claims get no floor. */
 const PROBED_MAX = 1000;

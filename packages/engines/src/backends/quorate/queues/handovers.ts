@@ -14,7 +14,9 @@ import { change, type Entry } from './directory.ts';
 import type { JobTable } from './job-table.ts';
 
 const WAKE = 'wake';
-/** It starts like {@link WAKE}, so that one watch delivers the writes of both in their order. */
+/**
+ * The key of the latest handover. It starts like {@link WAKE}, so that one watch delivers the writes of both in order.
+ */
 const HANDED = 'wake/handed';
 const WAITING = 'waiting/';
 

@@ -19,7 +19,10 @@ import type { LoadedJob, StoredJob } from './stored-job.ts';
 /** How often a call starts over because other processes have changed its jobs. */
 export const CONFLICTS_MAX = 20;
 
-/** The value of `ended` names at most this many jobs, because each of its versions stays in the history. */
+/**
+ * The most job ids in one announcement of finished jobs. The cluster keeps every version of that key, `ended`, until it
+ * is compacted.
+ */
 const ENDED_IDS_MAX = 250;
 
 export const contended = (): EngineError =>
@@ -28,7 +31,10 @@ export const contended = (): EngineError =>
 export interface UpdateOptions {
   /** Whether idle workers should look for jobs afterwards. */
   readonly wakes: boolean;
-  /** Set if no job goes behind others. The cluster's revision is then not read for their positions. */
+  /**
+   * Set if the change moves no job to the back of a list. No new position is needed then, which saves reading the
+   * cluster's revision.
+   */
   readonly keepsOrder?: boolean;
   /** Further writes that belong to the change of a job. */
   readonly also?: (job: Job, before: Job) => readonly Operation[];
@@ -38,7 +44,10 @@ export interface UpdateOptions {
   readonly last?: readonly Operation[];
   /** Conditions for the change of each job, besides that it is unchanged. */
   readonly onlyIf?: readonly Compare[];
-  /** A key that must still be at this revision, and that the change writes. Only one of concurrent changes succeeds. */
+  /**
+   * A key that must still be at this revision, and that the change writes. So only one of several concurrent changes
+   * succeeds.
+   */
   readonly epoch?: { readonly key: string; readonly revision: number } | undefined;
 }
 

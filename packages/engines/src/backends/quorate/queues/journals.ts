@@ -40,7 +40,7 @@ export const recordKey = (id: string, list: JournalRead['list'], position: numbe
   prefixOf(id, list) + positionKey(position);
 
 /**
- * Looks up the records that this process remembers. Only a write confirms such a record, so a repeated call, which
+ * Looks up the job records that this process remembers. Only a write confirms such a record, so a repeated call, which
  * writes nothing, must read its job.
  */
 function remembered(

@@ -125,6 +125,6 @@ async function deleteOld(table: JobTable, state: EndedJobState, retention: Queue
     wakes: false,
     also: (job) => table.valueDeletions(job),
   });
-  // The winner may only have split their bundle.
+  // A job whose deletion lost a conflict may remain, because the other process may only have split its bundle.
   return entries.length === MAINTAIN_MAX || lost.length > 0;
 }

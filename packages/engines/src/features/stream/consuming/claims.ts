@@ -6,8 +6,8 @@ import type { Cursor, Versioned } from '../storage/records.ts';
 export type Candidate = Versioned<Cursor>;
 
 /**
- * When a consumer may claim a cursor, on the store's clock. Its own claim is one whose response was lost, because it
- * does not ask about the partitions that it is handling.
+ * When a consumer may claim a cursor, on the store's clock. If the cursor has its own claim, the response to that was
+ * lost, because a consumer does not ask about the partitions that it is handling.
  */
 export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consumer: string): number {
   if (isStopped) return Number.POSITIVE_INFINITY;
@@ -31,7 +31,7 @@ export function gatheringMs({ servedAtMs = 0 }: Cursor, backlog: number, sizeMax
 export const isLone = (candidates: readonly Candidate[], offsets: readonly number[]): boolean =>
   candidates.length === 1 && offsets[candidates[0]!.slot] === candidates[0]!.value.offset + 1;
 
-/** The least recently served partition comes first. */
+/** Sorts partitions so that the least recently served comes first. */
 export const inTurn = (candidates: readonly Candidate[]): Candidate[] =>
   candidates.toSorted((a, b) => (a.value.servedAtMs ?? 0) - (b.value.servedAtMs ?? 0));
 
@@ -43,7 +43,10 @@ export interface ClaimTerms {
   readonly through: number;
 }
 
-/** Taking over an expired claim counts a crash. After two, the events of that batch are delivered one at a time. */
+/**
+ * Returns the cursor with a new claim. Taking over an expired claim counts a crash. After two, the events of that batch
+ * are delivered one at a time.
+ */
 export function claimed(cursor: Cursor, { consumer, nowMs, ttlMs, through }: ClaimTerms): Cursor {
   const hasCrashed = cursor.claim !== undefined && cursor.claim.consumer !== consumer;
   const crashes = (cursor.crashes ?? 0) + Number(hasCrashed);

@@ -24,7 +24,7 @@ export class KnownCursors {
   readonly #group: string;
   readonly #consumer: string;
   #stored: Versioned<Cursor | undefined>[] = [];
-  /** The number of the round in which each was loaded. */
+  /** The number of the round in which each cursor was loaded. */
   readonly #loadedIn: number[] = [];
   /** The partitions whose writes have conflicted. */
   readonly #suspects = new Set<number>();
@@ -38,7 +38,7 @@ export class KnownCursors {
     this.#consumer = consumer;
   }
 
-  /** The sum of their versions, which the wait loop compares with the stored one. */
+  /** The sum of the cursors' versions, which the wait loop compares with the stored sum. */
   get versions(): number {
     return this.#stored.reduce((sum, { version }) => sum + version, 0);
   }
@@ -58,7 +58,7 @@ export class KnownCursors {
     if (this.#scope !== 'all') this.#scope = scope;
   }
 
-  /** After a conflict, other consumers have probably been writing other cursors too. */
+  /** Notes a conflict on a cursor. Other consumers have then probably been writing other cursors too. */
   suspect(slot: number): void {
     this.#suspects.add(slot);
     this.doubt('unread');

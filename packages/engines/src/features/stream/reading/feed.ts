@@ -48,7 +48,7 @@ export class Feed<Tx> {
     void withoutAsyncContext(() => followWakeups(env, { open, onWakeup: this.#wake, retryMs: IDLE_POLL_MS, signal }));
   }
 
-  /** True once it has failed or its last reader has left. */
+  /** True once the feed has failed, or its last reader has left. */
   get hasEnded(): boolean {
     return this.#ended.signal.aborted;
   }
@@ -149,7 +149,7 @@ export class Feed<Tx> {
     this.#pause.wake();
   };
 
-  /** Makes its readers look by themselves. */
+  /** Ends the feed, so that each reader reads from the store itself. */
   end(): void {
     this.#ended.abort();
     this.#events = [];

@@ -31,7 +31,7 @@ export class Reader<Tx> {
     return Math.max(this.#searched, this.#last?.position ?? this.#trimmed);
   }
 
-  /** Where it continues. */
+  /** Where the reader continues. */
   get mark(): Mark {
     return this.#last?.position === this.#position ? this.#last : { position: this.#position };
   }
@@ -50,8 +50,9 @@ export class Reader<Tx> {
   }
 
   /**
-   * Learns the id at its position, unless it has read that event. Without it, a reader that waits there would pass over
-   * the first events of a stream that is deleted and created again. A trimmed event gets an id that no event has.
+   * Reads the id of the event at the reader's position, unless it knows it. Without the id, a reader that waits there
+   * would pass over the first events of a stream that is deleted and created again. A trimmed event gets an id that no
+   * event has.
    */
   async anchor(): Promise<void> {
     const { position, id } = this.mark;

@@ -52,7 +52,7 @@ export interface Group {
   readonly start: readonly number[];
   /** The group's first epoch, once it has another. */
   readonly id?: string | undefined;
-  /** When it got its `start`. Missing in format 1. */
+  /** When the group got its `start`. Missing in format 1. */
   readonly sinceMs?: number | undefined;
   /** Set if a seek has moved the group to this time while it was in the future. The group passes over older events. */
   readonly notBeforeMs?: number | undefined;
@@ -78,7 +78,7 @@ export interface Cursor {
   readonly offset: number;
   /** `renewedAs` is the version that its renewals name, if a seek has since replaced the cursor. */
   readonly claim?: { readonly consumer: string; readonly untilMs: number; readonly renewedAs?: number } | undefined;
-  /** When it was last claimed. */
+  /** When the partition was last claimed. */
   readonly servedAtMs?: number | undefined;
   /** The failed attempts and the expired claims since `offset` last moved. */
   readonly failures?: number | undefined;
@@ -180,9 +180,7 @@ export class Snapshot {
     return this.#retention(this.header.value.keepMs ?? this.header.value.defaultKeepMs);
   }
 
-  /**
-   * Like `keepMs`, for all other callers. They delete only what the application has asked for, and apply no default.
-   */
+  /** Like `keepMs`, but without the default of format 1. Callers other than producers and consumers use it. */
   get chosenKeepMs(): number {
     return this.#retention(this.header.value.keepMs);
   }

@@ -4,7 +4,7 @@ import type { Log } from './log.ts';
 import { PendingWrites } from './pending-writes.ts';
 import { maintain, reminderAt, Sweeper, warnOfMaintenance } from './sweeper.ts';
 
-/** The least time between two runs. */
+/** The least time between two runs of the upkeep. */
 const INTERVAL_MS = 10_000;
 /** A reminder that is closer than this may be handled before an append has committed. */
 const MARGIN_MS = 30_000;
@@ -86,7 +86,7 @@ export class Upkeep<Tx> {
   async #remindIn(ms: number): Promise<void> {
     const log = this.#log;
     const atMs = reminderAt(log.nowMs, ms);
-    // Whoever handles an earlier reminder stores the next.
+    // An earlier reminder is enough, because the process that handles it stores the next.
     if (this.#remindedAtMs <= atMs && this.#remindedAtMs >= log.nowMs + MARGIN_MS) return;
     await log.request((store) => store.remind(log.name, atMs));
     this.#remindedAtMs = atMs;

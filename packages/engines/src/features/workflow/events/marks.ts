@@ -26,7 +26,7 @@ export interface Wait extends WorkflowEventSource {
   /** A unique id of the wait, which no other has, even after a restart or a redrive. */
   readonly id: string;
   readonly topic: Topic;
-  /** Set once it is known to be registered. */
+  /** Set once the wait is known to be registered. */
   coverage: SearchNote['coverage'];
 }
 
@@ -145,7 +145,8 @@ export class EventMarks {
       .reduce((max, [, { takenAtMs }]) => Math.max(max, takenAtMs), this.forgottenMs ?? 0);
     let room = ALL_TAKEN_MAX;
     const topics = all.toReversed().map(([digest, topic]): RememberedEvents['topics'][number] => {
-      // A topic that was forgotten may have got the events that it has now passed over.
+      // If restarts have forgotten topics, this one may be among them, and may have got the events that it has now
+      // passed over.
       const isComplete = this.forgottenMs === undefined || topic.inherited !== undefined;
       const taken = [...topic.taken].filter((position) => position > topic.floor).sort((a, b) => a - b);
       const dropped = taken.splice(0, taken.length - (isComplete ? Math.min(TAKEN_MAX, room, taken.length) : 0));

@@ -15,7 +15,7 @@ import { type Origin, storable } from '../storage/format.ts';
 import { isAfterOrigin } from './origin.ts';
 import type { Topic } from './topic.ts';
 
-/** Usually the first event matches, and the others of its page are read in vain. */
+/** The first page is small, because usually its first event matches, and the others are read in vain. */
 const PAGE_MIN = 16;
 const PAGE_MAX = 512;
 
@@ -53,7 +53,7 @@ export class Scan {
   reached: number | undefined;
   /** The number of events that have not matched. */
   misses = 0;
-  /** The last event of the key that it has passed. */
+  /** The position of the last event of the key that the scan has passed. */
   #cursor: number;
   /** Whether the cursor is known to be past the events from before the run. */
   #isPlaced: boolean;
@@ -67,7 +67,7 @@ export class Scan {
     this.#isPlaced = topic.floor > 0;
   }
 
-  /** Returns whether its wait has been told of more events since the last call. */
+  /** Returns whether the scan's wait has been notified of more events since the last call. */
   hasNews(announced: number): boolean {
     const before = this.#announced;
     this.#announced = announced;

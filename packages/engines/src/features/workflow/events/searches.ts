@@ -55,7 +55,7 @@ export class EventSearches {
     this.#options = options;
   }
 
-  /** Removes the registrations of ended waits, unless the claims in which they have ended have done that. */
+  /** Removes the registrations of ended waits that earlier claims may have left behind. */
   removeLeftovers(hasCrashed: boolean): void {
     const { ended } = this.#run.journal.events;
     const mayHaveLeftovers = hasCrashed || this.#run.data.redrive !== undefined;
@@ -141,7 +141,10 @@ export class EventSearches {
     return matches;
   }
 
-  /** Registers the waits, and then returns the stream with all events that they may not be told of. */
+  /**
+   * Registers the waits, and then returns a snapshot of the stream that has every event of which they may not be
+   * notified.
+   */
   async #subscribe(log: Log<unknown>, waits: readonly Wait[]): Promise<Snapshot> {
     const { journal } = this.#run;
     const { wakers } = this.#options;
@@ -196,12 +199,12 @@ export class EventSearches {
     return `may need events that retention has deleted from stream ${name}: raise its keepMs and keepMaxMs. To continue with the events that are left, redrive the run with fromStep ${shown(fromStep)}`;
   }
 
-  /** A stream that is deleted loses its groups, and numbers its events from 1 again. */
+  /** Whether the stream has been replaced. A deleted stream loses its groups, and numbers its events from 1 again. */
   async #isReplaced({ topic, query }: Scan, wait: Wait | undefined, snapshot: Snapshot): Promise<boolean> {
     if (topic.lastTaken > snapshot.state.head) return true;
     const isSameGroup = wait?.coverage?.epoch === snapshot.group(this.#options.wakers.group)?.epoch;
     if (wait?.coverage === undefined || isSameGroup || topic.examinedAtMs === undefined) return false;
-    // Only an event that the call has looked at must be older than that.
+    // The test below needs an event that the call has looked at, because only that must be older than `examinedAtMs`.
     if (snapshot.header.value.trimmed >= topic.examined) return false;
     const [first] = await this.#run.journal.persist(() => query.source.log.peek([{ after: 0 }]));
     return first !== undefined && first.timeMs > topic.examinedAtMs;
@@ -231,7 +234,10 @@ export class EventSearches {
       this.#options.trackWrite(written.then(() => this.#confirm(wait)));
   }
 
-  /** If a registration is there after a later record of the journal, no failover can keep that record without it. */
+  /**
+   * Registers a wait again until the registration is found after a later record of the journal. No failover can then
+   * keep that record and lose the registration.
+   */
   async #confirm(wait: Wait): Promise<void> {
     if (!(await this.#register(wait))) return;
     await this.#run.journal.checkpoint();
@@ -248,7 +254,10 @@ export class EventSearches {
     return written;
   }
 
-  /** Never rejects. A registration that stays is removed by the first event of its key after the run has ended. */
+  /**
+   * Unregisters the waits that have ended. Never rejects: if a registration stays, the first event of its key after the
+   * run's end removes it.
+   */
   async #removeEnded(): Promise<void> {
     const { journal, store, jobId } = this.#run;
     const { revisions } = this.#state;

@@ -6,7 +6,7 @@ export class Topic {
   readonly taken: Set<number> = new Set();
   /** Like `taken`, including the events that a redrive or a lost race has returned. */
   readonly everTaken: Set<number> = new Set();
-  /** The greatest position that they have got, or 0, and when they last got one. */
+  /** The greatest position that the calls have got, or 0, and when they last got an event. */
   lastTaken = 0;
   takenAtMs = 0;
   /**
@@ -18,7 +18,7 @@ export class Topic {
   floor = 0;
   /** The calls have looked at the events up to this position, so retention may delete those. */
   examined = 0;
-  /** When that was stored. */
+  /** When `examined` was last stored in the journal. */
   examinedAtMs: number | undefined;
   /** The deletion that has made the run stuck. */
   lost: SearchNote['lost'];

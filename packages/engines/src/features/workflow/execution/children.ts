@@ -41,13 +41,13 @@ interface NewChild extends Child {
 export interface ParentRun extends ClaimedRun {
   /** The run's key, if that has only one slot. */
   readonly orderedKey: string | undefined;
-  /** The call that started it. Its children inherit the context. */
+  /** The call that started the run. Its children inherit that call's context. */
   readonly caller: Caller;
   readonly journal: Journal;
   append(entry: Entry): Promise<void>;
 }
 
-/** A child would wait for a key that is not released before the child has ended. */
+/** Thrown if a child would wait for a key that is not released before the child has ended. */
 export class KeyDeadlock extends Error {}
 
 /** The limits of the children that one request starts. Workers begin with them while the next are being added. */
@@ -58,7 +58,9 @@ const CHECKED_AT_ONCE = 100;
 /** A child that is created only to be cancelled must not begin before its message has arrived. */
 const HELD_MS = 365 * 86_400_000;
 
-/** Other workers may have a lower `keepMs`, so a child promises no more than this. */
+/**
+ * The longest time for which a child tells its parent that it is kept, because other workers may have a lower `keepMs`.
+ */
 const KEPT_MAX_MS = 60_000;
 
 /** Throws if the options of a child are invalid. */
@@ -128,7 +130,10 @@ export class Children {
     await this.#checkAll(all ?? [...this.#addressed.values()].filter(({ call }) => isOpen(call)));
   }
 
-  /** The message goes first. If the run then fails to finish, its replay has the same outcome. */
+  /**
+   * Sends the run's outcome to its parent, before the run finishes. If it then fails to finish, its replay has the same
+   * outcome.
+   */
   report(parent: Parent, outcome: Outcome, keepMs: number): Promise<void> {
     const message = resultMessage(parent, outcome, this.#nowMs);
     const keptUntilMs = message.atMs + Math.min(keepMs, KEPT_MAX_MS);

@@ -7,14 +7,14 @@ import type { ListsAtClaim } from './lists-at-claim.ts';
 export interface ClaimedRun {
   readonly definition: Definition;
   readonly store: RunStore;
-  /** The id that the application gave it. */
+  /** The id that the application gave the run. */
   readonly id: string;
   readonly data: RunData;
   readonly jobId: string;
   readonly claimId: string;
   readonly ttlMs: number;
   readonly listsAtClaim: ListsAtClaim;
-  /** Whether this worker has stopped executing it. Nothing more is written. */
+  /** Whether this worker has stopped executing the run. Nothing more is written then. */
   readonly isOver: boolean;
   /** Ends the activation if its claim may have expired, as after a pause of the process. */
   checkClaim(): void;

@@ -2,7 +2,7 @@
 import type { WorkflowCallId } from '@quorate/patterns/transactions';
 import type { Entry } from '../storage/format.ts';
 
-/** A compensation has the name of the call that it undoes, and is no call of its own. */
+/** Identifies a call without its type, so that a compensation counts as the call that it undoes. */
 const keyOf = ({ name, occurrence = 0 }: WorkflowCallId): string => `${occurrence} ${name}`;
 
 export class EarlierCalls {

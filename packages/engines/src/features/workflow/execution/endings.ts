@@ -61,7 +61,10 @@ export function stuckOutcome(
   return { kind: 'fail', error: context.values.encodeText(stuckText(text, defect.error)), [FINAL_ERROR]: original };
 }
 
-/** The delay grows with the wait, because each attempt adds a note to the journal. */
+/**
+ * Releases a run whose write the backend does not accept yet. The delay grows with the wait, because each attempt adds
+ * a note to the journal.
+ */
 export function postponedOutcome(
   { definition: { context, name }, id, journal }: Run & { readonly journal: Journal },
   { message: why, cause: error }: Postponed,

@@ -25,7 +25,7 @@ import { persistOrPostpone } from './persist.ts';
 
 /** Bounds the inputs that a check holds in memory. */
 const CHECKED_AT_ONCE = 100;
-/** A message that is missing this often has been dropped by a restart. */
+/** The most posts of one message. If it is missing this often, a restart of its receiver has dropped it. */
 const POSTS_MAX = 4;
 
 type Run = ClaimedRun & { readonly journal: Journal };
@@ -49,9 +49,9 @@ export async function post(run: Run, store: RunStore, id: string, message: Messa
 
 /** What has become of a child that was to be started. */
 export interface Added {
-  /** Set if its id is in use with another input. */
+  /** Set if the child's id is in use with another input. */
   readonly mismatch?: EngineError | undefined;
-  /** Set if it is known to be this run's child, and not to have ended. */
+  /** Set if the job is known to be this run's child, and not to have ended. */
   readonly isRunning?: boolean;
 }
 
@@ -128,7 +128,10 @@ export class Orphaned extends Error {}
 /** An orphaned child must end before it is replaced. It may be waiting for the slot that its parent occupies. */
 export class OrphanInTheWay extends Error {}
 
-/** Call this before the first write after a start or a redrive. That write then vouches for the parent's record. */
+/**
+ * Throws `Orphaned` if the parent's record is lost. Call it before the first write after a start or a redrive, so that
+ * any failover that keeps that write also keeps the parent's record.
+ */
 export async function checkParent({ journal, definition, store, jobId, data }: Run): Promise<void> {
   const proof = data.parent?.proof;
   if (proof === undefined) return;
@@ -153,7 +156,7 @@ export async function earlyRelease({ journal, definition, data }: Run): Promise<
   return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows: await journal.suspend() };
 }
 
-/** The parent reopens the run if it makes the call again. */
+/** Ends an orphaned run as cancelled. The parent reopens it if it makes the call again. */
 export function orphanOutcome({ definition: { context, name }, id }: Run): QueueOutcome {
   const failure = { state: 'cancelled', error: abortError('cancelled', name, id) } as const;
   return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true };

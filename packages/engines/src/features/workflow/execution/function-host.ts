@@ -47,7 +47,7 @@ interface Pending extends BranchCall {
   readonly id: WorkflowCallId;
   readonly task: Task;
   readonly branch: Branch | undefined;
-  /** False while it has lost a race. */
+  /** False while the call has lost a race. */
   isAwaited: boolean;
   isCancelled: boolean;
   resolve(value: unknown): void;
@@ -78,7 +78,7 @@ export function cancellationOf(call: WorkflowCallId, error: ErrorDetails | undef
 /** What a function is started with. */
 export interface Opening {
   readonly format: number;
-  /** The option of the workflow. */
+  /** The workflow's option of this name. */
   readonly acceptsNewOrder: boolean;
   /** Whether a worker may have executed steps that the journal does not show. */
   readonly hasCrashed: boolean;
@@ -385,7 +385,7 @@ export class FunctionHost implements ScopeTarget {
     return undefined;
   }
 
-  /** The work has been done, so a result that cannot be stored is no reason to compensate it. */
+  /** Checks a result. The work has been done, so a result that cannot be stored is no reason to compensate it. */
   #checked(check: () => unknown): unknown {
     try {
       return check();

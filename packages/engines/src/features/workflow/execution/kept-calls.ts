@@ -10,7 +10,10 @@ interface Run extends ClaimedRun {
   attempted(entry: CallEntry): void;
 }
 
-/** The result of a kept child is recorded at once. It could make a receive lose whose signal is among the effects. */
+/**
+ * Moves the effects that start children to the end. A kept child's result is recorded immediately, and could otherwise
+ * win a race against a receive whose signal is among the effects.
+ */
 export const spawnsLast = <Effect extends { readonly kind: string }>(effects: readonly Effect[]): Effect[] =>
   effects.toSorted((a, b) => Number(a.kind === 'spawn') - Number(b.kind === 'spawn'));
 

@@ -8,12 +8,15 @@ import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quo
 import { invalid } from '../../../runtime/errors/engine-error.ts';
 import type { Entry } from '../storage/format.ts';
 
-/** Is told of each call of a function, with the last one whose outcome it has seen. It may throw to refuse the call. */
+/**
+ * Gets each call of a function, with the last call whose outcome the function has seen. It may throw to refuse the
+ * call.
+ */
 export type CallObserver = (call: WorkflowCallId, cause: WorkflowCallId | undefined) => void;
 
 const FRAMES_MAX = 50;
 
-/** The synchronous frames of the workflow's code. The others vary with the runtime. */
+/** Returns the synchronous stack frames of the workflow's code. The other frames vary with the runtime. */
 function placeInCode(): string {
   const { stackTraceLimit } = Error;
   Reflect.set(Error, 'stackTraceLimit', FRAMES_MAX);

@@ -26,7 +26,7 @@ export class ListState {
     this.sizeBytes += byteLength(record);
   }
 
-  /** A store may return other text for a record than was written. */
+  /** Compares a record with the last known one. A store may return other JSON text for a record than was written. */
   endsWith(record: string | undefined): boolean {
     const normalised = (text: string = 'null'): string => JSON.stringify(JSON.parse(text));
     return record === this.last || normalised(record) === normalised(this.last);

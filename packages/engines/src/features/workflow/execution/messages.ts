@@ -12,7 +12,7 @@ import { isObsolete, isStrayCopy, wasReceived } from '../storage/generations.ts'
 import { type Reply, rejectionAddressOf } from '../storage/replies.ts';
 import { UnreadSignals } from '../storage/unread-signals.ts';
 
-/** The inbox says that the run is about to be terminated. */
+/** Thrown if the inbox says that the run is about to be terminated. */
 export class Terminated extends Error {}
 
 export interface MessagesOptions {
@@ -45,7 +45,7 @@ export class Messages {
   /** The copies of signals that each attempt to restart has made, by the id of that attempt. */
   readonly copies: Map<string, Copies> = new Map();
   cancellation: Cancellation | undefined;
-  /** How often it has been sent or copied. */
+  /** How often the cancellation has been sent or copied. */
   cancellationCount = 0;
   readonly #options: MessagesOptions;
   #position = 0;

@@ -10,7 +10,10 @@ interface Run {
   readonly isOver: boolean;
 }
 
-/** The backend does not accept a write to another run for now. The run waits without a slot, and then tries again. */
+/**
+ * Thrown if the backend does not accept a write to another run for now. The run waits without a slot, and then tries
+ * again.
+ */
 export class Postponed extends Error {}
 
 const isFull = (error: unknown): boolean => isEngineError(error) && error.reason === 'no-space';

@@ -11,7 +11,7 @@
  */
 import { promiseField } from './promise-field.ts';
 
-/** The most that one function keeps. Only the first is reported. */
+/** The most unhandled rejections that one function keeps. Only the first is reported. */
 const REJECTIONS_MAX = 100;
 
 /** A microtask checks its stack whenever it has made this many promises. */
@@ -26,7 +26,7 @@ const STACK_RESERVE: readonly number[] = /* @__PURE__ */ Array.from(/* @__PURE__
 export class PromiseOwner {
   /** The errors of its rejected promises that have no handler yet. */
   readonly unhandled: Map<Promise<unknown>, unknown> = new Map();
-  /** Called if it is about to overflow the stack. The promises that it then makes are not seen. */
+  /** Called if the function is about to overflow the stack. The hooks do not see the promises that it then makes. */
   onOverflow: (() => void) | undefined;
   readonly #isExpected: (error: unknown) => boolean;
 

@@ -82,7 +82,8 @@ export async function endGeneration(
   const unanswered = ended.flatMap(({ replyTo }) =>
     replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
   );
-  // A reply is final and not fenced. The checkpoint proves that this worker's lists are the stored ones.
+  // A reply is final, and no claim fences it. So a checkpoint first confirms that this worker's lists are the stored
+  // ones.
   if (unanswered.length > 0) await journal.checkpoint();
   await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
   const copies = (await signalsAt(run, carried)).map((signal) => copyFor(restartId, signal));

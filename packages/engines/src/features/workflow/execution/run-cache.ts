@@ -11,7 +11,7 @@ const ENTRY_BYTES = 500;
 const HEAP_FACTOR = 3;
 
 export interface SuspendedRun {
-  /** The payload of its job. A later run with the same id has another. */
+  /** The payload of the run's job. A later run with the same id has another. */
   readonly data: string;
   readonly host: FunctionHost;
   readonly journal: Journal;
@@ -25,7 +25,7 @@ export class RunCache {
     this.#runs = new LruMap(RUNS_MAX, budget);
   }
 
-  /** Evicts the runs that have waited longest, if it is full. */
+  /** Keeps a run. If the cache is full, it evicts the runs that have waited longest. */
   add(jobId: string, run: SuspendedRun): void {
     const sizeBytes = run.data.length + run.journal.sizeBytes + run.journal.count * ENTRY_BYTES;
     if (sizeBytes > SIZE_MAX_BYTES) return void this.take(jobId);

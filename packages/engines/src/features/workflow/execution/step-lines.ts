@@ -61,7 +61,7 @@ export class StepLines extends WaitLines<WaitingStep, Stage> {
         const run = await store.job(jobId);
         if (run === undefined || !UNFINISHED.includes(run.state)) return false;
         const isUnclaimed = isWoken && (run.startedAtMs ?? 0) < sinceMs;
-        // No worker has been free for it. If the line waited for this run, the limit would stay unused.
+        // No worker has been free for the woken run. If the line waited for it, the limit would stay unused.
         if (isUnclaimed && run.state === 'waiting') return false;
         // A failover may have lost its wake-up.
         if (isUnclaimed && run.state === 'delayed') await wake(step);

@@ -14,7 +14,7 @@ import type { RunCache, SuspendedRun } from './run-cache.ts';
 /** A parent checks its children this often, in case one has ended without a message. */
 const CHILD_CHECK_MS = 86_400_000;
 
-/** A shorter wait may be over by the time its entry is stored, and the run then keeps its claim. */
+/** A run keeps its claim during a shorter wait than this, which may be over by the time its entry is stored. */
 export const SHORT_WAIT_MS = 100;
 
 export interface Suspension extends SuspendedRun {

@@ -16,7 +16,10 @@ import { withValues } from './large-jobs.ts';
 import { termsOf } from './terms.ts';
 
 const PAGE = 1000;
-/** A run moves through the states in this order, unless it is claimed. Its worker then indexes it. */
+/**
+ * The order in which the states are listed. A run moves through them in this order unless it is claimed, and its worker
+ * then indexes it.
+ */
 const STATES: readonly QueueJobState[] = ['dead', 'delayed', 'waiting', 'running', 'completed', 'cancelled'];
 
 type Job = Pick<StoredQueueJob, 'id' | 'data' | 'key'>;

@@ -10,7 +10,10 @@ import { RunStore } from '../storage/run-store.ts';
 const VALUE_MAX_LENGTH = 16_000;
 const MERGING = { ...BATCH, isolates: (error: unknown): boolean => !isTransient(error) };
 
-/** A batch reports only how many jobs it has changed. That is enough, because the caller only counts them. */
+/**
+ * Turns a count into one result per item. A batch reports only how many jobs it has changed, which is enough, because
+ * the caller only counts them.
+ */
 const asMany = (items: readonly unknown[], count: number): boolean[] => items.map((_, at) => at < count);
 
 export class BulkRunStore extends RunStore {

@@ -24,7 +24,10 @@ export type OutputMark = readonly [position: number, sizeBytes: number];
 /** The last record has all that the next writer needs, so that it never reads the others. */
 export interface OutputRecord {
   readonly position: number;
-  /** Tells it from a record that takes its position after a failover, or in a later run with the same id. */
+  /**
+   * A random id, which tells the record from one that takes its position after a failover, or in a later run with the
+   * same id.
+   */
   readonly id: string;
   /** The `id` of the record before it. */
   readonly follows?: string | undefined;

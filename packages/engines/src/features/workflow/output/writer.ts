@@ -176,13 +176,17 @@ export class OutputWriter {
     return kind === 'failed' || kind === 'abandoned';
   }
 
-  /** A source with another key belongs to a call before a restart or a redrive. */
+  /**
+   * Whether a source belongs to the present execution of its call. Another key means one before a restart or a redrive.
+   */
   #isCurrent({ call, key }: OutputSource): boolean {
     const { definition, data, journal } = this.#run;
     return key === stepKeyOf(definition.name, data, call, journal.epochOf(call));
   }
 
-  /** A reader discards the chunks of a key when it gets another with the index 0. */
+  /**
+   * Withdraws the chunks of these sources. A reader discards the chunks of a key when it gets another with the index 0.
+   */
   #reset(sources: readonly OutputSource[]): Promise<void> {
     for (const source of sources)
       if (!source.isReset) this.#emit({ ...source, isReset: true, isNumbered: false, count: 0 }, '');

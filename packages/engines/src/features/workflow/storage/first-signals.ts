@@ -12,9 +12,9 @@ import { type Message, messageKey, type RunData, type Signal } from './format.ts
 import { digestOf, isKeyed, isStrayCopy, receivedFingerprint, repeatsCopy, wasReceived } from './generations.ts';
 import { BATCH } from './records.ts';
 
-/** An index takes about 20 bytes for each signal. */
+/** The most inboxes whose index is kept. An index takes about 20 bytes for each signal. */
 const INDEXES_MAX = 64;
-/** A shorter inbox is read whole each time. */
+/** An inbox with fewer records gets no index, and is read whole each time. */
 const INDEXED_RECORDS_MIN = 16;
 
 /** The first signal with a key. */

@@ -30,7 +30,7 @@ import { type JobOptionsFor, jobOptionsFor } from '../../queue/job-options.ts';
 import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue/new-jobs.ts';
 import { checkTags, termsOf } from '../finding/terms.ts';
 
-/** A worker leaves a run with a later format to a newer release. */
+/** The format of new runs. A worker leaves a run with a later format to a newer release. */
 export const FORMAT = 3;
 
 /** The queue in which steps wait for their limits. */
@@ -43,11 +43,11 @@ export type Entry = WorkflowEntry<ErrorDetails>;
 export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> & {
   /** Identifies the value of a signal with a `dedupeKey`. Earlier releases omitted it. */
   readonly fingerprint?: string | undefined;
-  /** Set if it was sent with `startWith`. The codec applies to it. */
+  /** Set if the signal was sent with `startWith`. The codec applies to this field. */
   readonly start?: SignalStart | undefined;
   /** Set if it was sent with `startWith` after the function had ended. It then belongs to the next run. */
   readonly isLate?: true | undefined;
-  /** With `wait`: the `generationOf` the run that has made that call. */
+  /** Set together with `wait`. It is the result of `generationOf` for the run that has made that call. */
   readonly generation?: string | undefined;
 };
 /** What a run is started with on behalf of a signal. */
@@ -87,7 +87,7 @@ export interface SearchNote {
   readonly wait: string;
   /** The call has no match up to this position. */
   readonly through: number;
-  /** The consumer group with this epoch tells it of each event after this position. */
+  /** The consumer group with this epoch notifies the wait of each event after this position. */
   readonly coverage?: { readonly epoch: string; readonly after: number } | undefined;
   /** Events up to this position were missing, which has made the run stuck. `epoch` is that of the call. */
   readonly lost?: { readonly through: number; readonly epoch: number } | undefined;
@@ -106,11 +106,14 @@ export interface RememberedEvents {
     takenAtMs: number,
     ...taken: number[],
   ])[];
-  /** The latest such time among the topics that have been dropped. */
+  /** The latest `takenAtMs` among the topics that have been dropped. */
   readonly forgottenMs?: number | undefined;
 }
 
-/** A record of the run that has written to its parent or its child. The write counts only if the record is stored. */
+/**
+ * Names a journal record of a run that writes to its parent or its child. The receiver ignores the write if a failover
+ * has lost that record.
+ */
 export interface Proof {
   readonly workflow: string;
   readonly jobId: string;
@@ -125,7 +128,7 @@ export interface ChildRun {
   readonly id: string;
 }
 
-/** The name of a workflow cannot contain a slash. */
+/** Identifies a child among all workflows. It is unambiguous, because the name of a workflow cannot contain a slash. */
 export const childKey = ({ workflow, id }: ChildRun): string => `${workflow}/${id}`;
 
 /**
@@ -209,7 +212,7 @@ export interface Restart extends Epoch {
 }
 
 export interface Redrive extends Epoch, RedriveChoices {
-  /** The number of messages in the inbox. Of those, only the signals still count. */
+  /** The number of messages in the inbox at the time of the redrive. Of those, only the signals still count. */
   readonly messages: number;
 }
 
@@ -234,22 +237,24 @@ export interface RunData {
   readonly input?: unknown;
   /** The run's limits, omitted if they are the defaults. They apply to senders that lack the workflow's options. */
   readonly limits?: RunLimits | undefined;
-  /** Tells it from other runs that have had its id. Missing in the first format. */
+  /**
+   * A random value that tells the run from others that have had its id. Step keys derive from it. Missing in format 1.
+   */
   readonly token?: string | undefined;
-  /** Set if it has a key with one slot. */
+  /** Set if the run has a key with one slot. */
   readonly isOrdered?: true | undefined;
   /** The run's tags, omitted if it has none. */
   readonly tags?: readonly string[] | undefined;
   /** The run that waits for this one, and its call. */
   readonly parent?: Parent | undefined;
   readonly origin?: Origin | undefined;
-  /** When it is cancelled, and the `deadlineMs` from which that follows. */
+  /** When the run is cancelled, and the `deadlineMs` from which that time follows. */
   readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
   /** Set until a worker has dropped the records of the run that this one has replaced, and stored this context. */
   readonly replacing?: Pick<SignalStart, 'context'> | undefined;
   /** The latest `wf.restart()`, or the replacement of an earlier run. */
   readonly restart?: Restart | undefined;
-  /** The latest redrive since then that has changed its journal. */
+  /** The latest redrive that has changed the journal since the last restart. */
   readonly redrive?: Redrive | undefined;
 }
 

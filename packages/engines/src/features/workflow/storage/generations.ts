@@ -10,7 +10,7 @@ import { type Message, messageKey, type Restart, type RunData, type Signal } fro
 
 /** This many signals with a `dedupeKey` are remembered across restarts. */
 const KEYED_MAX = 1000;
-/** Other signals are repeated only by Quorate, within seconds. */
+/** The same for signals without a `dedupeKey`. Only Quorate repeats those, and within seconds. */
 const UNKEYED_MAX = 200;
 const DIGEST_LENGTH = 12;
 const NO_FINGERPRINT = '-'.repeat(FINGERPRINT_LENGTH);
@@ -38,7 +38,7 @@ export const generationOf = ({ restart, token = '' }: Pick<RunData, 'restart' | 
 export const withFingerprint = (signal: Signal): Signal =>
   isKeyed(signal) ? { ...signal, fingerprint: contentFingerprint(undefined, signal.value) } : signal;
 
-/** The dot keeps a search from matching across two digests. */
+/** Returns the digest of a signal. Its dot keeps a search from matching across two concatenated digests. */
 export const digestOf = (signal: Signal): string => `${fingerprintOf([messageKey(signal)]).slice(0, DIGEST_LENGTH)}.`;
 
 /** Whether an earlier generation has received this signal. */

@@ -128,7 +128,7 @@ function nextRecord(pending: readonly Post[], countMax: number): readonly Post[]
   return pending.slice(0, end < 0 ? undefined : end);
 }
 
-/** The first signal does not fit, so neither do those after it that are no smaller. */
+/** Counts the signals to refuse when the first does not fit. Neither do those after it that are no smaller. */
 function countRefused(pending: readonly Post[]): number {
   const first = pending[0]!;
   const sizeBytes = byteLength(first.text);

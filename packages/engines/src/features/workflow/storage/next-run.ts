@@ -45,7 +45,7 @@ export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox' | '
   readonly code: RunCode;
   /** The first signal that the next run gets. Its input starts that run. */
   readonly first: Signal;
-  /** The signals that it does not get. It ignores their repeats. */
+  /** The signals that the next run does not get. It ignores their repeats. */
   readonly ended: readonly Signal[];
   readonly relaysPending: number;
   /** The events that the earlier run has got. The next begins at its signal, which may have come before them. */

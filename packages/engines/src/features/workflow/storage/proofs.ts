@@ -10,7 +10,9 @@ import type { Proof } from './format.ts';
 import { listStartsOf } from './generations.ts';
 import { RunStores } from './run-store.ts';
 
-/** A store may return other text for a record than was written. */
+/**
+ * The digest of a record for a proof. It normalises the JSON, because a store may return other text than was written.
+ */
 export const digestOf = (jobId: string, position: number, record: string): string =>
   fingerprintOf([`${jobId} ${position} ${JSON.stringify(JSON.parse(record))}`]).slice(0, 16);
 

@@ -4,13 +4,13 @@ import { LruMap } from '@quorate/patterns/resilience';
 import { BATCH } from './records.ts';
 
 const INBOXES_MAX = 1000;
-/** A store may add spaces to a record. */
+/** Finds the digests of proofs in a record. A store may add spaces to its JSON. */
 const DIGEST = /"digest":\s*"(\w+)"/g;
 
 export interface Receipt {
   /** The id of the job. */
   readonly id: string;
-  /** No later than the position of the message. */
+  /** A lower bound for the position of the message. */
   readonly from: number;
   /** The digest in the message's proof. */
   readonly digest: string;
