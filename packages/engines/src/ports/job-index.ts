@@ -1,4 +1,4 @@
-/** The index by which the runs of a workflow are found. See docs/decisions/0054-finding-runs.md. */
+/** The index by which the runs of a workflow are found. See docs/internals/workflows.md#finding-runs. */
 
 /**
  * Where an indexed job is in its life. An `open` job is waiting, delayed or running. The last three phases divide the

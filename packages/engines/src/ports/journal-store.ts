@@ -1,4 +1,4 @@
-/** The storage of workflows: three lists that belong to a queue's job. See docs/decisions/0040-workflows.md. */
+/** The storage of workflows: three lists that belong to a queue's job. See docs/internals/workflows.md. */
 import type { JobCondition } from './job-condition.ts';
 import type { JobIndex } from './job-index.ts';
 

@@ -1,6 +1,6 @@
 /**
  * The storage of job queues. Retries, prefetching, timeouts and shutdown are the worker's job, so that they behave the
- * same on every backend. See docs/decisions/0023-job-queue-port.md.
+ * same on every backend. See docs/internals/queues.md.
  */
 
 import type { JobCondition } from './job-condition.ts';

@@ -1,7 +1,6 @@
 /**
  * The storage of event streams: a log of numbered events, and a few records with compare-and-set. Groups, claims,
- * retries and retention are built on these in `features/stream`. See docs/decisions/0041-event-streams.md and
- * docs/decisions/0057-stream-life-cycle-and-versions.md.
+ * retries and retention are built on these in `features/stream`. See docs/internals/streams.md.
  */
 import type { UsedIds } from './used-ids.ts';
 

@@ -1,6 +1,6 @@
 /**
  * The rule for an id or a dedupe key that promises "once": a repeat with other content is refused. See
- * docs/decisions/0068-identity-and-order.md.
+ * docs/internals/queues.md#ids-and-retention.
  */
 import { EngineError, invalid, shown } from './errors/engine-error.ts';
 import { EncodedValue } from './values/codec.ts';

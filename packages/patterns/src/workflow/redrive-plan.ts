@@ -1,4 +1,4 @@
-/** Decides what a redrive does with each call of a run. See docs/decisions/0053-workflow-restarts-and-redrives.md. */
+/** Decides what a redrive does with each call of a run. See docs/internals/workflows.md#restarts-and-redrives. */
 import { workflowTraitsOf } from './call-types.ts';
 import {
   type WorkflowCallId,

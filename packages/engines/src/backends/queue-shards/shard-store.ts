@@ -1,4 +1,4 @@
-/** What a backend provides so that its queues can have shards. See docs/decisions/0060-sharded-queues.md. */
+/** What a backend provides so that its queues can have shards. See docs/internals/queues.md#shards. */
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { JournalStore } from '../../ports/journal-store.ts';
 import type {

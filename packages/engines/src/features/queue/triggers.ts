@@ -1,4 +1,4 @@
-/** What the triggers of queues and workflows share. See docs/decisions/0071-triggers-and-event-waits.md. */
+/** What the triggers of queues and workflows share. See docs/internals/workflows.md#triggers-and-event-waits. */
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { CALLER, onBehalfOf } from '../../runtime/handlers/caller.ts';

@@ -1,6 +1,6 @@
 /**
  * The stored record of a schedule, and the pure functions that change it. The property names are part of the stored
- * format. Times are milliseconds since the Unix epoch. See docs/decisions/0056-schedules-and-intake.md.
+ * format. Times are milliseconds since the Unix epoch. See docs/internals/queues.md#schedules.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { Context } from '../../runtime/context.ts';

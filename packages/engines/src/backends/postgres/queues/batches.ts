@@ -1,6 +1,6 @@
 /**
  * A large claim leaves the rows of its plain jobs untouched, and lists their ids in one row of the table of batches.
- * Such a job is running, although its `state` is `waiting`. See docs/decisions/0062.
+ * Such a job is running, although its `state` is `waiting`. See docs/internals/queues.md#batches.
  *
  * Only a job that has never been claimed can join a batch. Whatever ends or extends its claim first writes that claim
  * to the job's row. From then on the row alone counts, so an id that a batch still lists does no harm.

@@ -1,6 +1,6 @@
 /**
  * A bundle stores consecutive jobs of one `add` in one record, for as long as they are in the same state. Claiming or
- * completing all of them then takes the writes of one job. See docs/decisions/0064.
+ * completing all of them then takes the writes of one job. See docs/internals/queues.md#bundles.
  *
  * Bundles are only a way to store jobs. Reads return their jobs as if each had its own record and index key, and
  * `job-writes.ts` splits a bundle into those as soon as its jobs differ.

@@ -1,6 +1,6 @@
 /**
  * A waiting claim is a key. The write that would make a job ready claims it for one of them instead, and the worker
- * receives the job through its watch. See docs/decisions/0070-waiting-claims.md.
+ * receives the job through its watch. See docs/internals/queues.md#waiting-claims.
  *
  * A waiting claim counts only while `wake` is unchanged since its worker found no job. So a job that is handed over
  * overtakes no other, and a worker that has been woken need not withdraw its claim.

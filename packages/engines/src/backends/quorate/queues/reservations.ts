@@ -1,6 +1,6 @@
 /**
  * Chooses the ready jobs for a claim, so that concurrent workers choose different ones. It has the purpose of SQL's
- * `SKIP LOCKED`. See docs/decisions/0044.
+ * `SKIP LOCKED`. See docs/internals/queues.md#the-quorate-cluster.
  *
  * Before a worker makes a large claim, it reserves the part of the index that it has chosen, with one small write.
  * Other workers read around that part, and the claim deletes the reservation.

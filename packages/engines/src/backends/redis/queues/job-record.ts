@@ -1,6 +1,6 @@
 /**
  * The Lua that encodes a {@link JobRecord}. A record is a binary header with the commonest fields, followed by a
- * MessagePack map if the job has others. See docs/decisions/0063-cheaper-jobs-on-redis-and-sqlite.md.
+ * MessagePack map if the job has others. See docs/internals/queues.md#redis.
  */
 import type { JobRecord } from './layout.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Performs the searches of a claimed run. A wait is registered before the search that lets its run rest. So an event is
  * either found by that search, or committed after the registration, and then wakes the run. See
- * docs/decisions/0071-triggers-and-event-waits.md.
+ * docs/internals/workflows.md#triggers-and-event-waits.
  */
 import {
   describeWorkflowCall,

@@ -6,7 +6,7 @@
  * reads their `constructor`. A combinator reads it too, and then passes the same resolving function to the `then()` of
  * each member. Once a member has called that function, the others have lost. The other members of a race are followed
  * in the same way, from the moment at which race-watch.ts sees them.
- * See docs/decisions/0049-workflow-semantics.md.
+ * See docs/internals/workflows.md#promises.
  */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { promiseField } from './promise-field.ts';

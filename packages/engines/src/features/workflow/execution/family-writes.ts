@@ -2,7 +2,7 @@
  * The writes of a run to its parent and its children, where a failover can lose some writes and keep later ones.
  *
  * Each write carries a proof, and is read back after a further record of the journal. If it is there, no failover can
- * keep that record without it. See docs/decisions/0050-workflow-storage.md.
+ * keep that record without it. See docs/internals/workflows.md#parents-and-children.
  */
 import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';

@@ -1,6 +1,6 @@
 /**
  * Applies `rateLimit` and `concurrentMax` to the steps of a run. A refused step joins a line, and its run can be
- * released until the step's turn. See docs/decisions/0055-step-limits-and-output.md.
+ * released until the step's turn. See docs/internals/workflows.md#limits-on-steps.
  */
 import { after } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';

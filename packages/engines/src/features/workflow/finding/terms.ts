@@ -1,4 +1,4 @@
-/** The terms under which the index lists a run. See docs/decisions/0054-finding-runs.md. */
+/** The terms under which the index lists a run. See docs/internals/workflows.md#finding-runs. */
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { checkName } from '../../../runtime/validation/arguments.ts';

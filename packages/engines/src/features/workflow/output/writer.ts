@@ -1,6 +1,6 @@
 /**
  * Stores what the steps of a claimed run emit. One write is in flight at a time, and the chunks that arrive meanwhile
- * form the next record. See docs/decisions/0055-step-limits-and-output.md.
+ * form the next record. See docs/internals/workflows.md#output-and-progress.
  */
 import type { MemoryAccount } from '@quorate/patterns/resilience';
 import { type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';

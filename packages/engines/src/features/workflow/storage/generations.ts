@@ -1,6 +1,6 @@
 /**
  * What a restart or a redrive leaves of the lists of a run. A generation is the part of a run between two restarts. See
- * docs/decisions/0053-workflow-restarts-and-redrives.md.
+ * docs/internals/workflows.md#restarts-and-redrives.
  */
 
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';

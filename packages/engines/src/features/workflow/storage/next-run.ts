@@ -1,6 +1,6 @@
 /**
  * What a run that `startWith` begins takes over from the run with its id. It is a new generation of the same job, so
- * that the change is atomic. See docs/decisions/0053-workflow-restarts-and-redrives.md.
+ * that the change is atomic. See docs/internals/workflows.md#restarts-and-redrives.
  */
 import type { QueueClaim } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';

@@ -1,7 +1,8 @@
 /**
  * A failover can lose a run's last records, and then accept what its worker writes to a parent or a child. Each such
  * write therefore names a record of its sender, and counts only if that is stored. The record is older than the write,
- * so any later failover that keeps the write keeps the record too. See docs/decisions/0050-workflow-storage.md.
+ * so any later failover that keeps the write keeps the record too. See
+ * docs/internals/workflows.md#parents-and-children.
  */
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
