@@ -1,4 +1,4 @@
-/** Claims of jobs, including those that wait in the server. See docs/decisions/0070-waiting-claims.md. */
+/** Claims of jobs, including those that wait in the server. See docs/internals/queues.md#waiting-claims. */
 import type { ClaimedLists } from './journal-store.ts';
 
 /** Asks `QueueStore.exchange` for jobs. */

@@ -26,11 +26,11 @@ const PREFETCHED_MAX_MS = 500;
 /** One call of the handler. It counts towards `concurrentMax` until all its jobs have ended. */
 interface Call {
   jobsLeft: number;
-  /** From `Suspects.tryEnter`. */
+  /** The right to run, from `Suspects.tryEnter`. Disposing of it reports the end of the call. */
   readonly turn: Disposable | undefined;
 }
 
-/** The last attempt of a suspect. Its turn lasts until the store has confirmed its outcome. */
+/** The last attempt of a suspect. Its isolation lasts until the store has confirmed its outcome. */
 interface Isolated<Tx> {
   readonly attempt: Attempt<Tx>;
   readonly turn: IsolatedTurn;
@@ -40,7 +40,10 @@ export class ClaimedJobs<Tx> {
   /** The worker sends these outcomes, and calls `forget` for each when the store has confirmed it. */
   readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
   readonly #prefetched = new Set<Attempt<Tx>>();
-  /** It is never exhausted. A new iterator would pass over the deleted entries again for each job. */
+  /**
+   * One iterator over `#prefetched`, which is never exhausted. A new one would pass over the deleted entries again for
+   * each job.
+   */
   readonly #nextPrefetched = this.#prefetched.values();
   readonly #isolating = new Set<Attempt<Tx>>();
   readonly #running = new Map<Attempt<Tx>, Call>();

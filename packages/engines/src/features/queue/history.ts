@@ -6,7 +6,10 @@ import type { Values } from '../../runtime/values/values.ts';
 import type { IsolationNote } from './crashes.ts';
 import { HISTORY_FIELDS, type StoredError, type StoredLogLine, type StoredOptions } from './new-jobs.ts';
 
-/** Every store accepts this. Without a codec, the following limits leave room for the job's other options. */
+/**
+ * The size of options that every store accepts. Without a codec, the following limits leave room for the job's other
+ * options.
+ */
 const OPTIONS_MAX_BYTES = 49_152;
 const LOG_MAX_BYTES = 16_384;
 const ERRORS_MAX_BYTES = 20_480;

@@ -369,7 +369,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const ids = storedIdsOf(this.name, id);
     await this.#adopt(id);
     const [job] = await this.#request(() => this.#store.get(this.name, ids, 0));
-    // Its id may have outlived it.
+    // The job is gone, but retention may have kept its id.
     if (job === undefined) return (await this.#request(() => this.#store.delete!(this.name, ids))) > 0;
     if (job.state === 'running') return false;
     // A worker may claim the job at any time, and must then be left to run it. Only an unclaimed job can be delayed.
@@ -425,7 +425,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   get #intake(): Intake | undefined {
     if (this.#store.hasIntake !== true || this.#isInternal) return undefined;
-    // It takes no turn, because the call that has the turn of a key may be waiting for it.
+    // The intake's adds skip `PendingAdds`, because the call that is first there for a key may be waiting for them.
     this.#ownIntake ??= new Intake(this.#context, {
       ...this.#target,
       add: (jobs) => this.#producer.add(jobs, undefined),

@@ -18,7 +18,7 @@ import { JobTable } from './job-table.ts';
 
 /** The part of a packet that is left for the statement itself. */
 const STATEMENT_BYTES = 65_536;
-/** It leaves room for the terms, which share the request with the jobs. */
+/** The size limit of the short path. It leaves room for the terms, which share the request with the jobs. */
 const SHORT_PATH_MAX_BYTES = VALUES_MAX_BYTES / 4;
 /** How long a transaction waits for a read on another connection. Transactions may be holding all of them. */
 const OUTSIDE_MAX_MS = 500;
@@ -26,7 +26,7 @@ const OUTSIDE_MAX_MS = 500;
 export interface ProducerOptions {
   readonly env: EngineEnv;
   readonly tables: Tables;
-  /** For the application's calls. */
+  /** Sends the statements of the application's calls. */
   readonly query: Query;
   readonly transactions: MysqlTransactions;
 }

@@ -30,7 +30,7 @@ export interface PostgresClaimOptions {
   readonly wakeups: Wakeups;
   readonly floors: ScanFloors;
   readonly query: Query;
-  /** For frequent statements, which take as long to plan as to run. */
+  /** Sends frequent statements, which take as long to plan as to run. */
   readonly batchQuery: BatchQuery;
   readonly renewalQuery: Query;
 }
@@ -165,7 +165,10 @@ export class PostgresClaims {
     return withWaits(ordered, ids, response['waits']);
   }
 
-  /** It is a statement of its own, because a conflict over a key must not fail the exchange. */
+  /**
+   * Restores the dedupe keys of released jobs. It is a statement of its own, because a conflict over a key must not
+   * fail the exchange.
+   */
   async #restoreDedupeKeys(queue: string, settled: readonly QueueSettlement[]): Promise<void> {
     const ids = new Map<string, string>();
     for (const each of settled)

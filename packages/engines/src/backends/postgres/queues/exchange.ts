@@ -1,4 +1,7 @@
-/** The statements that make and end claims, in the conventions of `statements.ts`. See decisions 43 and 62. */
+/**
+ * The statements that make and end claims, in the conventions of `statements.ts`. See
+ * docs/internals/queues.md#postgresql.
+ */
 import {
   PRIORITY_MAX,
   type QueueClaimRequest,
@@ -48,10 +51,13 @@ import {
 } from './fragments.ts';
 import { RANK, SUSPECT_RANK, TURN, URGENCY, USES_SLOT } from './tables.ts';
 
-/** With floors, `exchange` looks only this far ahead. Completed claims leave dead entries up to their old deadline. */
+/**
+ * With the floors of `floors.ts`, `exchange` looks only this far ahead for due work. Completed claims leave dead index
+ * entries up to their old deadline.
+ */
 const LOOK_AHEAD_MS = 1000;
 
-/** With the name of a queue, the topic on which its finished jobs are announced. */
+/** Followed by a queue's name, this is the topic on which its finished jobs are announced. */
 export const ENDINGS = '\u0001ended ';
 
 /**
@@ -142,7 +148,7 @@ function isDrained({ settling, hasClaim, runningMax, passesSlots, floors }: Exch
 
 export class ExchangeStatements {
   readonly #tables: Tables;
-  /** By their shape. Those that contain floors or a limit are not kept. */
+  /** The statements by their shape. Those that contain floors or a limit are not kept. */
   readonly #exchanges = new Map<string, string>();
 
   constructor(tables: Tables) {
@@ -175,7 +181,7 @@ export class ExchangeStatements {
       earliest(`${job} where ${inState('running')}`),
       earliest(`${hint} where queue = $1`),
       firstExpiry(this.#tables),
-      // A claim that has lost its turn is repeated soon.
+      // A claim that has failed to advance the queue's epoch is repeated soon.
       runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
       // So is one whose jobs have all just joined a batch of another worker.
       hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
@@ -281,8 +287,9 @@ export class ExchangeStatements {
   }
 
   /**
-   * Locks the next job of each ordered key whose only slot a finished job has held. Passing that slot on leaves the
-   * number of used slots unchanged, so it needs no turn. The snapshot still shows the finished job as running.
+   * Locks the heirs: the next job of each ordered key whose only slot a finished job has held. Passing that slot on
+   * leaves the number of used slots unchanged, so it need not advance the epoch. The snapshot still shows the finished
+   * job as running.
    */
   #heirs({ versions }: ExchangeShape): string {
     const job = this.#tables.queueJob;
@@ -365,7 +372,9 @@ export class ExchangeStatements {
 ), ${batchInsertion(this.#tables)}`;
   }
 
-  /** How many more jobs may run. The count is exact, because only a statement that has the turn may claim. */
+  /**
+   * How many more jobs may run. The count is exact, because only a statement that advances the queue's epoch may claim.
+   */
   #room(runningMax: number): string {
     return `${turn(this.#tables, '(select count(*) from settled) >= 0')}, room as materialized (
   select case when exists (select from turn) then greatest(0, ${runningMax} + (select count(*) from settled)

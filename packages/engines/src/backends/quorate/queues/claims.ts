@@ -114,7 +114,7 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
     const spans = versionSpans(claim.versions);
     const [suspects, ready] = await Promise.all([
       claim.acceptsSuspect ? scanClaimable(table, 'suspect', spans, 1) : undefined,
-      // Under an epoch, only one of concurrent claims succeeds anyway, and it should have the first jobs.
+      // With `runningMax`, only one of several concurrent claims succeeds anyway, and it should have the first jobs.
       chooseReady(table, spans, limit, epoch === undefined ? claim.claimId : undefined),
     ]);
     if (ready === undefined) return [];
@@ -124,7 +124,7 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
     ];
     if (ids.length === 0) return [];
     const copies = new Map<string, CopiedJob>();
-    // An outdated copy takes a second write, and an epoch admits only one.
+    // Copies are not used with `runningMax`: an outdated copy needs a second write, and the epoch admits only one.
     for (const copy of epoch === undefined ? ready.entries.map(copiedIn) : []) if (copy) copies.set(copy.job.id, copy);
     const chosen = { ...ready, ids: ids.slice(0, limit), suspect, copies, epoch };
     const claims = await claimChosen(table, claim, chosen);

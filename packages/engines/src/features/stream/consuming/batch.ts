@@ -65,7 +65,7 @@ export interface Claim {
   readonly range: StreamRange;
   /** Older events are passed over. */
   readonly notBeforeMs: number | undefined;
-  /** From `Admission.admit`. */
+  /** The right to run, from `Admission.admit`. Dispose of it when the batch has ended. */
   readonly turn: Disposable | undefined;
 }
 
@@ -168,7 +168,10 @@ export class Batch<Tx> implements HandlerRun {
     return this.#config.log.context.env.clock.monotonic();
   }
 
-  /** It reads the clock, because after a pause the timer of the renewal has not fired yet. */
+  /**
+   * Whether the handler may be called. It reads the clock, because after a pause the timer of the renewal has not fired
+   * yet.
+   */
   get #mayCall(): boolean {
     return !this.#controller.signal.aborted && !this.#draining.aborted && this.#renewal.remainingMs > 0;
   }

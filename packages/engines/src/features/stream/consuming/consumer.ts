@@ -76,7 +76,7 @@ export class Consumer<Tx> implements StreamConsumer {
   readonly #config: ConsumerConfig<Tx>;
   readonly #id: string;
   readonly #admission: Admission;
-  /** By partition, from the claim until the outcome is stored. */
+  /** The batch of each partition, from its claim until its outcome is stored. */
   readonly #batches = new Map<number, Batch<Tx>>();
   /** By partition: the version of a cursor that could not be written, and when to try it again. */
   readonly #blocked = new Map<number, { readonly version: number; readonly until: number }>();
@@ -85,7 +85,7 @@ export class Consumer<Tx> implements StreamConsumer {
   readonly #done: Promise<void>;
   readonly #cursors: KnownCursors;
   readonly #latest = new LatestSnapshot();
-  /** As of the latest round. Undefined until the consumer has joined it. */
+  /** The group as of the latest round. Undefined until the consumer has joined it. */
   #group: Group | undefined;
   #catchUp: CatchUp<Tx> | undefined;
   /** When to start the next round. */
@@ -187,7 +187,7 @@ export class Consumer<Tx> implements StreamConsumer {
     return [...this.#batches.values()].filter(({ outcome }) => outcome === undefined).length;
   }
 
-  /** The number of batches that it can start. */
+  /** The number of batches that the consumer can start. */
   get #room(): number {
     return this.#isWorking ? this.#config.settings.concurrentMax - this.#running : 0;
   }

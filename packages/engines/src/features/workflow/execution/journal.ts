@@ -3,7 +3,7 @@
  *
  * A failover can lose the last writes but keep the claim. So each write names the record before it and the last message
  * that was read, and the store refuses it unless it has both. A replica has a prefix of all writes, so a record that is
- * stored also proves that everything its writer had read is stored. See docs/decisions/0050-workflow-storage.md.
+ * stored also proves that everything its writer had read is stored. See docs/internals/workflows.md#failovers.
  */
 
 import {
@@ -52,7 +52,10 @@ export interface Reservation {
 
 export const claimLost = (): EngineError => new EngineError('lease-lost', 'this worker no longer has the run');
 
-/** Each child reads the record that its proof names, so a longer one is not used. */
+/**
+ * The longest record that a proof names, because each child reads that record. After a longer one, a checkpoint is
+ * written.
+ */
 const PROOF_MAX_LENGTH = 2000;
 
 /** The longest record that a settlement may carry. */
@@ -184,7 +187,10 @@ export class Journal {
     return this.persist(() => store.reply(jobId, replyTo, reply));
   }
 
-  /** Names the last record, for a write to a parent or a child. Undefined if the backend loses no writes. */
+  /**
+   * Returns a proof, which names the last record, for a write to a parent or a child. Undefined if the backend loses no
+   * writes.
+   */
   async proof(): Promise<Proof | undefined> {
     const { definition, jobId } = this.#run;
     if (definition.context.backend.guarantees.afterFailover === 'kept') return undefined;
@@ -401,7 +407,7 @@ export class Journal {
     if (this.#recorded(record) > 0) this.hasWritten = true;
   }
 
-  /** Returns the number of its entries. */
+  /** Applies a stored record, and returns the number of its entries. */
   #recorded(record: string): number {
     const items = itemsIn<Entry | Note>(this.#run.definition.context.values, record, 'decode');
     for (const item of items) if (item.kind === 'starting') this.#announced.add(childKey(item.child));
@@ -475,7 +481,7 @@ export class Journal {
   }
 }
 
-/** A list no longer has a record that was read from it. */
+/** Thrown if a list no longer has a record that was read from it. */
 class Diverged extends EngineError {
   constructor() {
     super('lease-lost', 'the backend has lost records of this run');

@@ -295,7 +295,7 @@ export class StepAttempt implements HandlerRun {
       : stepKeyOf(this.name, this.#run.data, call, this.#epoch);
   }
 
-  /** A compensation has that of the call which it undoes. */
+  /** The epoch of the call. A compensation has the epoch of the call that it undoes. */
   get #epoch(): number {
     return this.#run.journal.epochOf({ ...this.#request.call, type: this.#task.type });
   }

@@ -121,7 +121,7 @@ export class RunStore {
   readonly #payloads: Batcher<string, string | undefined>;
   readonly #relayTimes: Batcher<string, number | undefined>;
   readonly #inboxes: InboxWriter;
-  /** For the signals of transactions, for which the other writer may be waiting. */
+  /** A second writer for the signals of transactions, for which the first writer may be waiting. */
   readonly #relays: InboxWriter;
 
   constructor(context: Context<unknown>, workflow: string, timeoutMs: number, seen?: Seen) {
@@ -138,7 +138,7 @@ export class RunStore {
       open: (signal) => this.port.announceReply && this.port.outputs?.(this.queue, signal),
       gapPerListenerMs: GAP_PER_REQUEST_MS,
     });
-    // With two in flight, the server commits one batch while this process prepares the next.
+    // With two requests in flight, the server commits one batch while this process prepares the next.
     const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
     this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
     this.#reads = new Batcher({ ...batch, send: (reads) => this.#load(reads) });
@@ -207,7 +207,10 @@ export class RunStore {
     Meter.of(this.context, `workflow/${this.workflow}`)?.added(starts.filter(({ isNew }) => isNew).length);
   }
 
-  /** The token shows whose run it is, even if an earlier attempt of the same call has added it. */
+  /**
+   * Compares a start with the stored run. The token shows whose run that is, even if an earlier attempt of the same
+   * call has added it.
+   */
   #startOf(job: NewQueueJob, stored: string | undefined): Start {
     if (stored === undefined || stored === job.data) return { isNew: true };
     const { values } = this.context;
