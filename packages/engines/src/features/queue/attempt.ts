@@ -106,7 +106,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   renewedAt: Instant;
   /** When the job was received, and once it has started, when that was. */
   since: Instant;
-  /** For how long it has run, once it has ended. */
+  /** For how long the attempt has run, once it has ended. */
   tookMs: number | undefined;
   /** Progress that the store has not confirmed yet. */
   progress: string | undefined;

@@ -148,7 +148,7 @@ export class ClaimedJobs<Tx> {
     return this.#config.context.env.clock.monotonic();
   }
 
-  /** Handles the jobs of a claim that were held during a crash. One of them may cause another. */
+  /** Handles newly claimed jobs that have crashed before, because one of them may cause another crash. */
   #screen(crashed: readonly Attempt<Tx>[]): void {
     const { context, settings } = this.#config;
     for (const each of crashed) if (isCulprit(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
@@ -286,7 +286,10 @@ export class ClaimedJobs<Tx> {
     this.#startJobs();
   }
 
-  /** Only the first outcome counts. A handler can still return after a timeout or a shutdown has ended its attempt. */
+  /**
+   * Ends an attempt. Only its first outcome counts, because a handler can still return after a timeout or a shutdown
+   * has ended the attempt.
+   */
   #end(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
     const call = this.#running.get(attempt);
     if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt) && !this.#isolating.delete(attempt)) return;

@@ -86,7 +86,7 @@ export class JobHistory {
     return this.#options.errors?.at(-1)?.error;
   }
 
-  /** For a run, which keeps only the error of the step that it is retrying, if any. */
+  /** Replaces the errors of a workflow's run, which keeps only that of the step that it is retrying, if any. */
   setRetried(atMs: number, error: ErrorDetails | undefined): void {
     if (error !== undefined) this.#change({ errors: [{ attempt: 1, at: Math.floor(atMs), error }] });
     else if (this.#options.errors !== undefined) this.#change({ errors: undefined });

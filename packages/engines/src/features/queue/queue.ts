@@ -279,7 +279,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       identity: [handler.run, ...sharedLimitsOf(settings)],
       advice: 'its workers need the same function object and limits, so stop the first, or use another queue',
     };
-    // A workflow declares its workers itself, and has their companions.
+    // A workflow registers its workers itself, and serves its own companion queues.
     const isOfWorkflow = handler.kind === 'outcome' || this.name.startsWith('workflow-signals/');
     const beginAll = () => withCompanions(context, begin(), companionsOf(context, this, this.#intake), options);
     const worker = isOfWorkflow ? begin() : context.declarations.start(declaration, beginAll);

@@ -230,7 +230,7 @@ export class Worker<Tx> implements QueueWorker {
     // No handler may run before `work()` has returned.
     await undefined;
     while (!closed.aborted && !this.#isFinished) {
-      // Otherwise every other request would carry only the few jobs that ended first.
+      // Waits briefly for the prefetched jobs. Otherwise every other request would carry only the few that ended first.
       if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
         await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
       // Settlements go before maintenance, which would take a finished job with an expired claim for a crash.

@@ -93,7 +93,7 @@ export async function settle(
     Number(each.kind === 'release' && each.record !== undefined),
     each.follows?.journal ?? 0,
     each.follows?.inbox,
-    // As JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
+    // The error is sent as JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
     'error' in each ? JSON.stringify(each.error) : undefined,
     request,
     result,
@@ -134,8 +134,9 @@ export async function settle(
 }
 
 /**
- * A job stays without its key if another job has it, or if an open transaction is adding one. Such conflicts are rare,
- * so all keys are restored together, and the list is halved after a conflict.
+ * Restores the dedupe keys of released jobs. A job stays without its key if another job has it, or if an open
+ * transaction is adding one. Such conflicts are rare, so all keys are restored together, and the list is halved after a
+ * conflict.
  */
 async function restoreDedupeKeys(table: JobTable, jobs: readonly { id: string; dedupeKey: string }[]): Promise<void> {
   if (jobs.length === 0) return;

@@ -30,7 +30,7 @@ export interface Preview {
   readonly stamp: string;
   /** The job as its claim will return it. */
   readonly job: ClaimedQueueJob;
-  /** As in a `QueueExchange`, without this job. */
+  /** The `dueInMs` of a `QueueExchange`, not counting this job. */
   readonly dueInMs: number | undefined;
 }
 

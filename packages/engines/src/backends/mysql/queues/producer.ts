@@ -114,7 +114,7 @@ export class Producer {
     });
   }
 
-  /** One statement is atomic by itself, so a large batch is split only if the server needs that. */
+  /** The size limit of one insert. A statement is atomic, so a large batch is split only if the server needs that. */
   async #maxBytes(table: JobTable, jobs: readonly NewQueueJob[]): Promise<number> {
     if (jobs.reduce((sum, job) => sum + sizeOfJob(table, job), 0) <= VALUES_MAX_BYTES) return VALUES_MAX_BYTES;
     return ((await this.#settings.read(table.query)).packetMaxBytes - STATEMENT_BYTES) / 2;

@@ -117,7 +117,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
       await journals.withStoredRecords(table, settlements),
       randomId(this.#options.env),
     );
-    // This worker will not take the jobs that it has returned or unblocked.
+    // A worker that claims nothing will not take the jobs that it has returned or unblocked, so others are woken.
     if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
     const jobs = claim?.isRepeat === true ? await reclaim(table, claim) : [];
     if (jobs.length > 0) return { ...(await claimNext(table)), jobs, rejected };

@@ -43,7 +43,7 @@ const REMEMBERED_QUEUES_MAX = 1000;
 const mayBatch = ({ limit, versions, runningMax }: QueueClaimRequest, floors: Floors | undefined): boolean =>
   limit >= BATCH_MIN && versions === undefined && runningMax === undefined && floors?.allowsBatches !== false;
 
-/** A statement does not see its own changes, so a claim in the same one would pass over such a job. */
+/** Whether a job is released to the front of its queue. A claim in the same statement would not see it. */
 const goesToFront = (settlement: QueueSettlement): boolean =>
   settlement.kind === 'release' && settlement.delayMs === 0 && settlement.follows === undefined;
 
@@ -94,7 +94,7 @@ export class PostgresClaims {
       return { ...(await claiming), rejected, hasKeptNone };
     }
     const response = await this.#exchange(queue, settlements, claim);
-    // This worker will not take the jobs that it has returned or unblocked.
+    // A worker that claims nothing will not take the jobs that it has returned or unblocked, so others are woken.
     if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
     return response;
   }

@@ -79,7 +79,7 @@ export interface ExchangeShape {
   /** Whether the claim may put its plain jobs into a batch. */
   readonly mayBatch: boolean;
   readonly runningMax: number | undefined;
-  /** The versions to claim. That of a job without one is 0. */
+  /** The versions to claim. A job without a version counts as 0. */
   readonly versions: readonly number[];
   /** Whether finished jobs pass the slots of their ordered keys on. It needs settlements and a claim. */
   readonly passesSlots: boolean;
@@ -95,7 +95,7 @@ export const dependsOn = (
 /** The settlements. The parameter is large, so it is parsed once, by `PARSING`. */
 const PARSED = '(table given)';
 const PARSING = `given as materialized ${GIVEN}`;
-/** For `completions` and `deletions`. */
+/** The claims in `$2` for `completions` and `deletions`, where it maps each job's id to its claim's id. */
 const CLAIM_IDS: GivenClaims = { json: PARSED, claimOf: (id) => `(${PARSED} ->> ${id})` };
 const MIXED_CLAIMS: GivenClaims = claimObjects(PARSED);
 
@@ -156,8 +156,8 @@ export class ExchangeStatements {
   }
 
   /**
-   * `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. With
-   * settlements, the parameters of `notifiedColumn` come last.
+   * Returns the statement for a shape. `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its
+   * limit and `$6` its limit of suspects. With settlements, the parameters of `notifiedColumn` come last.
    */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
@@ -183,9 +183,9 @@ export class ExchangeStatements {
       firstExpiry(this.#tables),
       // A claim that has failed to advance the queue's epoch is repeated soon.
       runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
-      // So is one whose jobs have all just joined a batch of another worker.
+      // So is a claim whose jobs have all just joined a batch of another worker.
       hasClaim && `(select ${NOW} from ordinary where not exists (select from picked) limit 1)`,
-      // So is one that has missed a job, because that changed just before it was locked.
+      // So is a claim that has missed a job, because the job changed just before it was locked.
       hasClaim &&
         `(select ${NOW} where (select count(*) from picked where not ${isInBatch}) > (select count(*) from claimed))`,
       // A statement does not see its own changes in the tables.
@@ -327,7 +327,7 @@ export class ExchangeStatements {
   order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked`;
     const next = (ranks: readonly string[], count: string): string =>
       `select * from (${ranks.map((rank) => locked(rank, count)).join(' union all ')} ${limit(count)}) next limit ${CLAIM_MAX}`;
-    // A scan can start at a floor only within one rank, so the default priority gets its own.
+    // A scan can start at a floor only within one rank, so the default priority gets a scan of its own.
     const urgencies: readonly (readonly [first: number, last: number])[] =
       floors === undefined
         ? [[-PRIORITY_MAX, PRIORITY_MAX]]

@@ -84,7 +84,7 @@ export class QuorateClaimWaiter implements ClaimWaiter {
     const over = new AbortController();
     const leave = (): void => {
       if (this.#wait === wait) this.#wait = undefined;
-      // Without a reason, it would create an exception with a stack trace.
+      // Without a reason, `abort()` would create an exception with a stack trace.
       over.abort(null);
     };
     const end = (claims: Claim[]): void => {

@@ -134,7 +134,7 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
 }
 
 interface Chosen extends Pick<Choice, 'revision' | 'release'>, Pick<UpdateOptions, 'epoch'> {
-  /** In the order in which the jobs should start. */
+  /** The ids of the jobs, in the order in which they should start. */
   readonly ids: readonly string[];
   /** The only one of them that may be a suspect. */
   readonly suspect: string | undefined;

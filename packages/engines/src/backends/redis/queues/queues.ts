@@ -82,7 +82,7 @@ export class RedisQueues implements QueueStore {
   readonly #subscriber: RedisSubscriber | undefined;
   readonly #proof: ChannelProof;
   #subscription: ReleaseSubscription | undefined;
-  /** By the suffix of their channel. */
+  /** The subscriptions to endings and outputs, by the suffix of their channel. */
   readonly #announcements = new Map<string, ReleaseSubscription>();
   /** Without a subscriber, this wakes at least the workers of this coordinator. */
   readonly #local = new Notifier();
@@ -175,7 +175,7 @@ export class RedisQueues implements QueueStore {
         versions: claim.versions?.map(versionText),
       },
     }));
-    // This worker will not take the jobs that it has returned or unblocked.
+    // A worker that claims nothing will not take the jobs that it has returned or unblocked, so others are woken.
     if (claim === undefined && settlements.length > 0) this.#local.notify(wholeName(queue));
     const jobs = claimedIn(reply.jobs ?? [], waits, claim?.keyQueue !== undefined);
     return { ...reply, jobs, rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };

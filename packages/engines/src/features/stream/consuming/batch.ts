@@ -237,7 +237,7 @@ export class Batch<Tx> implements HandlerRun {
     }
   }
 
-  /** One timer serves all calls of the batch. */
+  /** Enforces `runMaxMs`. One timer serves all calls of the batch. */
   #watchDuration(from: Instant): void {
     const { log, settings } = this.#config;
     if (this.outcome !== undefined) return;

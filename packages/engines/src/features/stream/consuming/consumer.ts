@@ -377,7 +377,7 @@ export class Consumer<Tx> implements StreamConsumer {
       } else if (this.#isCurrent(cursor)) this.#warn('has fallen behind keepMaxMs and has missed events: seek or skip');
     }
     const free = unread.filter((cursor) => this.#isClaimable(cursor, nowMs));
-    // In process there are no requests to save, and tests with fake timers would have to advance them.
+    // An in-process backend has no requests to save, and tests with fake timers would have to advance them.
     const gathers = log.context.backend.isInProcess !== true && !isLone(free, offsets);
     const ready = inTurn(gathers ? free.filter((cursor) => this.#hasGathered(cursor, snapshot)) : free);
     const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
@@ -424,7 +424,7 @@ export class Consumer<Tx> implements StreamConsumer {
       : stored;
   }
 
-  /** Returns whether this round has loaded a cursor, and otherwise starts one that does. */
+  /** Returns whether this round has loaded a cursor. If not, it schedules a round that does. */
   #isCurrent({ slot }: Candidate): boolean {
     if (this.#cursors.isFresh(slot)) return true;
     this.#cursors.doubt('unread');

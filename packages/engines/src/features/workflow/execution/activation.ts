@@ -201,7 +201,7 @@ export class Activation implements StepRun, ParentRun {
       if (error instanceof Orphaned) return orphanOutcome(this);
       if (error instanceof OrphanInTheWay) return { kind: 'release', delayMs: this.#worker.pollMs, yieldsSlot: true };
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
-      // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
+      // The error of a cancellation is a refusal too, and must not be taken for the refusal of an oversized write.
       if (this.#claim.interruption === 'cancelled') return RELEASE;
       if (error instanceof Postponed) return postponedOutcome(this, error);
       if (isCallbackFailure(error))
@@ -281,7 +281,7 @@ export class Activation implements StepRun, ParentRun {
   #load(): Promise<void> {
     const { definition, store } = this;
     this.#host = new FunctionHost(definition.context.env, checkerOf(definition, store));
-    // Otherwise a cancellation could still change the outcome that the parent has been told.
+    // A child records its return. Otherwise a cancellation could change the outcome that its parent has been told.
     this.#host.kernel.recordsReturn = this.data.parent !== undefined;
     this.journal = new Journal(this, this.#host.kernel);
     return this.journal.load((calls) => checkParent(this).then(() => this.output.forget(calls)));

@@ -61,7 +61,7 @@ function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHos
   const late = left.filter((position) => signalAt(position)!.isLate);
   const unread = new Set(messages.unread.positions);
   const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
-  // A next run begins only if this one has taken such a signal, so the runs cannot go on forever.
+  // Only a run that has received a `startWith` signal passes on earlier ones, so the runs cannot go on forever.
   if (finished.isCancelled || messages.cancellation !== undefined || !hasReceivedStart(data, received)) return late;
   return finished.outcome.kind === 'done' || late.length > 0 ? left : [];
 }

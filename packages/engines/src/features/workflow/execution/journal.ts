@@ -52,10 +52,7 @@ export interface Reservation {
 
 export const claimLost = (): EngineError => new EngineError('lease-lost', 'this worker no longer has the run');
 
-/**
- * The longest record that a proof names, because each child reads that record. After a longer one, a checkpoint is
- * written.
- */
+/** The longest record that a proof may name, because each child reads it. A longer one is followed by a checkpoint. */
 const PROOF_MAX_LENGTH = 2000;
 
 /** The longest record that a settlement may carry. */

@@ -300,7 +300,7 @@ export class StepAttempt implements HandlerRun {
     return this.#run.journal.epochOf({ ...this.#request.call, type: this.#task.type });
   }
 
-  /** Returns the value to record. One that cannot be stored is a permanent failure, because a retry would repeat it. */
+  /** Returns the value to record. If it cannot be stored, the step fails permanently, because a retry would too. */
   #checked(result: unknown): unknown {
     if (result === undefined) return undefined;
     if (this.#isCompensation) return undefined;
