@@ -94,8 +94,8 @@ export class Router {
   }
 
   async #act(params: Params): Promise<string> {
-    // The value of a signal is the user's data, which does not belong in a log.
-    const { api: _, value: __, section, action, ...target } = params;
+    // The value of a signal is the user's data, which does not belong in a log. Nor do the packed ids of a list.
+    const { api: _, value: __, ids: ___, section, action, ...target } = params;
     const about = String(new URLSearchParams(target)).slice(0, QUERY_LENGTH_MAX);
     const entry = { command: `${section}-${action}`, about };
     try {
