@@ -7,23 +7,6 @@ import { WAIT } from './scenario.fixture.ts';
 import { QUIET } from './suite.fixture.ts';
 
 export function describeOtherWriters(url: () => string): void {
-  test.concurrent('a schedule that cannot start is a problem, and shows its error', async ({ expect }) => {
-    await using writer = await openBackend(url(), { ...QUIET, codec: { encode: btoa, decode: atob } });
-    await using shared = await openBackend(url(), QUIET);
-    const operator = new Operator(shared as Coordinator);
-    await writer.admin.workflow('reports').schedules.put('acme', { everyMs: 1000, input: 'sales' });
-    await using _ = shared.workflow('reports', async () => {}).work();
-    await expect
-      .poll(() => operator.problems('reports'), WAIT)
-      .toEqual([expect.stringMatching(/1 schedule that cannot start.*acme: .*codec/)]);
-    const list = await (await operator.open('overview')).follow('reports: schedules', 'Problems');
-    expect(list.lines()).toEqual([expect.stringMatching(/^acme.*codec/)]);
-    const schedule = await operator.open('schedules', { workflow: 'reports', schedule: 'acme' });
-    expect(schedule.view.blocks).toContainEqual(expect.objectContaining({ title: 'It cannot start' }));
-    expect((await schedule.button('Delete').click()).status).toBe(200);
-    await expect.poll(() => operator.problems('reports'), WAIT).toEqual([]);
-  });
-
   test.concurrent('rejected messages from SQL are a problem, and are redriven or deleted', async ({ expect }) => {
     await using shared = await openBackend(url(), QUIET);
     const operator = new Operator(shared as Coordinator);
@@ -44,5 +27,23 @@ export function describeOtherWriters(url: () => string): void {
     expect(await reviews.result('early')).toBe('fine');
     expect(await page.button('Delete all').click()).toMatchObject({ message: 'Deleted 1 job.' });
     expect(await operator.problems('reviews')).toEqual([]);
+  });
+
+  // It runs last and alone, because coordinators without its codec store no values afterwards.
+  test('a schedule that cannot start is a problem, and shows its error', async ({ expect }) => {
+    await using writer = await openBackend(url(), { ...QUIET, codec: { encode: btoa, decode: atob } });
+    await using shared = await openBackend(url(), QUIET);
+    const operator = new Operator(shared as Coordinator);
+    await writer.admin.workflow('reports').schedules.put('acme', { everyMs: 1000, input: 'sales' });
+    await using _ = shared.workflow('reports', async () => {}).work();
+    await expect
+      .poll(() => operator.problems('reports'), WAIT)
+      .toEqual([expect.stringMatching(/1 schedule that cannot start.*acme: .*codec/)]);
+    const list = await (await operator.open('overview')).follow('reports: schedules', 'Problems');
+    expect(list.lines()).toEqual([expect.stringMatching(/^acme.*codec/)]);
+    const schedule = await operator.open('schedules', { workflow: 'reports', schedule: 'acme' });
+    expect(schedule.view.blocks).toContainEqual(expect.objectContaining({ title: 'It cannot start' }));
+    expect((await schedule.button('Delete').click()).status).toBe(200);
+    await expect.poll(() => operator.problems('reports'), WAIT).toEqual([]);
   });
 }
