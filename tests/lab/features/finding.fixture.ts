@@ -53,6 +53,27 @@ export const FINDING: Scenarios = {
     expect(Date.now() - Date.parse(finishedSince!)).toBeCloseTo(HOUR_MS, -5.5);
   },
 
+  async 'the overview says how many failures are no longer kept, and the search finds their queue'({
+    shared,
+    operator,
+    name,
+    expect,
+  }) {
+    const queue = shared.queue(name);
+    await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, data: id })));
+    await queue.work(fail, { keepDeadMs: HOUR_MS / 2 }).stopWhenEmpty();
+    for (const id of ['a', 'b']) await queue.delete(id);
+    await expect
+      .poll(() => operator.problems(name), WAIT)
+      .toContainEqual(expect.stringMatching(/3 dead letters .* 2 no longer kept/));
+    const list = await (await operator.open('overview', { figure: 'Dead letters' })).follow(name, 'Problems');
+    expect(list.table('Dead letters in this period: 1').rows).toMatchObject([{ id: 'c' }]);
+    await queue.delete('c');
+    expect((await operator.open('search', { search: name })).lines('Matches')).toEqual([
+      expect.stringContaining('| Queue |'),
+    ]);
+  },
+
   async 'dead letters are filtered and sorted by their end'({ shared, operator, name, expect }) {
     const queue = shared.queue(name);
     for (const id of ['a', 'b', 'c']) {

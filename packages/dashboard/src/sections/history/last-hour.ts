@@ -9,6 +9,10 @@ export async function lastHourOf(shared: Shared, kind: StatsKind): Promise<Map<s
   return new Map((await shared.admin.stats({ kind })).map(({ name, total }) => [name, total]));
 }
 
+/** Adds the names that are known only from the statistics, so that the result has all that a list shows. */
+export const withActive = (stored: readonly string[], lastHour: ReadonlyMap<string, unknown>): string[] =>
+  [...new Set([...stored, ...lastHour.keys()])].sort();
+
 export function lastHourCell(figures: StatsFigures | undefined): Value {
   if (figures === undefined) return null;
   const text = (field: 'completed' | 'retried' | 'failed'): string => `${figures[field].toLocaleString('en')} ${field}`;

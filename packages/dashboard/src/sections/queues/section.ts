@@ -3,7 +3,7 @@ import { isIntakeQueue, isInternalQueue } from '@quorate/engines/internal';
 import type { Section, Shared } from '../../section.ts';
 import type { Action, Badge, Fact, Params, Row, Table, Value, View } from '../../views.ts';
 import { aroundList, periodIn } from '../history/block.ts';
-import { lastHourCell, lastHourOf } from '../history/last-hour.ts';
+import { lastHourCell, lastHourOf, withActive } from '../history/last-hour.ts';
 import { oneOf } from '../inputs.ts';
 import { matches, pageOf } from '../paging.ts';
 import { findInEach, findNames, merged } from '../search.ts';
@@ -51,7 +51,7 @@ export function queuesSection(): Section {
       const jobs = await findInEach(names, 'queues', (name, scanMax) => findJobs(shared.queue(name), term, scanMax));
       return merged(
         jobs,
-        findNames(names, term, 'Queue', (queue) => ({ queue })),
+        findNames(withActive(names, await lastHourOf(shared, 'queue')), term, 'Queue', (queue) => ({ queue })),
       );
     },
   };
@@ -63,7 +63,7 @@ const queueNames = async (shared: Shared): Promise<string[]> =>
 async function listView(shared: Shared, params: Params): Promise<View> {
   // `shared.queues()` would also count the queues on other pages.
   const lastHour = await lastHourOf(shared, 'queue');
-  const names = [...new Set([...(await queueNames(shared)), ...lastHour.keys()])].sort();
+  const names = withActive(await queueNames(shared), lastHour);
   const counted = new Map<string, QueueCounts>();
   const countsOf = async (name: string): Promise<QueueCounts> => {
     if (!counted.has(name)) counted.set(name, await shared.queue(name).counts({ limit: LIST_COUNT_MAX + 1 }));
@@ -121,7 +121,7 @@ async function listView(shared: Shared, params: Params): Promise<View> {
 async function queueView(shared: Shared, params: Params): Promise<View> {
   const queue = queueOf(shared, params);
   if (await isUnused(queue, queue)) {
-    const [parts, known] = ['jobs, workers or schedules', await queueNames(shared)];
+    const [parts, known] = ['jobs, workers, schedules or statistics', await queueNames(shared)];
     return unknownNameView({ section: TITLE, noun: 'queue', name: queue.name, parts, known });
   }
   const selected = oneOf(params, 'state', STATE_NAMES, 'waiting');

@@ -3,7 +3,7 @@ import { queueOfWorkflow } from '@quorate/engines/internal';
 import type { Match, Matches, Section, Shared } from '../../section.ts';
 import type { Params, Stat, Table, Value, View } from '../../views.ts';
 import { aroundList, periodIn } from '../history/block.ts';
-import { lastHourCell, lastHourOf } from '../history/last-hour.ts';
+import { lastHourCell, lastHourOf, withActive } from '../history/last-hour.ts';
 import { oneOf } from '../inputs.ts';
 import { pageOf } from '../paging.ts';
 import { abandonedNotice, isUnused } from '../queues/presence.ts';
@@ -43,7 +43,9 @@ export const workflowsSection: Section = {
     const runs = await findInEach(names, 'workflows', (name) => findRuns(shared.admin.workflow(name), term));
     return merged(
       runs,
-      findNames(names, term, 'Workflow', (workflow) => ({ workflow })),
+      findNames(withActive(names, await lastHourOf(shared, 'workflow')), term, 'Workflow', (workflow) => ({
+        workflow,
+      })),
     );
   },
 };
@@ -84,7 +86,7 @@ const countOf = (count: number, state: WorkflowRunState, max: number): Value =>
 
 async function listView(shared: Shared, params: Params): Promise<View> {
   const lastHour = await lastHourOf(shared, 'workflow');
-  const names = [...new Set([...(await workflowNames(shared)), ...lastHour.keys()])].sort();
+  const names = withActive(await workflowNames(shared), lastHour);
   const { items, footer } = pageOf(names, params, (name) => [name]);
   const rows: Table['rows'][number][] = [];
   // One at a time, because the pool is the application's.
@@ -109,7 +111,7 @@ async function workflowView(shared: Shared, params: Params): Promise<View> {
   const workflow = workflowOf(shared, params);
   const queue = shared.queue(queueOfWorkflow(workflow.name));
   if (await isUnused(queue, workflow)) {
-    const [parts, known] = ['runs, workers or schedules', await workflowNames(shared)];
+    const [parts, known] = ['runs, workers, schedules or statistics', await workflowNames(shared)];
     return unknownNameView({ section: TITLE, noun: 'workflow', name: workflow.name, parts, known });
   }
   const selected = params['state'] === undefined ? undefined : oneOf(params, 'state', STATE_NAMES);
