@@ -114,6 +114,8 @@ export interface Chart {
   readonly caption: string;
   /** Durations are in milliseconds. */
   readonly unit: 'count' | 'duration';
+  /** Whether its values add up during an interval, so that the last one is too low. */
+  readonly isSum?: boolean;
   readonly series: readonly Series[];
 }
 

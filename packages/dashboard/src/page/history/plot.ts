@@ -36,7 +36,7 @@ export function optionsOf(
       y: { range: (_plot, _min, max) => [0, Math.max(1, (max ?? 0) * 1.08)] },
     },
     axes: [
-      { ...axis, size: 22, space: 56, grid: { show: false }, values: (_plot, splits) => timeTicks(splits) },
+      { ...axis, size: 22, space: 64, grid: { show: false }, values: (_plot, splits) => timeTicks(splits) },
       {
         ...axis,
         size: 54,
@@ -49,7 +49,7 @@ export function optionsOf(
     series: [{}, ...chart.series.map((each) => seriesOf(each, colour(`chart-${each.tone}`)))],
     hooks: {
       setCursor: [({ cursor }) => onPoint(cursor.idx ?? undefined)],
-      draw: [(plot) => fadeLastInterval(plot, colour('card')())],
+      draw: chart.isSum === true ? [(plot) => fadeLastInterval(plot, colour('card')())] : [],
     },
   };
 }

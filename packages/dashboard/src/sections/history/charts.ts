@@ -38,6 +38,7 @@ export function chartsOf({ points, total }: Stats, wording: Wording, interval: s
     {
       title: 'Throughput',
       caption: `${items} per ${interval}`,
+      isSum: true,
       unit: 'count',
       series: [
         ...(added === undefined

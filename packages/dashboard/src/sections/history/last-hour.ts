@@ -4,9 +4,12 @@ import type { Shared } from '../../section.ts';
 import type { Value } from '../../views.ts';
 import { badge, group } from '../values.ts';
 
+/** Only the totals are needed, and fewer points cost less. With a whole hour, the period would be widened. */
+const INTERVAL_MS = 30 * 60_000;
+
 /** Returns the totals of the last hour by name. A queue that keeps no jobs may be known only from these. */
 export async function lastHourOf(shared: Shared, kind: StatsKind): Promise<Map<string, StatsFigures>> {
-  return new Map((await shared.admin.stats({ kind })).map(({ name, total }) => [name, total]));
+  return new Map((await shared.admin.stats({ kind, intervalMs: INTERVAL_MS })).map(({ name, total }) => [name, total]));
 }
 
 /** Adds the names that are known only from the statistics, so that the result has all that a list shows. */

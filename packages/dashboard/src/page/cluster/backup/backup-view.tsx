@@ -30,7 +30,7 @@ export function BackupView({ status: { copy = null } }: { readonly status: Clust
             {isRunning && !isOwn && 'Another backup is in progress. '}
             {isRunning && `${formatBytes(copy.sentBytes)} of about ${formatBytes(copy.ofBytes)} sent.`}
             {copy.state === 'done' &&
-              `The last backup from this node was completed${ended}: ${formatBytes(copy.sentBytes)}.`}
+              `The last backup from this node was completed${ended}, with ${formatBytes(copy.sentBytes)}.`}
             {copy.state === 'failed' && `Your backup failed${ended}: ${copy.problem}.`}
           </p>
         </div>
