@@ -78,6 +78,9 @@ async function listView(shared: Shared, params: Params): Promise<View> {
   const found = names.filter((name) => matches(params, [name]));
   const isSorted = sort === 'name' || found.length <= SORTED_QUEUES_MAX;
   if (sort !== 'name' && isSorted) {
+    // This counts many queues with each request.
+    if (names.length <= SORTED_QUEUES_MAX)
+      for (const queue of await shared.queues({ limit: LIST_COUNT_MAX + 1 })) counted.set(queue.name, queue);
     for (const name of found) await countsOf(name);
     found.sort((a, b) => counted.get(b)![sort] - counted.get(a)![sort]);
   }
