@@ -7,6 +7,7 @@ import { ACTORS } from './actors.fixture.ts';
 import { BACKGROUND } from './background.fixture.ts';
 import { DETAILS } from './details.fixture.ts';
 import { FINDING } from './finding.fixture.ts';
+import { HEALTH } from './health.fixture.ts';
 import { HISTORY } from './history.fixture.ts';
 import { Operator } from './operator.fixture.ts';
 import { OUTBOXES } from './outboxes.fixture.ts';
@@ -32,6 +33,7 @@ export function describeDashboard(open: () => Promise<Coordinator<unknown>>, { h
     ...HISTORY,
     ...DETAILS,
     ...ACTIONS,
+    ...HEALTH,
     ...(hasOutboxes && OUTBOXES),
   });
   for (const [index, [title, run]] of scenarios.entries())

@@ -32,6 +32,13 @@ const queues: readonly EngineCase[] = [
     });
   }),
 
+  queueCase('statistics count jobs that are added and completed in transactions', async ({ queue, client }) => {
+    if (client.transaction === undefined || client.shared.backend.queues?.completeWithin === undefined) return;
+    for (const _ of [1, 2]) await client.transaction(async (tx) => void (await queue.add('x', { id: 'named', tx })));
+    await queue.work((job) => job.transaction(() => {})).stopWhenEmpty();
+    expectEqual(countsOf(await queue.stats()), [1, 1, 0, 0], 'added, completed, retried and failed');
+  }),
+
   queueCase('the wait of a job begins when it is due', async ({ queue, subject }) => {
     const { clock } = subject.env;
     const startedAt = clock.monotonic();
