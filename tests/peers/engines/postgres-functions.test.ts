@@ -59,6 +59,7 @@ describe.skipIf(programs === undefined)('the SQL functions of PostgreSQL', () =>
     const queue = shared.queue('q');
     await queue.work(() => {}).stopWhenEmpty();
     expect((await queue.list('delayed')).jobs).toMatchObject([{ id: 'once', runAt: new Date('2999-01-01Z') }]);
+    expect((await shared.admin.stats()).map(({ name, total }) => [name, total.added])).toEqual([['q', 1]]);
   });
 
   test('a used id with another payload is a dead letter of the intake, which holds back no other job', async () => {
