@@ -84,7 +84,8 @@ async function compareWithModel(stores: readonly Store[], seed: number): Promise
     const { jobs } = await pick(...stores).exchange(queue, [], request);
     // A large claim may stop at the end of a bundle.
     const limit = request.limit > BUNDLE && jobs.length > request.limit - BUNDLE ? jobs.length : request.limit;
-    expect(jobs, `seed ${seed}: claim`).toEqual((await model.exchange(queue, [], { ...request, limit })).jobs);
+    const expected = (await model.exchange(queue, [], { ...request, limit })).jobs;
+    expect(jobs, `seed ${seed}: claim`).toEqual(expected.map((job) => ({ ...job, waitedMs: expect.any(Number) })));
     claims.push(jobs.map(({ id }) => ({ id, claimId: request.claimId })));
   };
   const held = () => pick([], ...claims.slice(-2), ...claims.slice(-1)).slice(pick(0, 0, 0, 9), pick(99, 99, 30));
@@ -158,7 +159,7 @@ export function testBundles(open: OpenStore, connect: () => Promise<Client>): vo
       const { jobs } = await store.exchange('expiring', [], { ...claimOf(1, 100), ttlMs: 0 });
       await other.maintain('expiring', KEEP);
       const again = await other.exchange('expiring', [], { ...claimOf(2, 100), ttlMs: 0 });
-      expect(again.jobs).toEqual(jobs.map((job) => ({ ...job, attempt: 2, crashes: 1 })));
+      expect(again.jobs).toEqual(jobs.map((job) => ({ ...job, attempt: 2, crashes: 1, waitedMs: expect.any(Number) })));
       expect((await store.exchange('expiring', completions(jobs, 1))).rejected).toEqual(idsOf(jobs));
       await other.maintain('expiring', KEEP);
       const suspects = await store.exchange('expiring', [], { ...claimOf(3, 100), acceptsSuspect: true });
