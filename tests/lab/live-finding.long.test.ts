@@ -89,7 +89,7 @@ describe.skipIf(path === undefined)('the dashboard of a cluster of five', { time
     await using shared = quorate(client);
     const problem = { feature: 'cluster', name: 'kv', kind: 'unavailable', severity: 'error' };
     await expect.poll(() => shared.admin.problems(), { timeout: 60_000 }).toMatchObject([problem]);
-    await using overview = await open(cluster.nodes.find((node) => !killed.includes(node))!, 'section=overview');
+    await using overview = await open(cluster.nodes.find((node) => !killed.includes(node))!, 'overview');
     await overview.getByRole('row', { name: /^kv .*start the members that are down/ }).waitFor();
     await page.getByRole('button', { name: 'Enable editing' }).click();
     await page

@@ -28,5 +28,6 @@ export const coreClient = (core: Core): QuorateClient => ({
   cluster: {
     keepLeaseAlive: async (id, options) => (await core.keepAlive(id, options)).ttlSeconds,
     revokeLease: async (id) => void (await core.write({ kind: 'lease-revoke', id })),
+    health: async () => core.node?.health() ?? { stores: [] },
   },
 });
