@@ -3,7 +3,7 @@ import { clusterReader } from './cluster/api/cluster-reader.ts';
 import { clusterSearches, type SearchedCore } from './cluster/search.ts';
 import type { ClusterStatus } from './cluster/status.ts';
 import { abridged, fullText } from './excerpts.ts';
-import { viewOrInvalidFilters } from './invalid-filters.ts';
+import { viewOrInvalidFilters, withFixedTimes } from './invalid-filters.ts';
 import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
 import { allSections } from './sections/all.ts';
 import { featureChecks, membersCheck } from './sections/overview/checks.ts';
@@ -89,7 +89,7 @@ export class DashboardApi {
     if (view === undefined) {
       if (this.#inFlight.size >= VIEWS_IN_FLIGHT_MAX)
         throw new HttpError(503, 'The dashboard is still waiting for earlier requests to the database.');
-      const read = inTime(viewOrInvalidFilters(this.#section(params), this.#shared, params));
+      const read = inTime(viewOrInvalidFilters(this.#section(params), this.#shared, withFixedTimes(params)));
       view = read.finally(() => this.#inFlight.delete(key));
       this.#inFlight.set(key, view);
     }

@@ -1,5 +1,17 @@
 import { InputError, type Section, type Shared } from './section.ts';
+import { parseTime } from './times.ts';
 import type { Block, Params, Table, View } from './views.ts';
+
+const TIME_FILTERS = ['since', 'until', 'finishedSince', 'finishedUntil'];
+
+/** A link may have an age such as `1h`, which would select other items by the time an action is confirmed. */
+export function withFixedTimes(params: Params): Params {
+  const fixed = TIME_FILTERS.flatMap((name) => {
+    const time = parseTime(params[name] ?? '', new Date());
+    return time?.dependsOn === 'now' ? [[name, time.at.toISOString()]] : [];
+  });
+  return { ...params, ...Object.fromEntries(fixed) };
+}
 
 /**
  * Reads a view. If the value of a filter is invalid, it reads the view without that filter, so that the form stays on

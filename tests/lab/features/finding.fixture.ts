@@ -74,6 +74,17 @@ export const FINDING: Scenarios = {
     ]);
   },
 
+  async 'Delete all keeps to what a link with an age has listed'({ shared, operator, name, expect }) {
+    const [queue, workflow] = [shared.queue(name), shared.workflow(name, async () => fail())];
+    await Promise.all([queue.add('parcel'), workflow.start('1')]);
+    await Promise.all([queue.work(fail).stopWhenEmpty(), workflow.work().stopWhenEmpty()]);
+    for (const screen of [
+      await operator.open('queues', { queue: name, state: 'dead', finishedSince: '1h' }),
+      await operator.open('workflows', { workflow: name, state: 'failed', finishedSince: '1h' }),
+    ])
+      expect(screen.button('Delete all').action.params['finishedSince']).toMatch(/^\d{4}-.*Z$/);
+  },
+
   async 'dead letters are filtered and sorted by their end'({ shared, operator, name, expect }) {
     const queue = shared.queue(name);
     for (const id of ['a', 'b', 'c']) {
