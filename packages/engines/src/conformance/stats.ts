@@ -51,6 +51,32 @@ const queues: readonly EngineCase[] = [
     expectThat(maxMs > DELAY_MS - 20 && maxMs < mostMs, `a job that was ${DELAY_MS} ms late has waited ${maxMs} ms`);
   }),
 
+  queueCase('statistics count only what transactions have committed', async ({ queue, client }) => {
+    const { shared } = client;
+    if (client.transaction === undefined || shared.backend.queues?.completeWithin === undefined) return;
+    const workflow = shared.workflow(queue.name, async () => {});
+    for (const id of ['rolled back', 'committed'])
+      await client.transaction!(async (tx) => {
+        await queue.addMany([{ data: id }, { data: id }], { tx });
+        await workflow.start(id, undefined, { tx });
+        if (id === 'rolled back') throw new Error(id);
+      }).catch(() => {});
+    const added = [(await queue.stats()).total.added, (await workflow.stats()).total.added];
+    expectEqual(added, [2, 1], 'the added jobs and runs');
+  }),
+
+  queueCase('statistics count a job from a transaction that is already deleted', async ({ queue, client, subject }) => {
+    if (client.transaction === undefined || client.shared.backend.queues?.completeWithin === undefined) return;
+    await client.transaction(async (tx) => void (await queue.add('not kept', { tx })));
+    await withClients(subject, 1, ({ shared }) =>
+      shared
+        .queue(queue.name)
+        .work(() => {}, { keepMs: 0 })
+        .stopWhenEmpty(),
+    );
+    expectEqual(countsOf(await queue.stats()), [1, 1, 0, 0], 'added, completed, retried and failed');
+  }),
+
   queueCase('merged statistics keep minutes and hours', async ({ queue, client: { shared } }) => {
     const nowMs = await shared.context.serverClock.read();
     const ago = (hours: number): Date => new Date(nowMs - hours * HOUR_MS);

@@ -66,10 +66,36 @@ test.each([
   { retried: 20, completed: 10, expected: ['warning mail: 20 failed attempts in 10 minutes (slow)'] },
 ])('$retried retries beside $completed successes', async ({ retried, completed, expected }) => {
   await shared.queue('mail').add(0, { delayMs: 60 * MINUTE_MS });
-  const errors = [{ error: new Error('slow'), retried }];
-  await writeStats(shared.context, [{ kind: 'queue', name: 'mail', at: box.now(), completed, errors }]);
+  const half = { completed: completed / 2, errors: [{ error: new Error('slow'), retried: retried / 2 }] };
+  const times = [new Date(box.now().getTime() - MINUTE_MS), box.now()];
+  await writeStats(
+    shared.context,
+    times.map((at) => ({ kind: 'queue', name: 'mail', at, ...half }) as const),
+  );
   expect(await problemsAfter(1)).toEqual(expected);
   expect(await problemsAfter(10)).toEqual([]);
+});
+
+test.each([0, 49_800])('jobs that succeed after a few seconds of failures are no problem (at %i ms)', async (ms) => {
+  const mail = shared.queue('mail');
+  await mail.add(0, { delayMs: 60 * MINUTE_MS });
+  mail.work(({ attempt }) => attempt < 3 && call());
+  await box.advance(ms);
+  await mail.addMany(Array.from({ length: 10 }, () => ({ data: 0 })));
+  for (let checks = 0; checks < 9; checks++) expect(await problemsAfter(0.25)).toEqual([]);
+});
+
+test('work that waits long for each retry is an error all the time', async () => {
+  const slow = { ...PATIENT, retryDelayMs: () => 30 * MINUTE_MS };
+  const [mail, events] = [shared.queue('mail'), shared.stream('events', { partitions: 64 })];
+  const orders = shared.workflow('orders', (wf) => wf.step('charge', call, slow));
+  mail.work(call, slow);
+  orders.work();
+  events.consume('totals', call, slow);
+  for (const id of 'abcdefgh')
+    await box.result(Promise.all([mail.add(0), orders.start(id), events.append([{ key: id, body: 0 }])]));
+  for (let checks = 0; checks < 5; checks++)
+    expect((await problemsAfter(14)).filter((each) => each.includes('no success since'))).toHaveLength(3);
 });
 
 test('one job that keeps failing among successes is a warning', async () => {

@@ -6,8 +6,10 @@ import { type Inspection, type Symptom, symptom } from './check.ts';
 
 /** This many failed attempts are not an accident, whether in a row or of one job. */
 const ATTEMPTS_MIN = 5;
-/** The longest default delay before a retry is about six minutes. Work without a retry in this time has moved on. */
+/** Work that has not failed again this long after its retry was due has moved on. */
 const RETRYING_MINUTES = 10;
+/** Failures that hold work up for less than this are what retries are for, however many jobs they hit. */
+const HELD_UP_MS = 30_000;
 
 const after = (tallies: ReadonlyMap<number, Tally>, minute: number): Tally =>
   sumOf(
@@ -17,6 +19,13 @@ const after = (tallies: ReadonlyMap<number, Tally>, minute: number): Tally =>
       .map((each) => tallies.get(each)!),
   );
 
+/** Whether much time lies between the first of these failures and the retry of the last. */
+function isHeldUp({ errors, delayMaxMs }: Tally): boolean {
+  const retried = [...errors.values()].filter((each) => each.retried > 0);
+  const firstMs = Math.min(...retried.map((each) => each.firstMs));
+  return Math.max(...retried.map((each) => each.lastMs)) + delayMaxMs - firstMs >= HELD_UP_MS;
+}
+
 /**
  * Reports the part of a queue, workflow or stream whose attempts keep failing. Call it only if work is unfinished.
  *
@@ -25,17 +34,19 @@ const after = (tallies: ReadonlyMap<number, Tally>, minute: number): Tally =>
 function retriesOf(series: Series, part: Part, nowMinute: number, subject: string = ''): Symptom[] {
   const tallies = series.parts.get(part);
   if (tallies === undefined || !tallies.values().some(({ errors }) => errors.size > 0)) return [];
-  const recent = after(tallies, nowMinute - RETRYING_MINUTES);
-  if (recent.count('retried') === 0) return [];
+  const isPending = ([minute, tally]: readonly [number, Tally]): boolean =>
+    tally.count('retried') > 0 && minute + Math.floor(tally.delayMaxMs / MINUTE_MS) > nowMinute - RETRYING_MINUTES;
+  if (!tallies.entries().some(isPending)) return [];
   const lastSuccess = Math.max(...tallies.keys().filter((minute) => tallies.get(minute)!.completed > 0));
   const since = after(tallies, lastSuccess);
   const report = (severity: Symptom['severity'], tally: Tally, rest: string): Symptom[] => {
     const error = errorsOf(series, tally, part).toSorted((a, b) => b.retried - a.retried)[0]!.example.message;
     return symptom(severity, 'failing', tally.count('retried'), ['failed attempt', `${subject} ${rest}`.trim()], error);
   };
-  if (since.count('retried') >= ATTEMPTS_MIN) return report('error', since, 'and no success since');
+  if (since.count('retried') >= ATTEMPTS_MIN && isHeldUp(since)) return report('error', since, 'and no success since');
+  const recent = after(tallies, nowMinute - RETRYING_MINUTES);
   const isFrequent = recent.count('retried') >= Math.max(ATTEMPTS_MIN, recent.completed + 1);
-  return isFrequent || recent.attemptMax >= ATTEMPTS_MIN
+  return (isFrequent || recent.attemptMax >= ATTEMPTS_MIN) && isHeldUp(recent)
     ? report('warning', recent, `in ${RETRYING_MINUTES} minutes`)
     : [];
 }

@@ -8,7 +8,8 @@ import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
 import { Meter } from '../stats/meter.ts';
 import type { BacklogProbe } from '../stats/recorder.ts';
-import { minuteOf, type Subject, turnKeyOf } from '../stats/storage.ts';
+import { minuteOf, queueOfSubject, type Subject, turnKeyOf } from '../stats/storage.ts';
+import { LOOKUP_MAX_MS } from '../stats/uncommitted.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 import { FINAL_ERROR, type WithFinalError } from './hooks.ts';
 import { queueStoreOf } from './store.ts';
@@ -17,6 +18,8 @@ import { queueStoreOf } from './store.ts';
 const BACKLOG_MAX = 100_000;
 /** Failures are reported as a problem for this long. */
 const REPORTED_MS = 3_600_000;
+/** A mark is read for at least an hour. */
+const MARK_MS = 1_800_000;
 
 /** The key, in the outcome of a claim, of the run that has ended with it. */
 export const RUN_END: unique symbol = Symbol('run end');
@@ -34,7 +37,7 @@ export function subjectOfQueue(name: string): Subject | undefined {
 /** Short counts share one request. A long one is made by only one process in each minute. */
 const countWaiting: BacklogProbe = async (context, subjects) => {
   const count = async (subject: Subject, limit: number): Promise<number> => {
-    const counts = () => queueStoreOf(context).counts(subject.replace(/^queue\//, ''), limit);
+    const counts = () => queueStoreOf(context).counts(queueOfSubject(subject), limit);
     return (await withTimeout(context.env, REQUEST_TIMEOUT_MS, 'counting jobs', counts)).waiting;
   };
   const short = await readEach(subjects, (subject) => count(subject, MERGED_COUNT_MAX));
@@ -56,6 +59,13 @@ type Counted = Pick<
   'id' | 'job' | 'since' | 'receivedAt' | 'renewedAt' | 'tookMs' | 'mayBeCompleted' | 'history'
 >;
 
+/** Whether a job that was added in a transaction may be gone before its producer has looked it up. */
+function keepsBriefly({ context: { backend }, settings }: Config): boolean {
+  const { keepMs = Number.POSITIVE_INFINITY, keepDeadMs, keepMax, keepDeadMax } = settings;
+  const hasTransactions = (backend.queues?.completeWithin ?? backend.syncTransactions) !== undefined;
+  return hasTransactions && (Math.min(keepMs, keepDeadMs) < LOOKUP_MAX_MS || (keepMax ?? keepDeadMax) !== undefined);
+}
+
 /** The statistics of one worker. */
 export class JobStats {
   /** Called when the worker has stopped. It may write the statistics, and never rejects. */
@@ -63,23 +73,29 @@ export class JobStats {
   readonly #config: Config;
   readonly #meter: Meter;
   readonly #isOfRuns: boolean;
+  #markAt: number;
 
   /** Returns undefined if the worker records nothing. */
-  static of(config: Config): JobStats | undefined {
+  static of(config: Config, isBusy: () => boolean): JobStats | undefined {
     const subject = subjectOfQueue(config.name);
     const meter = subject && Meter.of(config.context, subject, null, countWaiting);
-    return meter && new JobStats(config, meter);
+    return meter && new JobStats(config, meter, isBusy);
   }
 
-  private constructor(config: Config, meter: Meter) {
+  private constructor(config: Config, meter: Meter, isBusy: () => boolean) {
     this.#config = config;
     this.#meter = meter;
     this.#isOfRuns = config.handler.kind === 'outcome';
-    this.end = meter.addWorker();
+    this.#markAt = keepsBriefly(config) ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
+    this.end = meter.addWorker(isBusy);
   }
 
   started({ job: { waitedMs }, since, receivedAt }: Pick<Counted, 'job' | 'since' | 'receivedAt'>): void {
-    if (waitedMs !== undefined) this.#meter.tally(since).wait.add(waitedMs + (since - receivedAt));
+    const tally = this.#meter.tally(since);
+    if (waitedMs !== undefined) tally.wait.add(waitedMs + (since - receivedAt));
+    if (since < this.#markAt) return;
+    this.#markAt = since + MARK_MS;
+    void this.#meter.markBrief();
   }
 
   /** @param response Whether the store has applied the settlement, and if not, whether it was sent before. */
@@ -117,9 +133,11 @@ export class JobStats {
       });
   }
 
-  #failure({ id, job }: Counted, { kind }: QueueOutcome, error: { name: string; message: string }): void {
+  #failure({ id, job }: Counted, outcome: QueueOutcome, error: { name: string; message: string }): void {
+    const { kind } = outcome;
     const { keepMs = Number.POSITIVE_INFINITY, keepDeadMs, keepDeadMax } = this.#config.settings;
-    this.#meter.failure({ outcome: kind === 'retry' ? 'retried' : 'failed', error, id, attempt: job.attempt });
+    const delayMs = outcome.kind === 'retry' ? outcome.delayMs : undefined;
+    this.#meter.failure({ outcome: kind === 'retry' ? 'retried' : 'failed', error, id, attempt: job.attempt, delayMs });
     const keptMs = kind === 'complete' ? keepMs : kind === 'fail' && keepDeadMax !== 0 ? keepDeadMs : 0;
     if (kind !== 'retry' && keptMs < REPORTED_MS) this.#meter.tally().discarded++;
   }

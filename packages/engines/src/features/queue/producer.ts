@@ -57,7 +57,7 @@ export class Producer<Tx> {
     try {
       const traced = withTraceContext(jobs, call.traceContext);
       const ids = this.usedIds.addSynchronously(traced, (own) => queues.add(name, own));
-      this.#count(jobs, ids);
+      this.#count(jobs, ids, true);
       endTrace?.();
       return ids;
     } catch (error) {
@@ -75,7 +75,7 @@ export class Producer<Tx> {
     const { context, name, store, timeoutMs, request } = this.#options;
     if (tx !== undefined) {
       if (store.completeWithin === undefined) throw noTransactions(context);
-      return this.#count(jobs, await this.usedIds.add(jobs, (own) => store.add(name, own, tx)));
+      return this.#count(jobs, await this.usedIds.add(jobs, (own) => store.add(name, own, tx)), true);
     }
     const { clock } = context.env;
     const startedAt = clock.monotonic();
@@ -93,12 +93,15 @@ export class Producer<Tx> {
     const ids = await retry(context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
       throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
     });
-    return this.#count(jobs, ids);
+    return this.#count(jobs, ids, false);
   }
 
   /** A duplicate has another id than its job, or none. */
-  #count(jobs: readonly RequestedJob[], ids: AddedIds): AddedIds {
-    this.#meter?.added(jobs.reduce((count, { id }, at) => count + Number(ids[at] === id), 0));
+  #count(jobs: readonly RequestedJob[], ids: AddedIds, isInTransaction: boolean): AddedIds {
+    this.#meter?.addedJobs(
+      jobs.filter(({ id }, at) => ids[at] === id).map(({ id }) => id),
+      isInTransaction,
+    );
     return ids;
   }
 }

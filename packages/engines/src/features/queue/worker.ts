@@ -132,7 +132,7 @@ export class Worker<Tx> implements QueueWorker {
     const { context, name, settings } = config;
     this.#shared = {
       rateLimits: new RateLimits(context, name, settings),
-      stats: JobStats.of(config),
+      stats: JobStats.of(config, () => this.#jobs.runningCount > 0),
       pins: 'if-needed',
     };
     this.#retention = new Retention(context, name, settings);

@@ -6,6 +6,8 @@ import type { Values } from '../../runtime/values/values.ts';
 
 /** A job keeps this much of the message of an older error, which must still belong to its group. */
 const MESSAGE_MAX_LENGTH = 200;
+/** Where a long message is cut depends on the length of its variable parts, so the end of its pattern is ignored. */
+const PATTERN_MAX_LENGTH = 150;
 const ID_MAX_LENGTH = 600;
 
 /** The status of a response tells errors apart, unlike other numbers. */
@@ -31,11 +33,13 @@ export interface ErrorGroup {
 }
 
 /** Returns a message with `*` for each variable part. */
-export const patternOf = (message: string): string =>
-  truncate(message, MESSAGE_MAX_LENGTH).replace(
+export function patternOf(message: string): string {
+  const pattern = truncate(message, MESSAGE_MAX_LENGTH).replace(
     VARIABLE,
     (_match, status?: string, origin: string = '') => status ?? `${origin}*`,
   );
+  return pattern.length > PATTERN_MAX_LENGTH ? `${truncate(pattern, PATTERN_MAX_LENGTH)}…` : pattern;
+}
 
 /** Returns the id of the group to which an error belongs, and the pattern of its message. */
 export function errorGroupOf({ name, message }: Pick<ErrorDetails, 'name' | 'message'>): {

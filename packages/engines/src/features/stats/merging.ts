@@ -10,6 +10,8 @@ import { Series, type StoredSeries } from './series.ts';
 import {
   type Archive,
   archivesOf,
+  BRIEF_PREFIX,
+  briefKeyOf,
   decode,
   encode,
   keptFrom,
@@ -140,6 +142,7 @@ export class Merging {
   async #deleteOld(): Promise<void> {
     for (const tier of TIERS) await this.#deleteBefore(tier.prefix, archivesOf(tier, keptFrom(tier, this.#nowMs)));
     await this.#deleteBefore(TURN_PREFIX, turnKeyOf(minuteOf(this.#nowMs)));
+    await this.#deleteBefore(BRIEF_PREFIX, briefKeyOf(minuteOf(this.#nowMs - HOUR_MS)));
   }
 
   async #deleteBefore(prefix: string, end: string): Promise<void> {

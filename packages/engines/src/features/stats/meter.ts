@@ -12,6 +12,8 @@ export interface Failure {
   /** The job, run or event. */
   readonly id: string | undefined;
   readonly attempt: number;
+  /** How long its retry waits. */
+  readonly delayMs?: number | undefined;
   /** The step, if the meter is that of its workflow. */
   readonly step?: string | undefined;
 }
@@ -47,7 +49,7 @@ export class Meter {
   /** Returns the tally of the current minute. Pass `now` if it is at hand, since this is called for every job. */
   tally(now: Instant = this.#context.env.clock.monotonic()): Tally {
     if (now < this.#validUntil && this.#epoch === this.#recorder.epoch) return this.#tally!;
-    const nowMs = this.#context.serverClock.now();
+    const nowMs = this.#recorder.now();
     this.#tally = this.#recorder.seriesOf(this.#subject, this.#probe).boundedTally(this.#part, minuteOf(nowMs));
     this.#epoch = this.#recorder.epoch;
     this.#validUntil = this.#context.env.clock.monotonic() + MINUTE_MS - (nowMs % MINUTE_MS);
@@ -58,16 +60,35 @@ export class Meter {
     if (count > 0) this.tally().added += count;
   }
 
-  failure({ outcome, error, id, attempt, step }: Failure): void {
-    const [tally, atMs] = [this.tally(), Math.floor(this.#context.serverClock.now())];
+  /** @param ids The stored ids of new jobs or runs. */
+  addedJobs(ids: readonly string[], isInTransaction: boolean): void {
+    if (ids.length === 0) return;
+    if (isInTransaction) return this.#recorder.addUncommitted(this.#subject, ids);
+    this.#recorder.uncommitted.forget(this.#subject, ids);
+    this.added(ids.length);
+  }
+
+  /** See {@link Uncommitted.markBrief}. */
+  markBrief(): Promise<void> {
+    return this.#recorder.uncommitted.markBrief(this.#subject);
+  }
+
+  failure({ outcome, error, id, attempt, delayMs = 0, step }: Failure): void {
+    const [tally, atMs] = [this.tally(), Math.floor(this.#recorder.now())];
     const series = this.#recorder.seriesOf(this.#subject, this.#probe);
     const key = series.groupOf(error, { atMs, id, part: step ?? this.#part ?? undefined });
     tally.addErrors(key, { retried: 0, failed: 0, [outcome]: 1, firstMs: atMs, lastMs: atMs });
-    if (outcome === 'retried') tally.attemptMax = Math.max(tally.attemptMax, attempt);
+    if (outcome !== 'retried') return;
+    tally.attemptMax = Math.max(tally.attemptMax, attempt);
+    tally.delayMaxMs = Math.max(tally.delayMaxMs, Math.ceil(delayMs));
   }
 
-  /** See {@link Recorder.addWorker}. */
-  addWorker(): () => Promise<void> | undefined {
-    return this.#recorder.addWorker();
+  /**
+   * See {@link Recorder.addWorker}.
+   *
+   * @param isBusy While it is true, the backlog is measured even if no job starts or ends.
+   */
+  addWorker(isBusy?: () => boolean): () => Promise<void> | undefined {
+    return this.#recorder.addWorker(() => void (isBusy?.() && this.tally()));
   }
 }

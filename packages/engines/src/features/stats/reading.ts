@@ -46,6 +46,7 @@ export async function readSeries(
 ): Promise<Map<Subject, Series>> {
   const records = withTimeouts(context.env, context.backend.records, timeoutMs);
   const recorder = context.state(Recorder);
+  await recorder.confirm();
   const readRound = async (): Promise<Round> => decode<Round>(await records.get(ROUND_KEY)) ?? NO_ROUND;
   const isWanted = (subject: Subject): boolean =>
     'subject' in selection ? subject === selection.subject : subject.startsWith(selection.prefix);

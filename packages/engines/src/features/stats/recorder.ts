@@ -11,6 +11,7 @@ import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { Merging } from './merging.ts';
 import { type Part, Series } from './series.ts';
 import { encode, MINUTE_MS, minuteOf, REPORT_PREFIX, type Report, reportIdOf, type Subject } from './storage.ts';
+import { Uncommitted } from './uncommitted.ts';
 
 /** Processes spread their writes over this time. */
 const SPREAD_MS = 1000;
@@ -24,6 +25,10 @@ const UNSENT_MAX = 60;
 const FAILURES_MAX = 10;
 const WRITES_PER_MERGE = 10;
 const CLOCK_REFRESH_MS = 3_600_000;
+/** A smaller error of the clock is not corrected afterwards. */
+const CLOCK_ERROR_MS = 5000;
+/** After this many additions in transactions, they are confirmed without waiting for the end of the minute. */
+const UNCONFIRMED_MAX = 5000;
 
 export type Backlogs = readonly (readonly [subject: Subject, part: Part, backlog: number])[];
 
@@ -55,6 +60,7 @@ export class Recorder {
   epoch = 0;
   /** By their ids. A report keeps its id when it is repeated, so that it counts once. */
   readonly unsent: Map<string, Report> = new Map();
+  readonly uncommitted: Uncommitted;
   readonly #context: Context<unknown>;
   readonly #records: RecordStore;
   #open = new Map<Subject, Series>();
@@ -63,7 +69,10 @@ export class Recorder {
   #timer: Disposable | undefined;
   #sending: Promise<void> = Promise.resolve();
   #merging: Promise<void> | undefined;
-  #workers = 0;
+  /** For each worker, a function to call when a minute begins. */
+  readonly #workers = new Set<() => void>();
+  #unconfirmed = 0;
+  #offsetMs: number | undefined;
   #failures = 0;
   #writesUntilMerge: number | undefined;
   #clockReadAt: number = Number.NEGATIVE_INFINITY;
@@ -71,14 +80,40 @@ export class Recorder {
   constructor(context: Context<unknown>) {
     const { env, backend, shutdown } = context;
     this.#context = context;
+    this.uncommitted = new Uncommitted(context);
     this.#records = intercept(withTimeouts(env, backend.records), async (_method, _subject, send) => {
       shutdown.closed.throwIfAborted();
       return send();
     });
     shutdown.join({
       // As a cleanup, the write shares its time with the others, so that an outage does not delay `close()` twice.
-      flush: () => void (this.#workers === 0 && shutdown.track(Promise.resolve(this.#flush()))),
-      release: () => (this.#open.size > 0 ? this.#flush() : undefined),
+      flush: () => void (this.#workers.size === 0 && shutdown.track(Promise.resolve(this.#flush()))),
+      release: () => (this.#open.size > 0 || this.#unconfirmed > 0 ? this.#flush() : undefined),
+    });
+  }
+
+  /** The time of the open figures. It does not jump when the server's clock is read: they are all corrected later. */
+  now(): number {
+    const at = this.#context.env.clock.monotonic();
+    this.#offsetMs ??= this.#context.serverClock.now() - at;
+    return at + this.#offsetMs;
+  }
+
+  /** Notes jobs or runs that count if their transaction commits. */
+  addUncommitted(subject: Subject, ids: readonly string[]): void {
+    this.uncommitted.add(subject, ids);
+    this.#schedule();
+    // The caller's transaction may be synchronous, and is still open.
+    if (++this.#unconfirmed === UNCONFIRMED_MAX)
+      withoutAsyncContext(() => void Promise.resolve().then(() => this.confirm()));
+  }
+
+  /** Counts the additions whose transactions have committed. Never rejects. */
+  confirm(): Promise<void> {
+    this.#unconfirmed = 0;
+    return this.uncommitted.confirm((subject, { count, at }) => {
+      const atMs = this.now() - (this.#context.env.clock.monotonic() - at);
+      this.seriesOf(subject, undefined).tally(null, minuteOf(atMs)).added += count;
     });
   }
 
@@ -98,15 +133,15 @@ export class Recorder {
    * Notes a worker or consumer until the returned function is called. When the last one stops, the figures are written,
    * because a script or a SIGTERM may end the process without `close()`. The function never rejects.
    */
-  addWorker(): () => Promise<void> | undefined {
-    this.#workers++;
-    return () => (--this.#workers === 0 ? this.#flush() : undefined);
+  addWorker(onMinute: () => void): () => Promise<void> | undefined {
+    this.#workers.add(onMinute);
+    return () => (this.#workers.delete(onMinute) && this.#workers.size === 0 ? this.#flush() : undefined);
   }
 
   #schedule(): void {
-    const { env, serverClock, shutdown } = this.#context;
+    const { env, shutdown } = this.#context;
     if (this.#timer !== undefined || shutdown.closed.aborted) return;
-    const delayMs = MINUTE_MS - (serverClock.now() % MINUTE_MS) + env.random.stream('statistics').below(SPREAD_MS);
+    const delayMs = MINUTE_MS - (this.now() % MINUTE_MS) + env.random.stream('statistics').below(SPREAD_MS);
     const when = Instant.add(env.clock.monotonic(), Math.ceil(delayMs));
     const onDue = (): void => void this.#report();
     this.#timer = withoutAsyncContext(() => env.timers.inBackground?.(when, onDue) ?? env.timers.at(when, onDue));
@@ -114,8 +149,8 @@ export class Recorder {
 
   /** Never rejects. */
   async #report(): Promise<void> {
-    const { env, serverClock } = this.#context;
-    const [timer, minute] = [this.#timer, minuteOf(serverClock.now() - MINUTE_MS / 2)];
+    const [timer, minute] = [this.#timer, minuteOf(this.now() - MINUTE_MS / 2)];
+    await this.#prepare();
     const probes = Map.groupBy(this.#probes.keys(), (subject) => this.#probes.get(subject)!);
     for (const [probe, subjects] of probes) {
       const backlogs = await probe(this.#context, subjects).catch(() => []);
@@ -126,16 +161,30 @@ export class Recorder {
     }
     await this.#write();
     if (this.unsent.size > 0 && this.#failures < FAILURES_MAX) this.#schedule();
-    if (this.#failures > 0 || env.clock.monotonic() - this.#clockReadAt < CLOCK_REFRESH_MS) return;
-    this.#clockReadAt = env.clock.monotonic();
-    if (this.#context.shutdown.phase === 'open') await serverClock.refresh();
+    for (const onMinute of this.#workers) onMinute();
+  }
+
+  /** Reads the server's clock if that is due, because it dates the report. Never rejects. */
+  async #prepare(): Promise<void> {
+    const { env, serverClock, shutdown } = this.#context;
+    if (env.clock.monotonic() - this.#clockReadAt >= CLOCK_REFRESH_MS && !shutdown.closed.aborted) {
+      await serverClock.refresh();
+      this.#clockReadAt = env.clock.monotonic();
+    }
+    await this.confirm();
   }
 
   /** Returns undefined if there is nothing to wait for. Never rejects. */
   #flush(): Promise<void> | undefined {
-    if (this.#open.size + this.unsent.size === 0 && this.#merging === undefined) return undefined;
-    const write = (): Promise<void> => withoutAsyncContext(() => this.#write().then(() => this.#merging));
-    return withTimeout(this.#context.env, LAST_WRITE_MS, 'writing statistics', write).catch(() => {});
+    const hasFigures = this.#open.size + this.unsent.size > 0 || !this.uncommitted.isEmpty;
+    if (!hasFigures && this.#merging === undefined) return undefined;
+    const write = async (): Promise<void> => {
+      await this.#prepare();
+      await this.#write();
+      await this.#merging;
+    };
+    const { env } = this.#context;
+    return withTimeout(env, LAST_WRITE_MS, 'writing statistics', () => withoutAsyncContext(write)).catch(() => {});
   }
 
   #write(): Promise<void> {
@@ -144,7 +193,9 @@ export class Recorder {
     for (const report of this.openReports(() => true)) this.unsent.set(newReportId(this.#context), report);
     for (const id of [...this.unsent.keys()].slice(0, -UNSENT_MAX)) this.unsent.delete(id);
     [this.#open, this.#probes] = [new Map(), new Map()];
+    this.#offsetMs = undefined;
     this.epoch++;
+    if (!this.uncommitted.isEmpty) this.#schedule();
     this.#sending = this.#sending.then(() => this.#send()).catch((error: unknown) => this.#failed(error));
     return this.#sending;
   }
@@ -176,6 +227,7 @@ export class Recorder {
 
   #failed(error: unknown): void {
     this.#failures++;
+    this.#clockReadAt = Number.NEGATIVE_INFINITY;
     this.#warn(error);
   }
 
@@ -190,6 +242,11 @@ export class Recorder {
   /** The figures of a stream include those of its groups, which are added here to keep the cost per event low. */
   #completed(isWanted: (subject: Subject) => boolean): Map<Subject, Series> {
     const all = new Map([...this.#open].filter(([subject]) => isWanted(subject)));
+    if (all.size === 0) return all;
+    const [ownMs, serverMs] = [this.now(), this.#context.serverClock.now()];
+    if (Math.abs(serverMs - ownMs) > CLOCK_ERROR_MS)
+      for (const [subject, series] of all)
+        all.set(subject, series.shifted(Math.round(serverMs - ownMs), minuteOf(serverMs) - minuteOf(ownMs)));
     for (const [subject, series] of all) {
       if (!subject.startsWith('stream/')) continue;
       const copy = series.limited(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);

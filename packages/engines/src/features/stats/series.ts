@@ -9,6 +9,9 @@ export const PARTS_MAX = 50;
 const GROUPS_MAX = 20;
 /** A process keeps more, so that the most frequent ones can be chosen. */
 const RECORDED_MAX = 200;
+/** Some places go to the errors of the last minutes. Otherwise a new error could never catch up with the old ones. */
+const RECENT_GROUPS = 5;
+const RECENT_MS = 900_000;
 const PART_MAX_LENGTH = 512;
 /** A larger series is stored with fewer parts. Every backend accepts a record of this size. */
 const SERIES_MAX_LENGTH = 200_000;
@@ -40,6 +43,7 @@ type StoredPoint = readonly [
   errors?: readonly StoredErrorCount[],
   attemptMax?: number,
   discarded?: number,
+  delayMaxMs?: number,
 ];
 
 export interface StoredSeries {
@@ -55,6 +59,8 @@ export class Tally {
   backlog: number | undefined;
   /** The highest number of an attempt that has failed and is retried. */
   attemptMax = 0;
+  /** The longest delay before such a retry. */
+  delayMaxMs = 0;
   /** The failures whose job or run is not kept for long enough to be reported as a problem. */
   discarded = 0;
   readonly wait: Histogram = new Histogram();
@@ -88,6 +94,7 @@ export class Tally {
     this.completed += other.completed;
     if (other.backlog !== undefined) this.measured(other.backlog);
     this.attemptMax = Math.max(this.attemptMax, other.attemptMax);
+    this.delayMaxMs = Math.max(this.delayMaxMs, other.delayMaxMs);
     this.discarded += other.discarded;
     this.wait.merge(other.wait.stored);
     this.run.merge(other.run.stored);
@@ -97,11 +104,12 @@ export class Tally {
 
   /** @param keys The key of each group of the stored series. */
   load(point: StoredPoint, keys: readonly string[]): void {
-    const [, added, completed, backlog, wait, run, errors = [], attemptMax = 0, discarded = 0] = point;
+    const [, added, completed, backlog, wait, run, errors = [], attemptMax = 0, discarded = 0, delayMaxMs = 0] = point;
     this.added += added;
     this.completed += completed;
     if (backlog !== null) this.measured(backlog);
     this.attemptMax = Math.max(this.attemptMax, attemptMax);
+    this.delayMaxMs = Math.max(this.delayMaxMs, delayMaxMs);
     this.discarded += discarded;
     this.wait.merge(wait);
     this.run.merge(run);
@@ -123,7 +131,7 @@ export class Tally {
       this.errors,
       ([key, each]): StoredErrorCount => [keys.indexOf(key), each.retried, each.failed, each.firstMs, each.lastMs],
     );
-    return [...point, errors, this.attemptMax, this.discarded];
+    return [...point, errors, this.attemptMax, this.discarded, this.delayMaxMs];
   }
 }
 
@@ -154,7 +162,7 @@ export class Series {
   /** Notes an example, and returns the key under which to count it. */
   groupOf(error: Pick<ErrorDetails, 'name' | 'message'>, example: Pick<ErrorGroup, 'atMs' | 'id' | 'part'>): string {
     const { id } = errorGroupOf(error);
-    if (!this.groups.has(id) && this.groups.size >= RECORDED_MAX) return OTHER_ERRORS;
+    if (!this.groups.has(id) && this.groups.size >= RECORDED_MAX) this.#dropRareGroups();
     const part = example.part !== undefined && example.part.length > PART_MAX_LENGTH ? undefined : example.part;
     return this.#addGroup(id, groupOfOne(error, { ...example, part }));
   }
@@ -175,23 +183,31 @@ export class Series {
 
   /** Returns a copy in which the least active parts and the rarest errors are added up. */
   limited(partsMax: number, groupsMax: number): Series {
-    const [parts, groups] = [new Map<Part, number>(), new Map<string, number>()];
+    const parts = new Map<Part, number>();
     for (const [part, tallies] of this.parts)
-      for (const { completed, errors } of tallies.values()) {
-        let failures = 0;
-        for (const [key, { retried, failed }] of errors) {
-          failures += retried + failed;
-          if (key !== OTHER_ERRORS) groups.set(key, (groups.get(key) ?? 0) + retried + failed);
-        }
-        if (part !== null && part !== OTHER_PART) parts.set(part, (parts.get(part) ?? 0) + completed + failures);
-      }
+      if (part !== null && part !== OTHER_PART)
+        for (const tally of tallies.values())
+          parts.set(part, (parts.get(part) ?? 0) + tally.completed + tally.count('retried') + tally.count('failed'));
     const copy = new Series();
-    for (const key of heaviest(groups, groupsMax)) copy.groups.set(key, this.groups.get(key));
+    for (const key of this.#mainGroups(groupsMax)) copy.groups.set(key, this.groups.get(key));
     const keptParts = new Set([null, ...heaviest(parts, partsMax)]);
     const keyOf = (key: string): string => (copy.groups.has(key) ? key : OTHER_ERRORS);
     for (const [part, tallies] of this.parts)
       for (const [minute, tally] of tallies)
         copy.tally(keptParts.has(part) ? part : OTHER_PART, minute).add(tally, keyOf);
+    return copy;
+  }
+
+  /** Returns a copy whose times are later by `ms`, and whose tallies are later by `minutes`. */
+  shifted(ms: number, minutes: number): Series {
+    const copy = new Series();
+    for (const [key, group] of this.groups) copy.groups.set(key, group && { ...group, atMs: group.atMs + ms });
+    for (const [part, tallies] of this.parts)
+      for (const [minute, tally] of tallies) {
+        const { errors } = copy.tally(part, minute + minutes).add(tally);
+        for (const [key, each] of errors)
+          errors.set(key, { ...each, firstMs: each.firstMs + ms, lastMs: each.lastMs + ms });
+      }
     return copy;
   }
 
@@ -208,6 +224,35 @@ export class Series {
       };
       if (partsMax === 0 || parts.size === 1 || JSON.stringify(stored).length <= SERIES_MAX_LENGTH) return stored;
     }
+  }
+
+  *#tallies(): Generator<Tally> {
+    for (const tallies of this.parts.values()) yield* tallies.values();
+  }
+
+  /** Returns the keys of the most frequent groups, and of a few that are the most frequent among the recent ones. */
+  #mainGroups(count: number): Set<string> {
+    const sum = new Tally();
+    for (const { errors } of this.#tallies())
+      for (const [key, each] of errors) if (key !== OTHER_ERRORS) sum.addErrors(key, each);
+    const weights = new Map(Array.from(sum.errors, ([key, { retried, failed }]) => [key, retried + failed]));
+    const all = heaviest(weights, Number.POSITIVE_INFINITY);
+    const latestMs = sum.errors.values().reduce((ms, { lastMs }) => Math.max(ms, lastMs), 0);
+    const rest = all.splice(count - RECENT_GROUPS);
+    const recent = rest.filter((key) => sum.errors.get(key)!.lastMs > latestMs - RECENT_MS);
+    return new Set([...new Set([...all, ...recent, ...rest])].slice(0, count));
+  }
+
+  /** Makes room for new groups, one of which may turn out to be the most frequent. */
+  #dropRareGroups(): void {
+    const kept = this.#mainGroups(RECORDED_MAX / 2);
+    for (const key of this.groups.keys()) if (!kept.has(key)) this.groups.delete(key);
+    for (const tally of this.#tallies())
+      for (const [key, count] of tally.errors) {
+        if (key === OTHER_ERRORS || kept.has(key)) continue;
+        tally.errors.delete(key);
+        tally.addErrors(OTHER_ERRORS, count);
+      }
   }
 
   #addGroup(key: string, group: ErrorGroup | undefined): string {

@@ -5,6 +5,7 @@
  * - `stats/minutes/<hour>/<kind>/<name>`, `stats/hours/<day>/<kind>/<name>`: archives, into which reports are merged.
  * - `stats/round`: the reports that the latest round of merging has taken.
  * - `stats/turns/<minute>/<kind>/<name>`: exists if a process counts that large backlog, so that the others need not.
+ * - `stats/brief/<hour>/<kind>/<name>`: exists if a worker that deletes finished jobs within minutes has worked then.
  */
 import type { RecordStore, StoredRecord } from '../../ports/record-store.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -16,10 +17,14 @@ const FORMAT = 1;
 export const MINUTE_MS = 60_000;
 export const REPORT_PREFIX = 'stats/new/';
 export const TURN_PREFIX = 'stats/turns/';
+export const BRIEF_PREFIX = 'stats/brief/';
 export const ROUND_KEY = 'stats/round';
 
 /** The kind and the name of a queue, workflow or stream. */
 export type Subject = `${StatsKind}/${string}`;
+
+/** The queue that stores the jobs of a queue, or the runs of a workflow. */
+export const queueOfSubject = (subject: Subject): string => subject.replace(/^queue\//, '');
 
 /** One resolution of the history. All lengths are in minutes. */
 export interface Tier {
@@ -46,6 +51,9 @@ export const archivesOf = (tier: Tier, minute: number): string =>
 
 export const turnKeyOf = (minute: number, subject: string = ''): string =>
   `${TURN_PREFIX}${String(minute).padStart(10, '0')}/${subject}`;
+
+export const briefKeyOf = (minute: number, subject: string = ''): string =>
+  `${BRIEF_PREFIX}${String(Math.floor(minute / HOURS.point)).padStart(8, '0')}/${subject}`;
 
 export interface Report {
   readonly series: readonly (readonly [Subject, StoredSeries])[];

@@ -53,17 +53,19 @@ export class Failures<Tx> {
     const message = `${this.#subject} has failed at position ${events[0]!.position} and will retry: ${failure.message}`;
     const key = `retry ${this.#config.group} ${log.name} ${failure.message}`;
     log.context.warnings.once('QUORATE_STREAM', message, { key, error });
+    const delayMs = decision.kind === 'retry' ? decision.delayMs : 0;
     this.#config.meter?.failure({
       outcome: 'retried',
       error: errorDetailsOf(error),
       id: events[0]!.id,
       attempt: failures,
+      delayMs,
     });
     return {
       ...cursor,
       failures,
       error: this.#stored(failure),
-      retryAtMs: failure.atMs + (decision.kind === 'retry' ? decision.delayMs : 0),
+      retryAtMs: failure.atMs + delayMs,
       sizeMax: settings.isBatched
         ? sizeAfterFailure(events.length, failures === 1 && decision.kind === 'retry')
         : undefined,

@@ -21,7 +21,14 @@ export function recordStep(
   tally.run.add(tookMs);
   if (failure?.kind === 'retry' && failure.untilMs !== undefined)
     for (const each of [meter, Meter.of(context, `workflow/${name}`)!])
-      each.failure({ outcome: 'retried', error: failure.error, id, attempt, step });
+      each.failure({
+        outcome: 'retried',
+        error: failure.error,
+        id,
+        attempt,
+        step,
+        delayMs: failure.untilMs - context.serverClock.now(),
+      });
   else if (failure?.kind === 'retry' || failure?.kind === 'failed')
     meter.failure({ outcome: 'failed', error: failure.error, id, attempt });
   else tally.completed++;

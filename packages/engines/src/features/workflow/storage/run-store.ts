@@ -185,12 +185,9 @@ export class RunStore {
         async (job, at): Promise<Start> => (added[at] === undefined ? startOf(job) : { isNew: true, isAdded: true }),
       ),
     );
-    if (tx !== undefined)
-      await this.timers.add(
-        jobs.filter((_, at) => starts[at]!.isNew),
-        tx,
-      );
-    this.#count(starts);
+    const fresh = jobs.filter((_, at) => starts[at]!.isNew);
+    if (tx !== undefined) await this.timers.add(fresh, tx);
+    this.#count(fresh, tx !== undefined);
     return starts;
   }
 
@@ -199,12 +196,13 @@ export class RunStore {
     this.jobQueue.addJobsWithin(tx, [job]);
     const start = this.#startOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
     if (start.isNew) this.timers.addWithin(tx, job);
-    this.#count([start]);
+    if (start.isNew) this.#count([job], true);
     return start;
   }
 
-  #count(starts: readonly Start[]): void {
-    Meter.of(this.context, `workflow/${this.workflow}`)?.added(starts.filter(({ isNew }) => isNew).length);
+  #count(jobs: readonly NewQueueJob[], isInTransaction: boolean): void {
+    const ids = jobs.map(({ id }) => id);
+    Meter.of(this.context, `workflow/${this.workflow}`)?.addedJobs(ids, isInTransaction);
   }
 
   /**
