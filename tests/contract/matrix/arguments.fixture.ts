@@ -6,7 +6,18 @@ import type { PublicMethod } from './public-methods.fixture.ts';
 /** The options of listings and bulk changes that select nothing. Any other must refuse undefined. */
 const NOT_FILTERS = new Set([
   ...['limit', 'cursor', 'after', 'from', 'reverse', 'follow', 'valueMaxBytes', 'pageSize', 'keysOnly', 'countOnly'],
-  ...['order', 'orderBy', 'sortBy', 'revision', 'serializable', 'consistency', 'session', 'answers', 'tx'],
+  ...[
+    'order',
+    'orderBy',
+    'sortBy',
+    'intervalMs',
+    'revision',
+    'serializable',
+    'consistency',
+    'session',
+    'answers',
+    'tx',
+  ],
   ...[
     'signal',
     'timeoutMs',

@@ -4,9 +4,11 @@ import { actionsOf, commands } from './entry-points.fixture.ts';
 
 /** The flags that every action of their command uses. */
 const COMMON = /^--(engine|endpoints|user|password-file|prefix|schema|json|timeout|tls.*|group)$/;
+const COMMON_OF: Readonly<Record<string, readonly string[]>> = { stats: ['--since', '--until'] };
 const VALUES: Readonly<Record<string, string>> = {
   '--since': '1h',
   '--until': '1h',
+  '--interval': '1h',
   '--finished-since': '1h',
   '--finished-until': '1h',
 };
@@ -30,7 +32,7 @@ for (const command of commands()) {
     }
   });
 
-  const flags = command.options.filter(({ long }) => !COMMON.test(long!));
+  const flags = command.options.filter(({ long }) => !COMMON.test(long!) && !COMMON_OF[name]?.includes(long!));
   if (actions.length === 0 || flags.length === 0) continue;
   test(`each flag of quorate ${name} is refused by the actions that would ignore it`, async () => {
     for (const { long, required, argChoices } of flags) {

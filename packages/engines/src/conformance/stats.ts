@@ -113,6 +113,19 @@ const workflows: readonly EngineCase[] = [
 ];
 
 const streams: readonly EngineCase[] = [
+  streamCase('statistics count only the events that were stored', async ({ stream, client }) => {
+    for (const _ of [1, 2]) await stream.append([{ key: 'a', body: 'a1', id: 'named' }]);
+    const rollBack = async (tx: unknown): Promise<void> => {
+      await stream.append(entries('a2', 'a3'), { tx });
+      throw new Error('rolled back');
+    };
+    await client.transaction?.(rollBack).catch(() => {});
+    expectEqual((await stream.stats()).total.added, 1, 'the events after a repeat and a rollback');
+    await stream.delete();
+    await stream.append(entries('a1', 'a2'));
+    expectEqual((await stream.stats()).total.added, 3, 'the events after a deletion');
+  }),
+
   streamCase('statistics count events for each group', async ({ stream }) => {
     await stream.append(entries('a1', 'b1', 'c1'));
     const options = { ...QUICK, from: 'earliest', attemptsMax: 2, whenPoisoned: 'skip' } as const;

@@ -1,5 +1,7 @@
 /** `quorate stats`, which prints the history of queues, workflows and streams. */
+
 import type { Coordinator, ListOptions, Stats, StatsFigures, StatsOptions } from '@quorate/engines';
+import { definedOnly } from '@quorate/patterns/base';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { type Listing, type ListingFlags, listed, tableOf } from './engine-command.ts';
@@ -24,7 +26,8 @@ function interval(text: string): number {
   return ms;
 }
 
-const periodOf = ({ since, until, interval }: ListingFlags): StatsOptions => ({ since, until, intervalMs: interval });
+const periodOf = ({ since, until, interval }: ListingFlags): StatsOptions =>
+  definedOnly({ since, until, intervalMs: interval });
 
 function statsOf(
   { admin }: Coordinator<never>,
@@ -37,8 +40,8 @@ function statsOf(
   if (name === undefined) throw new SettingsError(`expected ${NAME}, not ${subject}`);
   if (step !== undefined && kind !== 'workflow') throw new SettingsError('--step applies only to a workflow');
   if (group !== undefined && kind !== 'stream') throw new SettingsError('--group applies only to a stream');
-  if (kind === 'workflow') return admin.workflow(name, time).stats({ ...periodOf(flags), step });
-  if (kind === 'stream') return admin.stream(name, time).stats({ ...periodOf(flags), group });
+  if (kind === 'workflow') return admin.workflow(name, time).stats(definedOnly({ ...periodOf(flags), step }));
+  if (kind === 'stream') return admin.stream(name, time).stats(definedOnly({ ...periodOf(flags), group }));
   return admin.queue(name, time).stats(periodOf(flags));
 }
 

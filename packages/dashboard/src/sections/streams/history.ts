@@ -1,4 +1,5 @@
 import type { Stream } from '@quorate/engines';
+import { definedOnly } from '@quorate/patterns/base';
 import type { Shared } from '../../section.ts';
 import type { History, Params } from '../../views.ts';
 import { historyBlock } from '../history/block.ts';
@@ -10,7 +11,7 @@ export async function streamHistory(shared: Shared, stream: Stream, params: Para
   const toGroup = (name: string): Params => ({ stream: stream.name, group: name });
   return historyBlock(
     {
-      read: (options) => stream.stats({ ...options, group }),
+      read: (options) => stream.stats(definedOnly({ ...options, group })),
       title: group === undefined ? 'History of all groups' : 'History',
       items: 'events',
       backlog: 'the lag in events',

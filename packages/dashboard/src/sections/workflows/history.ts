@@ -1,4 +1,5 @@
 import type { WorkflowRunInfo, WorkflowRunPage, WorkflowRunState, WorkflowRuns } from '@quorate/engines';
+import { definedOnly } from '@quorate/patterns/base';
 import type { History, Params, Table } from '../../views.ts';
 import { type HistorySource, historyBlock, periodIn } from '../history/block.ts';
 import { findWithError } from '../history/error-search.ts';
@@ -22,7 +23,7 @@ export function workflowHistory(workflow: WorkflowRuns, nowMs: number, params: P
   const here = { workflow: workflow.name };
   const { step } = params;
   const common = {
-    read: (options) => workflow.stats({ ...options, step }),
+    read: (options) => workflow.stats(definedOnly({ ...options, step })),
     itemsWith: ({ id }) => ({ ...here, error: id }),
     item: (run) => ({ ...here, run }),
   } satisfies Partial<HistorySource>;

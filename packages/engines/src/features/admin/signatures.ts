@@ -1,6 +1,6 @@
 /** The signatures of the public methods of `shared.admin`. */
 
-import { ANY, INTERNAL, rejects, throws } from '@quorate/patterns/base';
+import { ANY, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { QUEUE } from '../queue/signatures.ts';
 import { STATS_OPTIONS } from '../stats/stats.ts';
@@ -15,7 +15,7 @@ export const ADMIN: ExposedClass = exposedClass<Admin>(
   'admin',
   {
     problems: rejects(OPTIONS),
-    stats: rejects({ ...OPTIONS, ...STATS_OPTIONS, kind: true }),
+    stats: rejects({ ...OPTIONS, ...STATS_OPTIONS, kind: FILTER }),
     queue: throws(ANY, OPTIONS),
     workflow: throws(ANY, OPTIONS),
     stream: throws(ANY, OPTIONS),

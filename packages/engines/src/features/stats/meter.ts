@@ -1,7 +1,7 @@
 import type { Instant } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { type BacklogProbe, Recorder } from './recorder.ts';
+import { type AddedCounter, type BacklogProbe, Recorder } from './recorder.ts';
 import type { Part, Tally } from './series.ts';
 import { MINUTE_MS, minuteOf, type Subject } from './storage.ts';
 
@@ -25,6 +25,7 @@ export class Meter {
   readonly #subject: Subject;
   readonly #part: Part;
   readonly #probe: BacklogProbe | undefined;
+  #counter: AddedCounter | undefined;
   #tally: Tally | undefined;
   #epoch = -1;
   #validUntil = 0;
@@ -51,13 +52,16 @@ export class Meter {
     if (now < this.#validUntil && this.#epoch === this.#recorder.epoch) return this.#tally!;
     const nowMs = this.#recorder.now();
     this.#tally = this.#recorder.seriesOf(this.#subject, this.#probe).boundedTally(this.#part, minuteOf(nowMs));
+    if (this.#counter !== undefined) this.#recorder.expectAdded(this.#subject, this.#counter);
     this.#epoch = this.#recorder.epoch;
     this.#validUntil = this.#context.env.clock.monotonic() + MINUTE_MS - (nowMs % MINUTE_MS);
     return this.#tally;
   }
 
-  added(count: number): void {
-    if (count > 0) this.tally().added += count;
+  /** Leaves `added` to a function that is called at the end of each minute in which the meter is used. */
+  countingWith(counter: AddedCounter): this {
+    this.#counter = counter;
+    return this;
   }
 
   /** @param ids The stored ids of new jobs or runs. */
@@ -65,7 +69,7 @@ export class Meter {
     if (ids.length === 0) return;
     if (isInTransaction) return this.#recorder.addUncommitted(this.#subject, ids);
     this.#recorder.uncommitted.forget(this.#subject, ids);
-    this.added(ids.length);
+    this.tally().added += ids.length;
   }
 
   /** See {@link Uncommitted.markBrief}. */

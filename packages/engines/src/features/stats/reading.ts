@@ -46,10 +46,10 @@ export async function readSeries(
 ): Promise<Map<Subject, Series>> {
   const records = withTimeouts(context.env, context.backend.records, timeoutMs);
   const recorder = context.state(Recorder);
-  await recorder.confirm();
   const readRound = async (): Promise<Round> => decode<Round>(await records.get(ROUND_KEY)) ?? NO_ROUND;
   const isWanted = (subject: Subject): boolean =>
     'subject' in selection ? subject === selection.subject : subject.startsWith(selection.prefix);
+  await recorder.confirm(isWanted);
   for (let [reads, round] = [1, await readRound()]; ; reads++) {
     const [epoch, open, reports] = [recorder.epoch, recorder.openReports(isWanted), new Map(recorder.unsent)];
     // Reports are deleted after they have been merged, so they must be read before the archives.

@@ -1,6 +1,7 @@
 /** Collects the figures of one coordinator in memory, and writes them as one report at the end of each minute. */
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { RecordStore } from '../../ports/record-store.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isCausedByClose, isTransient } from '../../runtime/errors/classify.ts';
@@ -11,7 +12,7 @@ import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { Merging } from './merging.ts';
 import { type Part, Series } from './series.ts';
 import { encode, MINUTE_MS, minuteOf, REPORT_PREFIX, type Report, reportIdOf, type Subject } from './storage.ts';
-import { Uncommitted } from './uncommitted.ts';
+import { type Addition, Uncommitted } from './uncommitted.ts';
 
 /** Processes spread their writes over this time. */
 const SPREAD_MS = 1000;
@@ -34,6 +35,9 @@ export type Backlogs = readonly (readonly [subject: Subject, part: Part, backlog
 
 /** Measures the backlogs of some queues, workflows or streams, with shared requests. */
 export type BacklogProbe = (context: Context<unknown>, subjects: readonly Subject[]) => Promise<Backlogs>;
+
+/** Returns the additions that only the store knows, and that no process has counted. */
+export type AddedCounter = (activeAt: Instant) => Promise<number>;
 
 /** Splits the figures into reports that every backend accepts. */
 export function reportsOf({ values }: Context<unknown>, all: ReadonlyMap<Subject, Series>): Report[] {
@@ -66,6 +70,7 @@ export class Recorder {
   #open = new Map<Subject, Series>();
   /** For the subjects on which this process has worked since its last report. */
   #probes = new Map<Subject, BacklogProbe>();
+  #counters = new Map<Subject, { readonly count: AddedCounter; readonly at: Instant }>();
   #timer: Disposable | undefined;
   #sending: Promise<void> = Promise.resolve();
   #merging: Promise<void> | undefined;
@@ -108,13 +113,24 @@ export class Recorder {
       withoutAsyncContext(() => void Promise.resolve().then(() => this.confirm()));
   }
 
-  /** Counts the additions whose transactions have committed. Never rejects. */
-  confirm(): Promise<void> {
+  /** Has `count` called before the next report. */
+  expectAdded(subject: Subject, count: AddedCounter): void {
+    this.#counters.getOrInsert(subject, { count, at: this.#context.env.clock.monotonic() });
+  }
+
+  /** Counts the additions that have been committed. Never rejects. */
+  async confirm(isWanted: (subject: Subject) => boolean = () => true): Promise<void> {
     this.#unconfirmed = 0;
-    return this.uncommitted.confirm((subject, { count, at }) => {
+    const add = (subject: Subject, { count, at }: Addition): void => {
       const atMs = this.now() - (this.#context.env.clock.monotonic() - at);
-      this.seriesOf(subject, undefined).tally(null, minuteOf(atMs)).added += count;
-    });
+      if (count > 0) this.seriesOf(subject, undefined).tally(null, minuteOf(atMs)).added += count;
+    };
+    await this.uncommitted.confirm(add);
+    const counters = [...this.#counters].filter(([subject]) => isWanted(subject));
+    // After a failure, a later report has those additions.
+    await readEach(counters, async ([subject, { count, at }]) =>
+      add(subject, { count: await count(at).catch(() => 0), at }),
+    );
   }
 
   /** Returns the figures to add to, which will be written within a minute. */
@@ -192,7 +208,7 @@ export class Recorder {
     this.#timer = undefined;
     for (const report of this.openReports(() => true)) this.unsent.set(newReportId(this.#context), report);
     for (const id of [...this.unsent.keys()].slice(0, -UNSENT_MAX)) this.unsent.delete(id);
-    [this.#open, this.#probes] = [new Map(), new Map()];
+    [this.#open, this.#probes, this.#counters] = [new Map(), new Map(), new Map()];
     this.#offsetMs = undefined;
     this.epoch++;
     if (!this.uncommitted.isEmpty) this.#schedule();

@@ -1,4 +1,5 @@
 /** Implements `stats()`. */
+import { FILTER, type Names } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
@@ -19,7 +20,7 @@ import type {
   StatsPoint,
 } from './types.ts';
 
-export const STATS_OPTIONS = { since: true, until: true, intervalMs: true } as const;
+export const STATS_OPTIONS: Names<StatsOptions> = { since: FILTER, until: FILTER, intervalMs: true };
 
 const KINDS: readonly StatsKind[] = ['queue', 'stream', 'workflow'];
 const HOUR_MS = 3_600_000;

@@ -5,6 +5,7 @@
  * - `stats/minutes/<hour>/<kind>/<name>`, `stats/hours/<day>/<kind>/<name>`: archives, into which reports are merged.
  * - `stats/round`: the reports that the latest round of merging has taken.
  * - `stats/turns/<minute>/<kind>/<name>`: exists if a process counts that large backlog, so that the others need not.
+ * - `stats/counted/<name>`: the last position of a stream that has been counted as added.
  * - `stats/brief/<hour>/<kind>/<name>`: exists if a worker that deletes finished jobs within minutes has worked then.
  */
 import type { RecordStore, StoredRecord } from '../../ports/record-store.ts';
@@ -55,6 +56,12 @@ export const turnKeyOf = (minute: number, subject: string = ''): string =>
 export const briefKeyOf = (minute: number, subject: string = ''): string =>
   `${BRIEF_PREFIX}${String(Math.floor(minute / HOURS.point)).padStart(8, '0')}/${subject}`;
 
+export const countedKeyOf = (stream: string): string => `stats/counted/${stream}`;
+
+export interface Counted {
+  readonly position: number;
+}
+
 export interface Report {
   readonly series: readonly (readonly [Subject, StoredSeries])[];
 }
@@ -92,10 +99,10 @@ export function repeatsIn({ reports, merged, mergedUntilMs }: Round): (id: strin
   return (id) => !current.has(id) && (earlier.has(id) || timeOfReport(id) <= mergedUntilMs);
 }
 
-export const encode = (record: Report | Archive | Round): Uint8Array =>
+export const encode = (record: Report | Archive | Round | Counted): Uint8Array =>
   new TextEncoder().encode(JSON.stringify({ format: FORMAT, ...record }));
 
-export function decode<T extends Report | Archive | Round>(record: StoredRecord | undefined): T | undefined {
+export function decode<T extends Report | Archive | Round | Counted>(record: StoredRecord | undefined): T | undefined {
   if (record === undefined || record.value.length === 0) return undefined;
   const { format, ...value } = JSON.parse(new TextDecoder().decode(record.value));
   if (format === FORMAT) return value;

@@ -42,7 +42,7 @@ export const STREAM: ExposedClass = exposedClass<Stream>(
     seek: inSteps(rejects(ANY, ANY)),
     groups: rejects(),
     status: rejects(),
-    stats: rejects({ ...STATS_OPTIONS, group: true }),
+    stats: rejects({ ...STATS_OPTIONS, group: FILTER }),
     blocked: rejects(ANY),
     redrive: inSteps(rejects(ANY, BLOCKED)),
     skip: inSteps(rejects(ANY, BLOCKED)),

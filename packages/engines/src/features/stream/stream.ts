@@ -16,6 +16,7 @@ import { Meter } from '../stats/meter.ts';
 import { partOf, statsOf } from '../stats/stats.ts';
 import type { Stats, StreamStatsOptions } from '../stats/types.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
+import { countAdded, forgetAdded } from './added-events.ts';
 import type { ConsumerConfig } from './consuming/batch.ts';
 import { Consumer } from './consuming/consumer.ts';
 import { meterOfGroup } from './consuming/group-stats.ts';
@@ -96,7 +97,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     this.#context = handle.log.context;
     this.#handle = handle;
     this.#schema = schema;
-    this.#meter = Meter.of(this.#context, `stream/${this.name}`);
+    this.#meter = Meter.of(this.#context, `stream/${this.name}`)?.countingWith((at) => countAdded(handle.log, at));
   }
 
   /**
@@ -109,7 +110,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
     const call = this.#callOf(entries, options);
     if (call.events.length > 0) await this.#context.state(PendingWrites).track(this.#append(call, options.tx));
-    this.#meter?.added(call.events.length);
+    if (call.events.length > 0) this.#meter?.tally();
   }
 
   #callOf(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx>): Call {
@@ -189,7 +190,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
       endTrace?.(error);
       throw error;
     }
-    this.#meter?.added(events.length);
+    this.#meter?.tally();
     upkeep.afterAppendWithin();
   }
 
@@ -376,6 +377,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     await upkeep.settled();
     const existed = await deleteStream(log);
     if (existed) upkeep.afterRemoval();
+    await forgetAdded(log);
     return existed;
   }
 

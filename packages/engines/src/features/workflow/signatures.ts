@@ -46,7 +46,7 @@ const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
     list: rejects(ANY, PAGE_OPTIONS),
     find: rejects({ ...SELECTION, ...PAGE_OPTIONS, orderBy: true, reverse: true }),
     counts: rejects({ ...CONDITIONS, limit: true }),
-    stats: rejects({ ...STATS_OPTIONS, step: true }),
+    stats: rejects({ ...STATS_OPTIONS, step: FILTER }),
     cancel: inSteps(rejects(ANY)),
     cancelAll: inSteps(rejects(SELECTION)),
     terminate: inSteps(rejects(ANY)),

@@ -1,6 +1,7 @@
 /** The statistics of consumer groups. */
 import { Meter } from '../../stats/meter.ts';
 import type { BacklogProbe } from '../../stats/recorder.ts';
+import { countAdded } from '../added-events.ts';
 import { statusesOf } from '../status.ts';
 import type { Log } from '../storage/log.ts';
 
@@ -14,5 +15,5 @@ const measureLag: BacklogProbe = async (context, subjects) => {
   );
 };
 
-export const meterOfGroup = <Tx>({ context, name }: Log<Tx>, group: string): Meter | undefined =>
-  Meter.of(context, `${PREFIX}${name}`, group, measureLag);
+export const meterOfGroup = <Tx>(log: Log<Tx>, group: string): Meter | undefined =>
+  Meter.of(log.context, `${PREFIX}${log.name}`, group, measureLag)?.countingWith((at) => countAdded(log, at));
