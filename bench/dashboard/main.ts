@@ -14,7 +14,7 @@ const FAILED_RUNS = 1500;
 const JOBS = { completed: 0.7, dead: 0.1, waiting: 0.2 };
 
 const COPY_JOB = `insert into quorate_queue_job (id, queue, state, due_at, priority, key_slots, size, data, result, error)
-select left(md5($1 || n), 24), queue, state, due_at, priority, key_slots, size, data, result, error
+select left(md5($1 || n), 24), queue, state, due_at - n * interval '1 ms', priority, key_slots, size, data, result, error
 from quorate_queue_job, generate_series(1, $2::int) n where id = $1 order by 1`;
 
 const PAGES = [

@@ -20,7 +20,7 @@ export const FILL = `with model as (
   where data ->> 'id' = 'model' and list = 'term' limit 1
 ), copies as (
   insert into quorate_queue_job (id, queue, state, due_at, priority, key, key_slots, size, data, result, version, named, terms)
-  select left(md5(n::text), 24), queue, state, due_at, priority, 'k' || n % 1000, key_slots, size,
+  select left(md5(n::text), 24), queue, state, due_at - n * interval '1 ms', priority, 'k' || n % 1000, key_slots, size,
     replace(data::text, '"model"', '"run-' || n || '"')::json, result, version, named,
     'all id:run-' || n || ' tag:t' || n % 1000 || ' key:k' || n % 1000
   from model, generate_series($1::int, $2::int - 1) n order by 1

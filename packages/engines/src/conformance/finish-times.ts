@@ -110,6 +110,8 @@ export const finishTimeCases: readonly EngineCase[] = [
     for (const [options, ids] of expectations) expectEqual(await found(options), ids, JSON.stringify(options));
     const { completed, failed, waiting } = await orders.counts({ finishedSince: ofA });
     expectEqual([completed, failed, waiting], [2, 1, 0], 'the counts of a period');
+    const ofFailed = await orders.counts({ state: 'failed', limit: 1 });
+    expectEqual([ofFailed.completed, ofFailed.failed], [0, 1], 'the counts of one state');
     expectEqual(await orders.cancelAll({ finishedSince: ofA }), 0, 'the cancelled runs');
     expectEqual(await orders.redriveAll({ state: 'failed', finishedUntil: ofA }), 1, 'the redriven runs');
   }),

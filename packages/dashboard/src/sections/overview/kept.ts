@@ -12,8 +12,10 @@ export async function keptOf(
   if (finishedSince === undefined) return { to };
   const period = { ...to, finishedSince: finishedSince.toISOString() };
   const { workflow, queue } = to;
-  if (workflow !== undefined)
-    return { to: period, kept: (await shared.admin.workflow(workflow).counts({ finishedSince, limit })).failed };
+  if (workflow !== undefined) {
+    const { failed } = await shared.admin.workflow(workflow).counts({ state: 'failed', finishedSince, limit });
+    return { to: period, kept: failed };
+  }
   if (queue === undefined) return { to };
   const { jobs } = await shared.queue(queue).list('dead', { finishedSince, limit, valueMaxBytes: 0 });
   return { to: { ...period, state: 'dead' }, kept: jobs.length };

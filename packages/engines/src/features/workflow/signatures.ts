@@ -45,7 +45,7 @@ const RUNS: ExposedClass = exposedClass<WorkflowRuns>(
     output: throws(ANY, { after: true, follow: true, signal: true }),
     list: rejects(ANY, PAGE_OPTIONS),
     find: rejects({ ...SELECTION, ...PAGE_OPTIONS, orderBy: true, reverse: true }),
-    counts: rejects({ ...CONDITIONS, limit: true }),
+    counts: rejects({ ...SELECTION, limit: true }),
     stats: rejects({ ...STATS_OPTIONS, step: FILTER }),
     cancel: inSteps(rejects(ANY)),
     cancelAll: inSteps(rejects(SELECTION)),

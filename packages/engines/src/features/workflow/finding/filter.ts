@@ -42,7 +42,7 @@ export interface WorkflowFindOptions extends WorkflowRunFilter {
 }
 
 /** Options of {@link WorkflowRuns.counts}. */
-export interface WorkflowCountOptions extends Omit<WorkflowRunFilter, 'state'> {
+export interface WorkflowCountOptions extends WorkflowRunFilter {
   /** Each count stops at this number. Unlimited by default. */
   readonly limit?: number | undefined;
 }

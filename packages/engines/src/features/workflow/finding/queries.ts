@@ -108,6 +108,7 @@ export async function countRuns(store: RunStore, query: RunQuery, limit: number)
   // Most filters select few runs, and one pass counts them all.
   const { counts, total } = await count(query);
   if (total < limit) return counts;
+  if (query.phase !== undefined) return countsOf((state) => Math.min(limit, counts[state]));
   return countsOf(async (state) =>
     Math.min(limit, counts[state] >= limit ? limit : (await count(inState(query, state))).total),
   );
