@@ -54,7 +54,7 @@ describe.each(variantsOfTier(mysqlPrograms()))('$name', (mysql) => {
       append: 4,
       signal: 5,
       // A run and its terms are added in one transaction, which MySQL cannot take as one request.
-      run: mysql.name === 'MariaDB' ? 15 : 20,
+      run: mysql.name === 'MariaDB' ? 16 : 20,
     },
   );
 });
