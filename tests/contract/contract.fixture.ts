@@ -1,5 +1,5 @@
 /**
- * The contract suite: every rule of docs/features/runtime.md, applied to every feature that runs the application's
+ * The contract suite: every rule of docs/internals/runtime.md, applied to every feature that runs the application's
  * code.
  *
  * A new feature adds an entry to features.fixture.ts, and one to values.fixture.ts if it stores values. A new

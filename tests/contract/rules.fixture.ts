@@ -1,4 +1,4 @@
-/** The rules of docs/features/runtime.md as checks. A rule with several parts has a check for each. */
+/** The rules of docs/internals/runtime.md as checks. A rule with several parts has a check for each. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setImmediate as nextTurn, setTimeout as realSleep } from 'node:timers/promises';
 import { errorDetailsOf } from '@quorate/engines/internal';

@@ -3,7 +3,7 @@ import type { Capability, Coordinator, Outbox, RateLimiter, Within } from '@quor
 import type { CheckName } from '../features.fixture.ts';
 import type { Trial } from '../trial.fixture.ts';
 
-/** The columns. docs/features/runtime.md states each rule. */
+/** The columns. docs/internals/runtime.md states each rule. */
 export const RULES = [
   'arguments',
   'identity',

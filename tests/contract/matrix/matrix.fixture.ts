@@ -1,5 +1,5 @@
 /**
- * The matrix of public methods and the rules of docs/features/runtime.md. Each cell has a check, refers to another
+ * The matrix of public methods and the rules of docs/internals/runtime.md. Each cell has a check, refers to another
  * test, or says why the rule does not apply.
  *
  * A new public method needs a row in one of the `*-rows.fixture.ts` files. A new backend calls `describeMatrix`.

@@ -1,4 +1,4 @@
-/** Measures the idle load that docs/features/runtime.md reports. */
+/** Measures the idle load that docs/internals/runtime.md reports. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { defineActor, startActors } from 'quorate/actors';
 import type { Coordinator } from 'quorate/engines';
