@@ -121,6 +121,10 @@ test('member update changes only the given fields', async () => {
   expect(await on(['member', 'update', 'n1'])).toMatchObject({ status: 2, err: expect.stringContaining('nothing to') });
   expect(await on(['member', 'update', 'n1', 'here'])).toMatchObject({ status: 2 });
 });
+test('status shows the nodes of the cluster that --engine names', async () => {
+  const { status, out } = await quorate(['status', '--engine', `quorate://${cluster.endpoints.join(',')}`]);
+  expect({ status, out }).toMatchObject({ status: 0, out: expect.stringMatching(/^n1 .* leader /m) });
+});
 test('status uses QUORATE_ENDPOINTS unless HTTP addresses are given', async () => {
   const [node] = cluster.nodes;
   const row = (address: number): RegExp => new RegExp(`^n1 +127.0.0.1:${address} .* leader `, 'm');

@@ -36,6 +36,27 @@ describe('SQLite by URL', () => {
     await running;
   });
 
+  test('quorate status shows the instances and problems of the database, and fails on an error', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url, { onWarning() {} });
+    const env = { ...process.env, QUORATE_ENGINE: url, QUORATE_ENDPOINTS: undefined };
+    const { stdout } = await promisify(execFile)(process.execPath, [BIN, 'status'], { env });
+    expect(stdout).toBe('sqlite: 0 instances with background work, 0 problems\n');
+
+    const queue = shared.queue('hooks');
+    queue.work(() => Promise.reject(new Error('down')), { attemptsMax: 1 });
+    const status = async (): Promise<unknown> => JSON.parse(await quorate('status', '--json', '--engine', url));
+    await expect
+      .poll(status, { timeout: 30_000 })
+      .toMatchObject({ engine: 'sqlite', instances: [{ pid: process.pid, running: 0 }], problems: [] });
+
+    await queue.result(await queue.add(1)).catch(() => {});
+    await expect(quorate('status', '--engine', url)).rejects.toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/^sqlite: 1 instance with background work, 1 problem\n\nHOST .*\nerror +queue +hooks /s),
+    });
+  });
+
   test('the command line prints the history of a queue and its errors', async () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { onWarning() {} });

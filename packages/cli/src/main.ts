@@ -14,50 +14,70 @@ interface Group {
   readonly load: () => Promise<readonly Command[]>;
 }
 
-/** All commands, in the order of the help text. */
+/** All commands, in the order of the help text. Most users need only the first two headings. */
 export const GROUPS: readonly Group[] = [
   {
-    heading: 'Nodes:',
-    names: ['dev'],
-    load: async () => [(await import('./commands/server/dev-command.ts')).devCommand()],
+    heading: 'Application features:',
+    names: ['queues', 'workflows', 'streams', 'schedules', 'cron', 'outbox', 'sagas', 'idempotency', 'locks'],
+    load: async () => (await import('./commands/features/engines.ts')).featureCommands(),
   },
   {
-    heading: 'Nodes:',
-    names: ['serve'],
-    load: async () => [(await import('./commands/server/serve-command.ts')).serveCommand()],
+    heading: 'Application features:',
+    names: ['actors'],
+    load: async () => [(await import('./commands/features/actors.ts')).actorsCommand()],
   },
   {
-    heading: 'Nodes:',
-    names: ['etcd'],
-    load: async () => [(await import('./commands/server/etcd-command.ts')).etcdCommand()],
+    heading: 'Operating an application:',
+    names: ['dashboard'],
+    load: async () => [(await import('./commands/dashboard/dashboard-command.ts')).dashboardCommand()],
   },
   {
-    heading: 'Nodes:',
-    names: ['certs'],
-    load: async () => [(await import('./commands/server/certs.ts')).certsCommand()],
-  },
-  {
-    heading: 'Nodes:',
+    heading: 'Operating an application:',
     names: ['status'],
     load: async () => [(await import('./commands/cluster/status-command.ts')).statusCommand()],
   },
   {
-    heading: 'Nodes:',
+    heading: 'Operating an application:',
+    names: ['problems', 'stats', 'migrate'],
+    load: async () => (await import('./commands/features/engines.ts')).operatingCommands(),
+  },
+  {
+    heading: 'Cluster nodes:',
+    names: ['dev'],
+    load: async () => [(await import('./commands/server/dev-command.ts')).devCommand()],
+  },
+  {
+    heading: 'Cluster nodes:',
+    names: ['serve'],
+    load: async () => [(await import('./commands/server/serve-command.ts')).serveCommand()],
+  },
+  {
+    heading: 'Cluster nodes:',
+    names: ['etcd'],
+    load: async () => [(await import('./commands/server/etcd-command.ts')).etcdCommand()],
+  },
+  {
+    heading: 'Cluster nodes:',
+    names: ['certs'],
+    load: async () => [(await import('./commands/server/certs.ts')).certsCommand()],
+  },
+  {
+    heading: 'Cluster nodes:',
     names: ['health'],
     load: async () => [(await import('./commands/cluster/health.ts')).healthCommand()],
   },
   {
-    heading: 'Keys, locks and leases:',
+    heading: 'Keys, locks and leases of a cluster:',
     names: ['put', 'get', 'del', 'watch', 'lock', 'elect'],
     load: async () => (await import('./commands/keys/keys.ts')).keyCommands(),
   },
   {
-    heading: 'Keys, locks and leases:',
+    heading: 'Keys, locks and leases of a cluster:',
     names: ['txn'],
     load: async () => [(await import('./commands/keys/txn.ts')).txnCommand()],
   },
   {
-    heading: 'Keys, locks and leases:',
+    heading: 'Keys, locks and leases of a cluster:',
     names: ['lease'],
     load: async () => [(await import('./commands/keys/leases.ts')).leaseCommand()],
   },
@@ -72,47 +92,19 @@ export const GROUPS: readonly Group[] = [
     load: async () => [(await import('./commands/ranges/ranges-command.ts')).rangesCommand()],
   },
   {
-    heading: 'Shared data (leaderless):',
+    heading: 'Shared data (CRDT stores):',
     names: ['members', 'ring', 'join', 'leave', 'drain'],
     load: async () => (await import('./commands/data/members.ts')).dataMemberCommands(),
   },
   {
-    heading: 'Shared data (leaderless):',
+    heading: 'Shared data (CRDT stores):',
     names: ['store'],
     load: async () => [(await import('./commands/data/store.ts')).storeCommand()],
   },
   {
-    heading: 'Shared data (leaderless):',
+    heading: 'Shared data (CRDT stores):',
     names: ['data-key'],
     load: async () => [(await import('./commands/data/data-key.ts')).dataKeyCommand()],
-  },
-  {
-    heading: 'Locks, jobs and workflows in your database:',
-    names: [
-      'problems',
-      'stats',
-      'locks',
-      'cron',
-      'schedules',
-      'queues',
-      'streams',
-      'workflows',
-      'outbox',
-      'sagas',
-      'idempotency',
-      'migrate',
-    ],
-    load: async () => (await import('./commands/features/engines.ts')).engineCommands(),
-  },
-  {
-    heading: 'Locks, jobs and workflows in your database:',
-    names: ['actors'],
-    load: async () => [(await import('./commands/features/actors.ts')).actorsCommand()],
-  },
-  {
-    heading: 'Locks, jobs and workflows in your database:',
-    names: ['dashboard'],
-    load: async () => [(await import('./commands/dashboard/dashboard-command.ts')).dashboardCommand()],
   },
   {
     heading: 'Services:',
@@ -130,37 +122,37 @@ export const GROUPS: readonly Group[] = [
     load: async () => [(await import('./commands/cells/cells-command.ts')).cellsCommand()],
   },
   {
-    heading: 'Administration:',
+    heading: 'Cluster administration:',
     names: ['member'],
     load: async () => [(await import('./commands/cluster/members.ts')).memberCommand()],
   },
   {
-    heading: 'Administration:',
+    heading: 'Cluster administration:',
     names: ['user', 'role', 'auth'],
     load: async () => (await import('./commands/cluster/users.ts')).userCommands(),
   },
   {
-    heading: 'Administration:',
+    heading: 'Cluster administration:',
     names: ['compact', 'defrag', 'alarm'],
     load: async () => (await import('./commands/cluster/maintenance.ts')).maintenanceCommands(),
   },
   {
-    heading: 'Administration:',
+    heading: 'Cluster administration:',
     names: ['backup', 'restore'],
     load: async () => (await import('./commands/backup/backup-commands.ts')).backupCommands(),
   },
   {
-    heading: 'Administration:',
+    heading: 'Cluster administration:',
     names: ['snapshot'],
     load: async () => [(await import('./commands/backup/snapshot.ts')).snapshotCommand()],
   },
   {
-    heading: 'Administration:',
+    heading: 'Cluster administration:',
     names: ['import', 'export'],
     load: async () => (await import('./commands/backup/transfer.ts')).transferCommands(),
   },
   {
-    heading: 'Administration:',
+    heading: 'Cluster administration:',
     names: ['recover'],
     load: async () => [(await import('./commands/cluster/recover.ts')).recoverCommand()],
   },
@@ -191,12 +183,16 @@ export const GROUPS: readonly Group[] = [
   },
 ];
 
+const HELP_FOOTER = `
+To select your application's database, pass --engine URL or set QUORATE_ENGINE.
+To diagnose a problem, start with quorate status. On a cluster, also run quorate health.`;
+
 /** Builds the root command. Loads only the group that contains `name`, or all groups if the name is unknown. */
 async function program(name: string | undefined): Promise<Command> {
   const root = new Command('quorate')
     .description('Inspect and manage queues, workflows and other features, and run Quorate clusters.')
     .version(version)
-    .addHelpText('after', '\nTo diagnose a problem, start with quorate status and quorate health.')
+    .addHelpText('after', HELP_FOOTER)
     .showHelpAfterError('(run quorate --help for usage)')
     .enablePositionalOptions();
   if (name === '--version' || name === '-V') return root;

@@ -29,7 +29,7 @@ export { type OperatorSignal, signalAsOperator } from './features/workflow/opera
 export { JOB_STATES } from './features/workflow/run-info.ts';
 export { queueOf as queueOfWorkflow, signalQueueOf } from './features/workflow/storage/format.ts';
 export { ServerDrain } from './integrations/http/server-drain.ts';
-export { OpenError, parseBackendUrl, withoutSecrets } from './open/url.ts';
+export { hostsOf, OpenError, parseBackendUrl, userOf, withoutSecrets } from './open/url.ts';
 export { INTAKE_PREFIX } from './ports/queue-intake.ts';
 export { PendingSet } from './runtime/async/pending-set.ts';
 export { readRecords } from './runtime/async/read-records.ts';

@@ -291,7 +291,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(objects(dropped)).toEqual([{ action: 'drop', name: 'hooks', key: 'a', count: 1 }]);
     expect([retried.status, await shared.openSagas()]).toMatchObject([0, [{ state: 'running' }]]);
     expect(refused).toMatchObject([
-      { status: 1, err: expect.stringContaining('there is no job unknown') },
+      { status: 1, err: expect.stringContaining('there is no cron job unknown') },
       { status: 1, err: expect.stringContaining('there is no outbox unknown') },
       { status: 1, err: expect.stringContaining('there is no saga 8 of orders') },
       { status: 2, err: expect.stringContaining('usage: quorate outbox drop') },

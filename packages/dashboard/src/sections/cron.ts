@@ -10,8 +10,8 @@ import { findNames } from './search.ts';
 import { badge, count, elapsed, errorBlock, errorExcerpt, group, link, notice, time } from './values.ts';
 
 const TITLE = 'Cron jobs';
-const STARTS_SOON = 'An instance that declares the job starts it within a minute.';
-const UNDECLARED = 'No live instance declares this job, so it does not run until one does.';
+const STARTS_SOON = 'An instance that declares the cron job starts it within a minute.';
+const UNDECLARED = 'No live instance declares this cron job, so it does not run until one does.';
 
 const OUTCOMES: Readonly<Record<JobOutcome, Badge>> = {
   running: badge('Running', 'neutral'),
@@ -90,7 +90,7 @@ function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
     kind: 'table',
     title: 'All cron jobs',
     search: 'Search by name or error',
-    columns: ['Job', 'Schedule', 'Next run', 'Last run', 'Error'],
+    columns: ['Cron job', 'Schedule', 'Next run', 'Last run', 'Error'],
     rows: items.map((job) => {
       const [last] = job.runs;
       return {
@@ -107,7 +107,7 @@ function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
     }),
     empty: {
       title: 'No cron jobs yet',
-      hint: 'A job appears here once an instance has declared it with shared.cron().',
+      hint: 'A cron job appears here once an instance has declared it with shared.cron().',
     },
     ...footer,
   };
@@ -131,7 +131,7 @@ async function jobView(shared: Shared, job: JobStatus, params: Params): Promise<
         errorExcerpt(run.error),
       ],
     })),
-    empty: { title: 'This job has not run yet' },
+    empty: { title: 'This cron job has not run yet' },
     ...footer,
   };
   const schedule = job.schedule === undefined ? null : scheduleText(job.schedule);

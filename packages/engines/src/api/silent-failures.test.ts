@@ -42,7 +42,7 @@ test('a hung job is reported once, measured and listed, but not interrupted', as
     await sleep(env, 30 * MINUTE_MS);
     expect([(await shared.cronJobs())[0]?.isStalled, signal?.aborted]).toEqual([true, false]);
   });
-  expect(warnings).toEqual([expect.stringContaining('job sync has been running for 600 s')]);
+  expect(warnings).toEqual([expect.stringContaining('cron job sync has been running for 600 s')]);
   expect(events.filter((event) => event.includes('stall'))).toEqual(['job.stall']);
 });
 

@@ -5,13 +5,14 @@ import type { ClientTlsFlags } from 'quorate/internal/config/tls-settings';
 import { columns } from '../support/columns.ts';
 import { writeError, writeOutput } from '../support/output.ts';
 import { tlsOf } from '../support/tls-flags.ts';
-import { withClient } from '../support/with-client.ts';
+import { type ClientFlags, withClient } from '../support/with-client.ts';
 import { getPage } from './http-get.ts';
 
-interface StatusOptions {
+export interface StatusOptions {
   /** `host:port` of each node's HTTP port, or of its native port if `native` is set. */
   readonly endpoints: readonly string[];
   readonly native: boolean;
+  readonly login?: ClientFlags['login'];
   readonly json: boolean;
   readonly timeoutMs: number;
   readonly tls?: ClientTlsFlags;
@@ -58,8 +59,8 @@ async function ask(endpoint: string, { timeoutMs, tls = {} }: StatusOptions): Pr
   }
 }
 
-async function askNatively(endpoint: string, { timeoutMs, tls }: StatusOptions): Promise<NodeResult> {
-  const flags = { ...tls, endpoints: endpoint, timeout: timeoutMs / 1000, serializable: true };
+async function askNatively(endpoint: string, { timeoutMs, tls, login }: StatusOptions): Promise<NodeResult> {
+  const flags = { ...tls, login, endpoints: endpoint, timeout: timeoutMs / 1000, serializable: true };
   let found: ShownStatus | undefined;
   try {
     await withClient(flags, async ({ cluster }, signal) => {

@@ -4,8 +4,8 @@ import type { Coordinator, JobStatus, ListOptions } from '@quorate/engines';
 import { type Action, type Listing, listed } from './engine-command.ts';
 
 /**
- * Returns the names of jobs with an abandoned run: one that is recorded as running both before and after a moment at
- * which no process held the job's lease.
+ * Returns the names of cron jobs with an abandoned run: one that is recorded as running both before and after a moment
+ * at which no process held the job's lease.
  */
 async function abandonedOf(
   shared: Coordinator<never>,
@@ -35,7 +35,7 @@ function action(
     description,
     async run(shared, [job], time) {
       await run(shared, job!, time);
-      return { message: `job ${job}: ${result}`, object: { name: job } };
+      return { message: `cron job ${job}: ${result}`, object: { name: job } };
     },
   };
 }
@@ -43,7 +43,7 @@ function action(
 export const cron: Listing = {
   name: 'cron',
   description: 'list cron jobs with their last and next run, or run, pause, resume or remove one',
-  argument: ['name', 'show the history of this job, newest run first'],
+  argument: ['name', 'show the history of this cron job, newest run first'],
   examples: [
     'quorate cron --engine postgres://app@db.example/shop',
     'quorate cron nightly-report --json',
@@ -55,7 +55,7 @@ export const cron: Listing = {
       'request an extra run, without waiting for it',
       'run requested; an instance starts it within a minute',
       async (shared, job, time) => {
-        if (!(await shared.admin.runJob(job, time))) throw new Error(`job ${job} is already running`);
+        if (!(await shared.admin.runJob(job, time))) throw new Error(`cron job ${job} is already running`);
       },
     ),
     action('pause', 'stop starting runs on all instances', 'paused', (shared, job, time) =>
@@ -64,14 +64,14 @@ export const cron: Listing = {
     action('resume', 'undo pause', 'resumed; instances notice within a minute', (shared, job, time) =>
       shared.admin.resumeJob(job, time),
     ),
-    action('remove', 'delete the history of a job that is no longer declared', 'removed', (shared, job, time) =>
+    action('remove', 'delete the history of a cron job that is no longer declared', 'removed', (shared, job, time) =>
       shared.admin.removeJob(job, time),
     ),
   ],
   async ask(shared, only, time) {
     const selected = (await shared.cronJobs(time)).filter(({ name }) => only === undefined || name === only);
     if (only !== undefined && selected.length === 0)
-      throw new Error(`there is no job ${only}; omit the name to list all jobs`);
+      throw new Error(`there is no cron job ${only}; omit the name to list all cron jobs`);
     const abandoned = await abandonedOf(shared, selected, time);
     const rows = selected.flatMap(({ name, runs: [last, ...earlier], ...job }): readonly Row[] => [
       { name, ...last, ...job, ...(abandoned.includes(name) && { isAbandoned: true }) },

@@ -53,7 +53,7 @@ export interface ListingFlags {
   readonly json?: boolean;
 }
 
-interface EngineFlags extends ConnectionFlags, ListingFlags {
+export interface EngineFlags extends ConnectionFlags, ListingFlags {
   readonly json: boolean;
   readonly all?: boolean;
   readonly lost?: boolean;
@@ -61,7 +61,7 @@ interface EngineFlags extends ConnectionFlags, ListingFlags {
 
 type Cell = string | number | Date | undefined;
 
-interface Listed {
+export interface Listed {
   /** The table to print, starting with its header. */
   readonly rows: readonly (readonly Cell[])[];
   /** The records to print with `--json`. */
@@ -154,7 +154,8 @@ async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
   }
 }
 
-async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> {
+/** Opens the backend, prints the result of `work`, and closes the backend. */
+export async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> {
   try {
     const timeoutMs = flags.timeout * 1000;
     const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs, tlsFlags: flags });
@@ -236,7 +237,7 @@ export function engineCommand(listing: Listing): Command {
   if (allFlag !== undefined) command.option('--all', allFlag);
   if (listing.lost !== undefined) command.option('--lost', listing.lost.description);
   if (actions.length > 0) {
-    // These are not subcommands, which would hide a job or an outbox that has the name of one.
+    // These are not subcommands, which would hide a cron job or an outbox that has the name of one.
     const help = columns(actions.map((action) => [`  ${usageOf(action)}`, action.description]));
     command.usage(`[options] [${argument[0]} | action arguments...]`).allowExcessArguments();
     command.addHelpText('after', `\nActions:\n${help.trimEnd()}`);

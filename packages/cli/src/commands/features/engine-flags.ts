@@ -15,11 +15,12 @@ const CLOSING_MS = 1000;
 const ANY_DATABASE =
   'URL of the database, instead of a cluster; the scheme is sqlite, postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
 
+export const engineOption = (help: string = ANY_DATABASE): Option =>
+  new Option('--engine <url>', help).env('QUORATE_ENGINE');
+
 /** Adds the flags that name a database or a cluster. */
-export function withEngineOptions(command: Command, engineHelp: string = ANY_DATABASE): Command {
-  return withSchemaOptions(
-    withClusterOptions(command.addOption(new Option('--engine <url>', engineHelp).env('QUORATE_ENGINE'))),
-  );
+export function withEngineOptions(command: Command, engineHelp?: string): Command {
+  return withSchemaOptions(withClusterOptions(command.addOption(engineOption(engineHelp))));
 }
 
 /** `--schema` arrives as `prefix`. */

@@ -37,10 +37,14 @@ const locks: Listing = {
     }),
 };
 
-export function engineCommands(): Command[] {
+export function featureCommands(): Command[] {
   return [
-    ...[problems, stats, locks, cron, schedules, queues, streams, workflows, outbox, sagas].map(engineCommand),
+    ...[queues, workflows, streams, schedules, cron, outbox, sagas].map(engineCommand),
     idempotencyCommand(),
-    migrateCommand(),
+    engineCommand(locks),
   ];
+}
+
+export function operatingCommands(): Command[] {
+  return [engineCommand(problems), engineCommand(stats), migrateCommand()];
 }

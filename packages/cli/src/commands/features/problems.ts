@@ -1,5 +1,6 @@
+import type { Problem } from '@quorate/engines';
 import { SettingsError } from 'quorate/internal/config/settings-error';
-import { type Listing, listed } from './engine-command.ts';
+import { type Listed, type Listing, listed } from './engine-command.ts';
 
 export const problems: Listing = {
   name: 'problems',
@@ -13,9 +14,13 @@ export const problems: Listing = {
       ({ severity }) => least === 'warning' || severity === least,
     );
     if (found.length > 0) process.exitCode = 1;
-    return listed(['SEVERITY', 'FEATURE', 'NAME', 'PROBLEM', 'ERROR'], found, (problem) => {
-      const name = problem.part === undefined ? problem.name : `${problem.name}: ${problem.part}`;
-      return [problem.severity, problem.feature, name, problem.message, problem.error];
-    });
+    return listedProblems(found);
   },
 };
+
+export function listedProblems(found: readonly Problem[]): Listed {
+  return listed(['SEVERITY', 'FEATURE', 'NAME', 'PROBLEM', 'ERROR'], found, (problem) => {
+    const name = problem.part === undefined ? problem.name : `${problem.name}: ${problem.part}`;
+    return [problem.severity, problem.feature, name, problem.message, problem.error];
+  });
+}

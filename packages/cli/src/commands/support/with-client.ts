@@ -16,6 +16,8 @@ export interface ClientFlags extends ClientTlsFlags, LoginFlags {
   readonly timeout: number;
   /** Do not wait for a leader, because any node can serve the command. */
   readonly serializable?: boolean;
+  /** The credentials of a URL, which replace those of the flags and the environment. */
+  readonly login?: { readonly user: string; readonly password: string } | undefined;
 }
 
 export const endpointsOption: () => Option = () =>
@@ -62,7 +64,7 @@ export async function withClients(
   count: number,
   work: (clients: readonly Client[], signal: AbortSignal) => Promise<number | undefined>,
 ): Promise<number> {
-  const login = loginOf(flags, process.env);
+  const login = flags.login ?? loginOf(flags, process.env);
   const tls = tlsOf(flags);
   const credentials = tls && (await Credentials.open(tls));
   const plainEnv = createNodeEnv({ log: { level: 'warn' } });

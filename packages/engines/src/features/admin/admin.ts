@@ -60,8 +60,8 @@ export class Admin<Tx = never> {
   }
 
   /**
-   * Requests an extra run of a job, like `job.runNow()`. An instance starts it within a minute. Returns false if the
-   * job is running.
+   * Requests an extra run of a cron job, like `job.runNow()`. An instance starts it within a minute. Returns false if
+   * the job is running.
    */
   async runJob(name: string, options?: AdminOptions): Promise<boolean> {
     return requestExtraRun(await this.#job(name, timeoutOf(options)));
@@ -100,25 +100,25 @@ export class Admin<Tx = never> {
     return statusesOf(this.#context, names);
   }
 
-  /** Pauses a job on all instances, like `job.pause()`. A run in progress continues. */
+  /** Pauses a cron job on all instances, like `job.pause()`. A run in progress continues. */
   async pauseJob(name: string, options?: AdminOptions): Promise<void> {
     await setPaused(await this.#job(name, timeoutOf(options)), true);
   }
 
-  /** Resumes a paused job, like `job.resume()`. Instances notice within a minute. */
+  /** Resumes a paused cron job, like `job.resume()`. Instances notice within a minute. */
   async resumeJob(name: string, options?: AdminOptions): Promise<void> {
     await setPaused(await this.#job(name, timeoutOf(options)), false);
   }
 
   /**
-   * Deletes the history and state of a job that is no longer declared. An instance that still declares it recreates it,
-   * unpaused. Rejects with `in-progress` while the job is running.
+   * Deletes the history and state of a cron job that is no longer declared. An instance that still declares it
+   * recreates it, unpaused. Rejects with `in-progress` while the cron job is running.
    */
   async removeJob(name: string, options?: AdminOptions): Promise<void> {
     const { store, lock } = await this.#job(name, timeoutOf(options));
     const held = await lock.tryAcquire();
     if (held === undefined)
-      throw new EngineError('in-progress', `job ${name} is running: remove it when it has ended`, {
+      throw new EngineError('in-progress', `cron job ${name} is running: remove it when it has ended`, {
         outcome: 'not-applied',
       });
     try {
@@ -166,7 +166,7 @@ export class Admin<Tx = never> {
     const store = new JobStore(this.#context, checkName(name), timeoutMs);
     const resolve = (record: JobRecord | undefined): JobRecord => {
       if (record !== undefined) return record;
-      throw new EngineError('invalid-argument', `there is no job ${name}`, { reason: 'not-found' });
+      throw new EngineError('invalid-argument', `there is no cron job ${name}`, { reason: 'not-found' });
     };
     const rules = await new StoredRules().of(resolve((await store.read()).record));
     const lock = new Lock(this.#context, JOB_PREFIX + name, { timeoutMs });

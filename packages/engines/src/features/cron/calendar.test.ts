@@ -107,8 +107,8 @@ describe('a calendar', () => {
   });
 
   test.each<[ScheduleOptions, string]>([
-    [{}, 'a job needs either cron or everyMs'],
-    [{ cron: '0 3 * * *', everyMs: 1 }, 'a job needs either cron or everyMs'],
+    [{}, 'a cron job needs either cron or everyMs'],
+    [{ cron: '0 3 * * *', everyMs: 1 }, 'a cron job needs either cron or everyMs'],
     [{ everyMs: 0 }, 'everyMs must be a number > 0, not 0'],
     [{ everyMs: 1000, timeZone: 'UTC' }, 'timeZone applies only to cron'],
     [{ cron: '61 * * * *' }, "cron must be an expression such as '0 3 * * *', not '61 * * * *'"],

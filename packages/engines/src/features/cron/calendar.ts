@@ -52,7 +52,7 @@ export async function calendarOf(options: ScheduleOptions, warnings?: Warnings):
 
 /** Like `calendarOf`, for callers that cannot await. */
 export function parseCalendar({ cron, timeZone, everyMs }: ScheduleOptions, warnings?: Warnings): Calendar {
-  if ((cron === undefined) === (everyMs === undefined)) throw invalid('a job needs either cron or everyMs');
+  if ((cron === undefined) === (everyMs === undefined)) throw invalid('a cron job needs either cron or everyMs');
   if (cron !== undefined) return cronCalendar(cron, timeZone ?? 'UTC', warnings);
   if (timeZone !== undefined) throw invalid('timeZone applies only to cron, not to everyMs');
   return everyCalendar(checkAbove('everyMs', everyMs!, 0));

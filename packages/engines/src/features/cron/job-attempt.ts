@@ -104,7 +104,7 @@ async function withRunTimeout<Tx>(
   const { runMaxMs, ttlMs } = job.settings;
   if (runMaxMs === undefined) return call();
   const { clock, timers } = job.context.env;
-  const timeout = new EngineError('timed-out', `job ${job.name} exceeded its runMaxMs of ${runMaxMs}`);
+  const timeout = new EngineError('timed-out', `cron job ${job.name} exceeded its runMaxMs of ${runMaxMs}`);
   let timer: Disposable | undefined;
   const abandoned = new Promise<never>((_, reject) => {
     timer = timers.at(Instant.add(clock.monotonic(), runMaxMs), () => {

@@ -43,7 +43,7 @@ export class JobDefinition<Tx> {
     this.retryDelayMs = guardedDelay(
       context.warnings,
       'QUORATE_JOB',
-      `job ${name}`,
+      `cron job ${name}`,
       options.retryDelayMs,
       defaultDelayMs,
     );
@@ -66,6 +66,6 @@ export class JobDefinition<Tx> {
   }
 
   stop(): void {
-    this.#stop.abort(new EngineError('closed', `job ${this.name} was stopped on this instance`));
+    this.#stop.abort(new EngineError('closed', `cron job ${this.name} was stopped on this instance`));
   }
 }

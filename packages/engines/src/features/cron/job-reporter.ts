@@ -25,7 +25,7 @@ export class JobReporter {
     this.#onError =
       onError === undefined
         ? this.#warnOfFailure
-        : guardedListener(context.warnings, `onError of job ${name}`, onError);
+        : guardedListener(context.warnings, `onError of cron job ${name}`, onError);
   }
 
   /**
@@ -66,10 +66,10 @@ export class JobReporter {
     const { attempts, interruptions = 0, outcome } = previous;
     if (outcome === 'running') {
       if (RUN.isObserved) RUN.begin(this.#callOf(previous))(new Error(CRASHED));
-      this.#warn(`attempt ${attempts} of job ${this.#name} has no result, so the run starts again: ${CRASHED}`);
+      this.#warn(`attempt ${attempts} of cron job ${this.#name} has no result, so the run starts again: ${CRASHED}`);
     } else if (interruptions >= INTERRUPTIONS_REPORTED) {
       this.#warn(
-        `a run of job ${this.#name} starts again after being interrupted by ${interruptions} shutdowns: check whether it makes the process exit, or let it finish with close({ jobsMs })`,
+        `a run of cron job ${this.#name} starts again after being interrupted by ${interruptions} shutdowns: check whether it makes the process exit, or let it finish with close({ jobsMs })`,
       );
     }
   }
@@ -78,7 +78,7 @@ export class JobReporter {
   watchForStall(run: StoredRun, afterMs: number): Disposable {
     const onStall = (): undefined => {
       this.#warn(
-        `job ${this.#name} has been running for ${Math.round(afterMs / 1000)} s, and no other run can start until it ends: set runMaxMs to abort a run that hangs, or raise warnAfterMs if this is normal`,
+        `cron job ${this.#name} has been running for ${Math.round(afterMs / 1000)} s, and no other run can start until it ends: set runMaxMs to abort a run that hangs, or raise warnAfterMs if this is normal`,
       );
     };
     return watchForStall(this.#context.env, { kind: 'job.stall', call: this.#callOf(run), afterMs, onStall });
@@ -89,7 +89,7 @@ export class JobReporter {
     const { backend, warnings } = this.#context;
     const isLost = reason instanceof EngineError && reason.code === 'lease-lost';
     if (!isLost || backend.leases.unavailableReason === undefined) return;
-    const message = `job ${this.#name} lost its lease because the pool had no free connection to renew it, and may run again: set concurrentMax below the pool size, or use a separate pool for postgres() or mysql()`;
+    const message = `cron job ${this.#name} lost its lease because the pool had no free connection to renew it, and may run again: set concurrentMax below the pool size, or use a separate pool for postgres() or mysql()`;
     warnings.once('QUORATE_POOL', message, { key: 'job lease lost to the pool' });
   }
 
@@ -98,7 +98,7 @@ export class JobReporter {
     if (this.#hasReportedClock) return;
     this.#hasReportedClock = true;
     const until = new Date(doneUntil).toISOString();
-    const message = `job ${this.#name} is recorded as run until ${until}, which is in the future: a clock was wrong. It resumes at that time, or when you delete the record ${JOB_PREFIX}${this.#name} with admin.removeJob() or quorate jobs remove`;
+    const message = `cron job ${this.#name} is recorded as run until ${until}, which is in the future: a clock was wrong. It resumes at that time, or when you delete the record ${JOB_PREFIX}${this.#name} with admin.removeJob() or quorate cron remove`;
     this.error(new EngineError('refused', message));
   }
 
@@ -108,7 +108,7 @@ export class JobReporter {
   }
 
   readonly #warnOfFailure = (error: unknown): void =>
-    this.#warn(`job ${this.#name} failed: ${errorText(error)}`, error);
+    this.#warn(`cron job ${this.#name} failed: ${errorText(error)}`, error);
 
   #warn(message: string, error?: unknown): void {
     this.#context.warnings.emit('QUORATE_JOB', message, error);

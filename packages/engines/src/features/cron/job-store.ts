@@ -43,7 +43,7 @@ export class JobStore {
     const stored = await this.#request('reading', () => this.#records.get(JOB_PREFIX + this.#name));
     this.#existed = stored !== undefined;
     if (isExpected && stored === undefined) {
-      const message = `the record of job ${this.#name} has disappeared, so the job restarts as new and unpaused, and missed runs are skipped: call runNow() if one is needed`;
+      const message = `the record of cron job ${this.#name} has disappeared, so it restarts as new and unpaused, and missed runs are skipped: call runNow() if one is needed`;
       warnings.emit('QUORATE_JOB', message);
     }
     return { record: stored && decodeRecord(this.#context.values, stored.value), revision: stored?.revision ?? 0n };
@@ -72,7 +72,7 @@ export class JobStore {
 
   /** Limits the concurrency of the application's calls, which may concern thousands of jobs at once. */
   limited<T>(call: () => Promise<T>): Promise<T> {
-    return this.#context.limiters.calls('job').run(call, { what: `job ${this.#name}`, shedAfterMs: this.#timeoutMs });
+    return this.#context.limiters.calls('job').run(call, { what: `cron job ${this.#name}`, shedAfterMs: this.#timeoutMs });
   }
 
   /** If the record is too large for the backend, drops the older half of its history. Otherwise it would never run. */
@@ -93,6 +93,6 @@ export class JobStore {
   }
 
   #request<T>(what: string, send: () => Promise<T>): Promise<T> {
-    return withTimeout(this.#context.env, this.#timeoutMs, `${what} for job ${this.#name}`, send);
+    return withTimeout(this.#context.env, this.#timeoutMs, `${what} for cron job ${this.#name}`, send);
   }
 }

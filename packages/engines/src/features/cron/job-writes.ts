@@ -123,7 +123,7 @@ export async function recordResult<Tx>(
       if (!mustReport) return;
       mustReport = false;
       const cause = lastError ?? new EngineError('timed-out', 'the backend did not respond before close() ended');
-      const message = `job ${job.name} completed, but may run again because its result could not be recorded: ${cause.message}`;
+      const message = `cron job ${job.name} completed, but may run again because its result could not be recorded: ${cause.message}`;
       job.reporter.error(new EngineError(cause.code, message, { reason: cause.reason, cause }));
     },
   };

@@ -176,7 +176,7 @@ describe('a job', () => {
         });
       await sleep(env, 1.9 * MINUTE_MS);
       expect(stoppedAfterMs).toBe(20_000);
-      const late = { code: 'timed-out', message: 'job x exceeded its runMaxMs of 20000' };
+      const late = { code: 'timed-out', message: 'cron job x exceeded its runMaxMs of 20000' };
       expect(told).toEqual([[expect.objectContaining(late), 'retrying']]);
       expect(ran.map((each) => each.slice(1))).toEqual(['1', '2', ...ran.slice(2).map(() => '1')]);
       expect(ran.length).toBeGreaterThan(1);
@@ -216,7 +216,7 @@ describe('a job', () => {
         'undefined',
         'an object that cannot be shown',
       ]);
-      expect(warnings).toEqual(Array(3).fill('onError of job x failed: no chat'));
+      expect(warnings).toEqual(Array(3).fill('onError of cron job x failed: no chat'));
     }));
 
   test('does not abort the signal of a handler that has returned', () =>

@@ -137,7 +137,7 @@ describe.each([
     expect([settings.values.n, instances.all.length]).toEqual([2, 1]);
     const reported = world.warnings.filter(({ code }) => code === 'QUORATE_LISTENER');
     expect(new Set(reported.map(({ message }) => message.split(' failed')[0]))).toEqual(
-      new Set(['onChange of settings s', 'onChange of service api', 'onError of job c']),
+      new Set(['onChange of settings s', 'onChange of service api', 'onError of cron job c']),
     );
   });
 });
