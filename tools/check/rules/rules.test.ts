@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { CATALOGUE } from '../../docs/catalogue/rows.js';
 import { completed } from '../lockfile.js';
 import { repoOf } from '../repo.js';
 import type { Rule } from '../types.ts';
@@ -122,7 +123,7 @@ describe('families', () => {
     [`${src}/base/index.ts`]: '',
     [`${src}/toys/top/index.ts`]: "export { spin } from './top.ts';",
     [readme]: "# Tops\n```ts run\nimport { spin } from 'quorate/patterns/toys/top';\n```\n",
-    'docs/catalogue.md': '# All\n\n| to see something turn | a top: `turn()`, `spin` | [toys/top] |\n',
+    [CATALOGUE]: '# All\n\n| to see something turn | a top: `turn()`, `spin` | [toys/top] |\n',
     'packages/quorate/src/index.ts': "export { turn } from '@quorate/in-process';",
     'examples/toys/main.ts': '',
     'examples/README.md': '| [toys](toys) |\n',
@@ -135,18 +136,18 @@ describe('families', () => {
   test.each([
     [readme, `${readme}:0 quorate/patterns/toys/top has no README that explains its patterns and when to use them`],
     [
-      'docs/catalogue.md',
-      'docs/catalogue.md:0 has no row of quorate/patterns/toys/top: | Use case | Pattern: `Export` | [toys/top] |',
+      CATALOGUE,
+      `${CATALOGUE}:0 has no row of quorate/patterns/toys/top: | Use case | Pattern: `Export` | [toys/top] |`,
     ],
     ['examples/toys/main.ts', 'examples/toys:0 is missing: an example of quorate/patterns/toys/top to run'],
     ['examples/README.md', 'examples/README.md:0 does not name examples/toys'],
   ])('reports a missing %s', (path, problem) => expect(without(path)).toContain(problem));
   test('reports catalogue names that are not exported', () => {
     const rest = { ...good, [`${src}/toys/top/index.ts`]: '' };
-    expect(problems(families, rest)).toEqual(['docs/catalogue.md:3 quorate/patterns/toys/top exports no spin']);
-    const misspelt = good['docs/catalogue.md'].replace('turn()', 'trun()');
-    expect(problems(families, { ...good, 'docs/catalogue.md': misspelt })).toEqual([
-      'docs/catalogue.md:3 quorate exports no trun',
+    expect(problems(families, rest)).toEqual([`${CATALOGUE}:3 quorate/patterns/toys/top exports no spin`]);
+    const misspelt = good[CATALOGUE].replace('turn()', 'trun()');
+    expect(problems(families, { ...good, [CATALOGUE]: misspelt })).toEqual([
+      `${CATALOGUE}:3 quorate exports no trun`,
     ]);
   });
   test.each([

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { repoOf } from '../../check/repo.js';
 import { catalogue } from '../../check/rules/catalogue.js';
 import { rowsInUse, withColumn } from './column.js';
+import { CATALOGUE } from './rows.js';
 
 const toys = 'packages/patterns/src/toys';
 const files = {
@@ -12,7 +13,7 @@ const files = {
 };
 const core = 'packages/cluster/src/core';
 const useOf = (name: string): string => `import { ${name} } from '@quorate/patterns/toys';`;
-const linkTo = (part: string, file: string): string => `[${part}](../packages/${file})`;
+const linkTo = (part: string, file: string): string => `[${part}](../../${file})`;
 const aAndB = { [`${core}/a.ts`]: useOf('Top'), [`${core}/b.ts`]: useOf('Top') };
 
 const page = (...cells: readonly string[]): string =>
@@ -64,7 +65,7 @@ test('the catalogue rule reports outdated rows', () => {
   expect(right).toBe(page(' |', ' |', ` ${link} |`));
   const problems = (catalogued: string): number[] =>
     catalogue
-      .check(repoOf({ ...repo, 'docs/catalogue.md': catalogued }))
+      .check(repoOf({ ...repo, [CATALOGUE]: catalogued }))
       .flatMap(({ line, message }) => (message.startsWith('run npm run catalogue') ? line : []));
   expect(problems(text)).toEqual([1, 3]);
   expect(problems(right)).toEqual([]);
@@ -82,7 +83,7 @@ test('a reference implementation links to the production code that its doc comme
 test('the catalogue rule reports an unused kernel without the note, and a used one with it', () => {
   const repo = { ...files, ...marked, [`${core}/b.ts`]: useOf('spin') };
   const text = withColumn(page(), rowsInUse(repoOf(repo), page()));
-  expect(catalogue.check(repoOf({ ...repo, 'docs/catalogue.md': text }))).toMatchObject([
+  expect(catalogue.check(repoOf({ ...repo, [CATALOGUE]: text }))).toMatchObject([
     { line: 2, message: expect.stringContaining('spin is no longer a reference implementation') },
     { line: 3, message: expect.stringContaining('add to the doc comment of rest') },
   ]);

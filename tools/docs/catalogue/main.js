@@ -1,5 +1,5 @@
 /**
- * `npm run catalogue` updates the "Used in" column of docs/catalogue.md. Given the path of another checkout, it only
+ * `npm run catalogue` updates the "Used in" column of the pattern catalogue. Given the path of another checkout, it only
  * counts the patterns in use there.
  */
 import { readFileSync, writeFileSync } from 'node:fs';

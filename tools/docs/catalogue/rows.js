@@ -1,4 +1,4 @@
-export const CATALOGUE = 'docs/catalogue.md';
+export const CATALOGUE = 'packages/patterns/docs/catalogue.md';
 
 /**
  * A row of the catalogue: use case, pattern, family and users.

@@ -4,9 +4,21 @@
  */
 import type { TracingChannel } from 'node:diagnostics_channel';
 
-/** The fields of each kind of operation, as published on the tracing channel `quorate:<kind>`. */
+/**
+ * The fields of each kind of operation, as published on the tracing channel `quorate:<kind>` of
+ * `node:diagnostics_channel`. Quorate's metrics and spans are built from these channels.
+ *
+ * @example
+ * subscribe('tracing:quorate:once:error', (message) => {
+ *   const { name, error } = message as OperationCall<'once'>;
+ *   console.error(`${name} has failed`, error);
+ * });
+ */
 export interface OperationDetails {
-  /** Acquiring a lock. The result is the handle, or undefined if `tryAcquire` found the lock held. */
+  /**
+   * Acquiring a lock, including those behind other features. The result is the handle, or undefined if `tryAcquire`
+   * found the lock held.
+   */
   'lock.take': { readonly waits: boolean };
   /** Holding a lock, from acquisition to release. Fails if the lock was lost. */
   'lock.hold': { readonly token: bigint };
@@ -16,11 +28,11 @@ export interface OperationDetails {
    */
   once: { isRepeated: boolean; isPutOff?: boolean };
   /**
-   * One attempt of a job. `isInterrupted` is set at the end if it rejected after being asked to stop; it then runs
-   * again, and the attempt does not count.
+   * One attempt of a cron job. `isInterrupted` is set at the end if it rejected after being asked to stop; it then
+   * runs again, and the attempt does not count.
    */
   'job.run': { readonly scheduledAt: Date; readonly attempt: number; isInterrupted?: boolean };
-  /** The part of a job's attempt that exceeds `warnAfterMs`. */
+  /** The part of a cron job's attempt that exceeds `warnAfterMs`. */
   'job.stall': { readonly scheduledAt: Date; readonly attempt: number };
   /** The part of a saga step or compensation that exceeds `warnAfterMs`. */
   'saga.stall': { readonly step: string; readonly direction: 'forward' | 'back'; readonly key: string };
@@ -127,7 +139,7 @@ export type OperationKind = keyof OperationDetails;
 export type OperationCall<Kind extends OperationKind = OperationKind> = OperationDetails[Kind] & {
   /** The name of the backend, such as `postgres`. */
   readonly engine: string;
-  /** The name of the lock, job, queue, outbox, saga, limit or cache. For `once`, the key. */
+  /** The name of the lock, cron job, queue, outbox, saga, limit or cache. For `once`, the key. */
   readonly name: string;
   readonly result?: unknown;
   readonly error?: unknown;
