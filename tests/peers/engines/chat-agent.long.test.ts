@@ -1,4 +1,4 @@
-/** Runs the manual's chat agent in processes that are killed, and then replaced one by one with a new version. */
+/** Runs the example chat agent in processes that are killed, and then replaced one by one with a new version. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -11,14 +11,14 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { examplesIn } from '../../../tools/docs/readme-examples.js';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
-const PAGE = new URL('../../../docs/features/chat-agent.md', import.meta.url);
+const PAGE = new URL('../../../examples/chat-agent/README.md', import.meta.url);
 const CHATS = 12;
 const TOKENS = 30;
 const FAULTS = ['SIGKILL', 'SIGKILL', 'SIGKILL', 'SIGTERM', 'SIGTERM'] as const;
 const WAIT = { timeout: 120_000, interval: 20 };
 
 const programs = postgresPrograms();
-const [recipe] = examplesIn('chat-agent.md', readFileSync(PAGE, 'utf8'))[0]!.code.split('// Trying it out');
+const [recipe] = examplesIn('README.md', readFileSync(PAGE, 'utf8'))[0]!.code.split('// Trying it out');
 
 /** Each call of the model has its own mark, so an answer shows which attempt has succeeded. */
 const program = (address: object, version: number): string => `
@@ -78,7 +78,7 @@ class Instances {
   }
 }
 
-/** Does what the manual's script and `EventSource` do. */
+/** Does what the example's script and `EventSource` do. */
 class Browser {
   /** The answers that it has been sent as replies, and those that it has put together from events. */
   readonly replies: string[] = [];
@@ -138,7 +138,7 @@ class Browser {
   }
 }
 
-describe.skipIf(programs === undefined)('the chat agent of the manual, on PostgreSQL', () => {
+describe.skipIf(programs === undefined)('the example chat agent, on PostgreSQL', () => {
   test('browsers show every answer whole, through kill -9 and a rolling deployment', async () => {
     const server = await PostgresServer.start(programs!);
     onTestFinished(() => server.stop());

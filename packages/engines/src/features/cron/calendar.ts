@@ -15,16 +15,20 @@ import { checkZone, Zone } from './zone.ts';
 export interface ScheduleOptions {
   /**
    * A cron expression: minute, hour, day of month, month and day of week, with an optional leading field for seconds.
+   *
+   * `5/15` starts at 5 and counts in steps of 15. Ranges may wrap around, as in `FRI-MON` or `22-2`, and names may be
+   * written out. `?` stands for any day. With `?`, write weekdays by name, because Quartz numbers them differently.
    */
   readonly cron?: string | undefined;
   /**
    * The IANA time zone of `cron`, such as `Europe/Berlin`. Default `UTC`.
    *
    * A time that daylight saving skips runs after the gap. A time that occurs twice runs once, except in schedules that
-   * run every hour or have a wildcard in the minute field, which continue through the repeated hour.
+   * run every hour or have a wildcard in the minute field, which continue through the repeated hour. The rules of
+   * time zones come from the version of Node.js.
    */
   readonly timeZone?: string | undefined;
-  /** An interval in milliseconds. Runs are due at its multiples since the Unix epoch. */
+  /** An interval in milliseconds. Runs are due at its multiples since the Unix epoch, so weekly ones on Thursdays. */
   readonly everyMs?: number | undefined;
 }
 

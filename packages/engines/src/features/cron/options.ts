@@ -13,7 +13,11 @@ import { CRON_OPTIONS } from './option-names.ts';
 
 /** Options of `shared.cron()`. */
 export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
-  /** Which missed runs to make up: `last`, `all` or `none`. Default `last`. */
+  /**
+   * Which missed runs to make up: `last`, `all` or `none`. After a change of the times, at most those of the last
+   * minute are made up. PostgreSQL, MySQL and Redis decide by their own clock when a run is due. On other backends,
+   * the instance with the fastest clock decides. Default `last`.
+   */
   readonly missed?: MissedRunPolicy;
   /**
    * Maximum number of attempts per run, up to 1,000. Failures and crashes count; interruptions by `close()` or `stop()`

@@ -41,11 +41,16 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
    * Runs `work` in a transaction that also completes the job, so that its writes take effect exactly once. What `work`
    * returns is the job's result. Rolls back and rejects with `lease-lost` if the worker has lost its claim. Rejects
    * with `unsupported` on a backend without transactions. On SQLite, `work` must be synchronous.
+   *
+   * It works at every isolation level. On PostgreSQL above `read committed`, progress and log lines from inside it are
+   * stored only when the attempt ends. If your own code raises the level, a worker learns that from its first conflict,
+   * which costs one attempt.
    */
   transaction(work: (tx: Own) => R | Promise<R>): Promise<R>;
   /**
    * Completes the job as part of your own transaction. Call it last, and commit before the handler returns. If it
-   * rejects, the transaction must be rolled back.
+   * rejects, the transaction must be rolled back. After a rollback the attempt fails, even if the handler catches the
+   * error. The notes on isolation levels of `transaction()` apply.
    */
   complete(tx: Tx, result?: R): Promise<void>;
   /** @internal */

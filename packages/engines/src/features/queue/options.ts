@@ -65,27 +65,33 @@ export interface QueueJobOptions extends QueueDelay, WhenUsedOptions {
   /**
    * The job's id, such as an order number. Nothing is added while the id is in use, so `add()` is idempotent, and
    * another payload or key is refused. The id of a completed job stays in use for seven days, or for the worker's
-   * `keepMs` if that is set. Cancelling or deleting a job frees its id. By default the id is random.
+   * `keepMs` if that is set. It has up to 512 bytes, and cannot be combined with `dedupeKey`. By default it is random.
+   *
+   * Cancelling or deleting a job frees its id. If the cancelled job's handler is still running, `add()` waits up to
+   * `timeoutMs` for it, and then rejects with the reason `job-stopping`. In a transaction, it rejects without waiting.
    */
   readonly id?: string | undefined;
   /** An integer from -1,000 to 1,000. A higher priority runs first, but never reorders an ordered key. Default 0. */
   readonly priority?: number | undefined;
   /**
    * Jobs with the same key run one at a time, in the order in which they were added. A delayed or retrying job holds
-   * back its key, and so does a dead letter.
+   * back its key, and so does a dead letter. Outside transactions, overlapping calls of `add()` on one coordinator keep
+   * their order, because they are sent one at a time. If one fails in an outage, those that wait behind it reject too.
    */
   readonly key?: string | undefined;
   /**
    * How many jobs with this `key` may run at once, across all workers, up to 1,000. Above 1 they are unordered, and a
-   * delayed or retrying job holds back no other. Use the same value for all jobs of a key. Default 1.
+   * delayed or retrying job holds back no other. A free slot goes to the key's job with the highest priority. Use the
+   * same value for all jobs of a key. Default 1.
    */
   readonly keyConcurrentMax?: number | undefined;
   /** If a job with this value has not started yet, nothing is added, and its id is returned. */
   readonly dedupeKey?: string | undefined;
   /**
-   * With `dedupeKey`: the existing job takes over the new payload and delay. If that job has started, the new one waits
-   * for it, like a job with the same `key`. Each `key` has a debounce of its own. With `waitMaxMs`, a job is due at most
-   * that many milliseconds after it was first added, however often it is replaced. Default false.
+   * With `dedupeKey`: the existing job takes over the new payload, delay, `attemptsMax`, `runMaxMs` and context. If
+   * that job has started, the new one waits for it, like a job with the same `key`. Each `key` has a debounce of its
+   * own. With `waitMaxMs`, a job is due at most that many milliseconds after it was first added, however often it is
+   * replaced. It cannot be combined with a `keyConcurrentMax` above 1. Default false.
    */
   readonly debounce?: boolean | { readonly waitMaxMs?: number | undefined } | undefined;
   /** Overrides the worker's `attemptsMax` for this job. */
@@ -125,7 +131,10 @@ export interface QueueFinishedJob<D = unknown> {
 export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions {
   /** How many jobs this worker runs at once, up to 10,000. Default 10. */
   readonly concurrentMax?: number | undefined;
-  /** This worker starts no job while so many of the queue are running in all processes. Set it on every worker. */
+  /**
+   * This worker starts no job while so many of the queue are running in all processes. Set it on every worker. It also
+   * stops the worker from claiming jobs ahead of its free slots.
+   */
   readonly queueConcurrentMax?: number | undefined;
   /** Starts at most `max` attempts in any `windowMs`, across all workers. Set it on every worker. */
   readonly queueRateLimit?: Quota | undefined;
@@ -151,15 +160,24 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
    * How long completed and cancelled jobs and their ids are kept, in milliseconds. 0 deletes them as they finish. By
    * default, jobs are kept for an hour and chosen ids for seven days. The queue remembers a period of more than an
    * hour, and the workers that do not set this option follow it.
+   *
+   * Once a job is deleted, `result()` rejects with `not-found`, and an `add()` whose response was lost can add it
+   * again. Keep jobs for a minute or more if that matters.
    */
   readonly keepMs?: number | undefined;
   /** How long dead letters are kept, in milliseconds. By default they stay until they are redriven or deleted. */
   readonly keepDeadMs?: number | undefined;
-  /** Keeps only this many of the latest completed jobs, and as many cancelled ones. Unlimited by default. */
+  /**
+   * Keeps only this many of the latest completed jobs, and as many cancelled ones. Above 1,000, each worker may exceed
+   * it by a tenth for up to a minute. Unlimited by default.
+   */
   readonly keepMax?: number | undefined;
-  /** Keeps only this many of the latest dead letters. Unlimited by default. */
+  /** Like `keepMax`, for dead letters. Unlimited by default. */
   readonly keepDeadMax?: number | undefined;
-  /** Called when a job that this worker ran has been stored as completed. A crash in between skips the call. */
+  /**
+   * Called when a job that this worker ran has been stored as completed. A crash in between skips the call. Like
+   * `onDeadLetter`, it does not count towards `concurrentMax`.
+   */
   readonly onCompleted?: ((job: QueueFinishedJob<D>, result: R) => unknown) | undefined;
   /**
    * What a dead letter does to the later jobs of its ordered key. With `hold-key`, they wait until it is redriven or

@@ -131,7 +131,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Adds up to 10,000 jobs in order, either all or none, and returns their ids.
+   * Adds up to 10,000 jobs and 16 MiB in order, either all or none, and returns their ids.
    *
    * @example
    * await emails.addMany(users.map(({ id, email }) => ({ data: { to: email }, key: id })));
@@ -396,7 +396,10 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return count;
   }
 
-  /** Makes one dead letter run again, with a fresh count of attempts. Returns false if the job is not a dead letter. */
+  /**
+   * Makes one dead letter run again, with a fresh count of attempts. If it has `holdsKey`, it runs before the jobs that
+   * wait for it. Returns false if the job is not a dead letter.
+   */
   redrive(id: string): Promise<boolean> {
     return this.#changeOne(id, (ids) => this.#store.redrive(this.name, ids));
   }
@@ -441,7 +444,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return { env: this.#context.env, name: this.name, store: this.#store, request: (send) => this.#request(send) };
   }
 
-  /** Lists the workers of this queue in all processes. One appears a second after its start. */
+  /** Lists this queue's workers in all processes, from a second after their start to 90 seconds after a crash. */
   async workers(): Promise<readonly QueueWorkerInfo[]> {
     return (await listWorkers(this.#context, this.#timeoutMs)).filter(({ queue }) => queue === this.name);
   }

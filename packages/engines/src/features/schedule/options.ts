@@ -10,7 +10,9 @@ export interface ScheduleDefinition<I = unknown> extends ScheduleOptions, JobOpt
   /** Which times to make up after a pause or a period without workers: `last`, `all` or `none`. Default `last`. */
   readonly missed?: MissedRunPolicy | undefined;
   /**
-   * Whether to `skip` a time while the schedule's previous run or job is unfinished, or `allow` both. Default `skip`.
+   * Whether to `skip` a time while the schedule's previous run or job is unfinished, or `allow` both. A stuck run is
+   * unfinished, and a dead letter is not. With `skip`, the times that `missed: 'all'` makes up run one after another.
+   * Default `skip`.
    */
   readonly overlap?: 'skip' | 'allow' | undefined;
   /** Up to 16 tags for each run, by which `find()` lists it. Only the schedules of a workflow can have them. */
@@ -19,7 +21,11 @@ export interface ScheduleDefinition<I = unknown> extends ScheduleOptions, JobOpt
 
 /** Options of the methods of {@link Schedules} that concern one schedule. */
 export interface ScheduleCallOptions<Tx = never> {
-  /** An open transaction of the application. A change takes effect only if it commits. */
+  /**
+   * An open transaction of the application. A change takes effect only if it commits. If the schedule has changed
+   * during a `repeatable read` transaction, the call rejects with the reason `serialization-failure`. Retry the
+   * transaction.
+   */
   readonly tx?: Tx | undefined;
 }
 

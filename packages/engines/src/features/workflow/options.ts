@@ -16,7 +16,10 @@ import { DEFAULT_LIMITS } from './storage/format.ts';
 
 /** Options of `shared.workflow()`. */
 export interface WorkflowOptions<Tx = never, S = WorkflowSignals, In = unknown, I = In> extends WorkflowAttemptOptions {
-  /** A Standard Schema for the input. `start()` rejects what it does not accept, and the function gets its output. */
+  /**
+   * A Standard Schema for the input. `start()` rejects what it does not accept, and the function gets its output. It
+   * belongs to the current `version`: a run of an earlier one that has not begun gets its input as it was passed.
+   */
   readonly schema?: QueueSchema<In, I> | undefined;
   /** A Standard Schema for each signal and request, by name. Other names are then refused, and do not compile. */
   readonly signals?: S | undefined;
@@ -107,7 +110,8 @@ export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'p
   readonly concurrentMax?: number | undefined;
   /**
    * How long finished runs are kept, in milliseconds. Their ids then count as new. At least a minute. Default 30 days.
-   * The workflow remembers a longer period, and the workers that do not set this option follow it.
+   * The workflow remembers a longer period, and the workers that do not set this option follow it. A child also stays
+   * as long as its parent, unless both have completed. A stuck run is kept indefinitely.
    */
   readonly keepMs?: number | undefined;
 }

@@ -290,7 +290,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /**
    * Lists the runs that match a filter, by default newest start first. Pass `next` or `previous` as the `cursor` of
-   * another page.
+   * another page. Paging skips no run that matches throughout. It repeats one only with `orderBy: 'finished'`, if the
+   * run is redriven and finishes again.
    *
    * @example
    * const { runs, next } = await chats.find({ tag: 'tenant:acme', state: 'failed', finishedSince });
@@ -341,7 +342,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /**
    * Cancels the unfinished runs that match a filter, which must have a condition. Returns their number. It does not
-   * wait for stuck runs.
+   * wait for stuck runs or for compensations. It begins with the newest, and leaves out runs that start later.
    */
   cancelAll(filter: WorkflowRunFilter): Promise<number> {
     const store = new BulkRunStore(this.store);
@@ -382,7 +383,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
 
   /**
    * Lets the stuck runs that match a filter continue, or with `state: 'failed'` the failed ones. Returns their number.
-   * It skips and reports the runs that `redrive()` would refuse.
+   * It begins with the oldest, and skips and reports the runs that `redrive()` would refuse.
    */
   redriveAll(filter: WorkflowRunFilter = {}, options: WorkflowRedriveAllOptions = {}): Promise<number> {
     return redriveRuns(new BulkRunStore(this.store), filter, options);

@@ -75,7 +75,11 @@ export interface WorkflowCallOptions {
   readonly cleanup?: boolean | undefined;
 }
 
-/** Limits on the attempts of a step or a transaction. While it waits for them, it uses no attempt and no worker. */
+/**
+ * Limits on the attempts of a step or a transaction, but not on its compensation. While it waits for them, it uses no
+ * attempt and no worker. An attempt that exceeds `runMaxMs` loses its permit even if its callback is still running, so
+ * stop when `signal` aborts.
+ */
 export interface WorkflowLimitOptions {
   /** A rate limiter from `shared.limit()`. Each attempt consumes 1. */
   readonly rateLimit?: RateLimiter | undefined;
@@ -179,7 +183,8 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   sleepUntil(name: string, time: Date | number, options?: WorkflowCallOptions): Promise<void>;
   /**
    * Returns the time in milliseconds since the Unix epoch, on the backend's clock. It is that of the last call that has
-   * ended, or else that at which the function began, so it is the same in every replay.
+   * ended, or else that at which the function began, so it is the same in every replay. Inside a step, it is the
+   * current time.
    */
   now(): number;
   /**
@@ -190,7 +195,7 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
    * if (!wf.isReplaying) logger.info('waiting for approval');
    */
   readonly isReplaying: boolean;
-  /** Like `Math.random()`, but the same in every replay. */
+  /** Like `Math.random()`, but the same in every replay. Inside a step, it is new in each attempt. Not for secrets. */
   random(): number;
   /**
    * Returns true unless the run had got past this place before the code was changed. Put new or changed calls behind
@@ -202,7 +207,8 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   patched(name: string): boolean;
   /**
    * Return its result from the function, to run the newest version from the top with an empty journal. The run keeps
-   * its id and the signals that it has not received. The earlier calls can no longer be compensated.
+   * its id and the signals that it has not received. The earlier calls can no longer be compensated. The
+   * signals are copied, so if hundreds may be waiting, handle several before each restart.
    *
    * @example
    * return wf.restart({ month: month + 1 });
@@ -248,6 +254,8 @@ export interface WorkflowScope<Tx = never, S = WorkflowSignals, In = unknown> {
   ): Promise<StreamEvent<StoredValue<E>> | undefined>;
   /**
    * Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own.
+   * The run's id is `<parent workflow>/<parent id>/<name>`, with `~2` for the second call with that name. If its
+   * `deadlineMs` ends, the call throws an `AbortError`.
    */
   child<I, R>(
     name: string,

@@ -56,7 +56,11 @@ export interface WorkOptions {
   /**
    * Returns the values to store with a job, run, event, message, saga, schedule or actor call, such as the tenant. It
    * is called synchronously by the method that adds the work, which rejects if this throws. The result is an object of
-   * up to 4 KiB, or undefined.
+   * up to 4 KiB, or undefined. It is stored under the codec.
+   *
+   * Repeated or deduplicated calls keep the context of the first, and debounced ones that of the last. A signal does
+   * not change the context of its run. An actor's alarm or message has that of the call whose handler has set or sent
+   * it.
    *
    * @example
    * postgres(pool, { context: () => ({ tenant: store.getStore()?.tenant }) });
@@ -65,6 +69,8 @@ export interface WorkOptions {
   /**
    * Wraps every call of a handler. It must call `next` once and return its promise. It cannot change the handler's
    * result or hide its error. If it throws, or returns without calling `next`, the attempt fails and is retried.
+   * That also holds after the handler has succeeded, because a transaction around it may have rolled back. It runs
+   * inside the handler's span and time limit.
    *
    * @example
    * postgres(pool, { around: ({ id, context }, next) => store.run({ ...context, id }, next) });
@@ -72,7 +78,11 @@ export interface WorkOptions {
   readonly around?: ((work: Work, next: () => Promise<unknown>) => unknown) | undefined;
   /**
    * Called when work has finally failed or needs an operator, but not for an attempt that will be retried. If it throws
-   * or rejects, its error becomes a warning.
+   * or rejects, its error becomes a warning. It runs without an async context, and `close()` waits for it.
+   *
+   * It also reports a consumer or trigger whose group is refused, a schedule that cannot start, and an actor's alarm or
+   * message that has failed three times, all as `stuck`. It does not report a cancellation, including that by
+   * `deadlineMs`, or an error that an actor returns to its caller.
    *
    * @example
    * postgres(pool, { onFailed: ({ error, kind, name }) => Sentry.captureException(error, { tags: { kind, name } }) });
