@@ -16,7 +16,12 @@ import { awaitRun } from './run-waits.ts';
 
 export type { JobContext, JobHandler, JobOptions } from './options.ts';
 
-/** A scheduled job. Each run happens on one instance, and runs do not overlap. Create it with `shared.cron()`. */
+/**
+ * A cron job. Each run happens on one instance, and runs do not overlap. Create it with `shared.cron()`.
+ *
+ * PostgreSQL, MySQL and Redis decide by their own clock when a run is due. On other backends, the instance with the
+ * fastest clock decides.
+ */
 export class Job<Tx = never> implements AsyncDisposable {
   /** The name of the job. */
   readonly name: string;

@@ -15,8 +15,7 @@ import { CRON_OPTIONS } from './option-names.ts';
 export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
   /**
    * Which missed runs to make up: `last`, `all` or `none`. After a change of the times, at most those of the last
-   * minute are made up. PostgreSQL, MySQL and Redis decide by their own clock when a run is due. On other backends,
-   * the instance with the fastest clock decides. Default `last`.
+   * minute are made up. Default `last`.
    */
   readonly missed?: MissedRunPolicy;
   /**

@@ -16,7 +16,10 @@ export interface WorkflowSchemas {
   readonly result?: QueueSchema | undefined;
   /** For each signal, by name. Names that are neither here nor in `requests` are then refused. */
   readonly signals?: WorkflowSignals | undefined;
-  /** For the value and the reply of each request, by name. Those in `signals` are requests with unchecked replies. */
+  /**
+   * For the value and the reply of each request, by name. A name in `signals` also works as a request, but its reply is
+   * not checked.
+   */
   readonly requests?: WorkflowRequests | undefined;
   /** For the values that steps pass to `emit()`. A step that emits another value fails, and is not retried. */
   readonly output?: QueueSchema | undefined;
