@@ -3,7 +3,23 @@ import { BrandedError } from '@quorate/patterns/base';
 /** Whether a failed request took effect. `unknown` means that it may have been applied, or may still be. */
 export type Outcome = 'not-applied' | 'applied' | 'unknown';
 
-/** The stable codes of {@link CoreError}. The manual's page on errors describes each. */
+/**
+ * The stable codes of {@link CoreError}. The manual's page on errors describes the common ones. These are the others:
+ *
+ * - `not-leader`: the request needs the leader. The client redirects automatically.
+ * - `key-not-found`: `ignoreValue` or `ignoreLease` was used on a missing key, or a transaction has an empty operation.
+ * - `value-provided`, `lease-provided`: a value or lease was combined with `ignoreValue` or `ignoreLease`.
+ * - `lease-exists`: the lease ID is taken. Use ID 0 to let the cluster choose.
+ * - `lease-ttl-too-large`: the TTL exceeds 9,000,000,000 seconds.
+ * - `member-not-learner`: the member is already a voter.
+ * - `bad-leader-transferee`: the target is not an up-to-date voter.
+ * - `user-exists`, `role-exists`: the name is taken.
+ * - `user-not-found`, `role-not-found`, `role-empty`: the name is unknown or empty.
+ * - `role-not-granted`, `permission-not-granted`: the role, or the permission on exactly that range, was never granted.
+ * - `no-root-user`, `no-root-role`: authentication needs a `root` user with the `root` role.
+ * - `root-needed`: `root` and its role cannot be removed while authentication is enabled.
+ * - `users-off`: authentication is disabled. The client continues without logging in.
+ */
 export type CoreErrorCode =
   | 'key-empty'
   | 'value-provided'

@@ -7,7 +7,7 @@ const contents = readFileSync(new URL('../../../../docs/README.md', import.meta.
 
 export default defineConfig({
   title: 'Quorate',
-  description: 'Distributed locks, leader election, cron jobs, idempotency, Raft and CRDTs for Node.js',
+  description: 'Job queues, durable workflows, event streams, cron jobs and locks for Node.js, on your database',
   srcDir: 'dist/pages',
   outDir: 'dist/html',
   cacheDir: 'dist/cache',
@@ -28,8 +28,16 @@ export default defineConfig({
   vite: { build: { chunkSizeWarningLimit: 5000 } },
   themeConfig: {
     nav: [
-      { text: 'Quick start', link: '/start/quick-start' },
-      { text: 'Patterns', link: '/patterns/' },
+      {
+        text: 'On your database',
+        link: '/start/quick-start',
+        activeMatch: '^/(start|features|backends|integrations|production)/',
+      },
+      {
+        text: 'Servers and building blocks',
+        link: '/cluster/running-nodes',
+        activeMatch: '^/(cluster|replicated-data|services|in-process)/',
+      },
       { text: 'API', link: '/reference/api' },
       { text: 'CLI', link: '/reference/cli' },
     ],
@@ -43,7 +51,7 @@ export default defineConfig({
           searchOptions: {
             // Ranks the manual above generated and contributor pages, and the top of a page above its sections.
             boostDocument: (id, _term, stored) =>
-              (/^\/(api|benchmarks|catalogue|decisions|internals|repository|tables|wire)\b/.test(id) ? 0.25 : 1) *
+              (/^\/(api|decisions|internals|repository)\b/.test(id) ? 0.25 : 1) *
               (String(stored?.['titles']) === '' ? 2 : 1),
           },
         },

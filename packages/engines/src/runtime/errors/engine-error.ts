@@ -44,13 +44,16 @@ export type EngineErrorCode =
  * - `schema-outdated`: the feature needs a table that a later migration adds.
  * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
  * - `serialization-failure`: the database rolled back a transaction because it conflicted with another.
- * - `not-found`: there is no job, saga or run with that name or id.
+ * - `not-found`: there is no cron job, saga or run with that name or id.
  * - `job-failed`: the queue's job has been dead-lettered.
  * - `job-cancelled`: the queue's job has been cancelled.
  * - `run-failed`, `run-cancelled`, `run-stuck`: the workflow's run has no result. Terminated runs count as cancelled.
  * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
+ * - `run-unfinished`: the run or job has to end before it can be deleted, or before its schedule can run again.
+ * - `request-rejected`, `request-unanswered`: the run has rejected the request, or has restarted without replying.
  * - `redrive-undecided`: a redrive would keep calls that may no longer hold. Pass `fromStep` or `afterUndone`.
  * - `job-postponed`: thrown by `job.postpone()`, to end the handler.
+ * - `job-stopping`: a cancelled job with this id is still running. Add the job again when its handler has stopped.
  * - `trimmed`: the events of a stream, or the chunks of a run's output, that the reader needs next are gone.
  * - `version-conflict`: the key of a stream no longer has the expected version.
  * - `group-stopped`: a consumer group cannot catch up, because a partition waits for an operator.
