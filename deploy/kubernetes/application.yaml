@@ -1,5 +1,5 @@
 # An application that embeds a CRDT store, such as deploy/application/server.mjs. It needs the Secret `shop-data-key`;
-# see docs/production/containers.md.
+# see docs/cluster/containers.md.
 
 # The seed: one DNS name that resolves to all pods.
 apiVersion: v1

@@ -1,4 +1,4 @@
-# A three-node Quorate cluster with mutual TLS. It needs the Secret `quorate-tls`; see docs/production/containers.md.
+# A three-node Quorate cluster with mutual TLS. It needs the Secret `quorate-tls`; see docs/cluster/containers.md.
 
 # Gives each member a stable DNS name.
 apiVersion: v1

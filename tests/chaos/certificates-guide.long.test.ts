@@ -8,7 +8,7 @@ import { Machines } from './guide/machines.ts';
 import { type Block, blocksOf } from './guide/pages.ts';
 
 const page = (name: string): readonly Block[] =>
-  blocksOf(fileURLToPath(new URL(`../../docs/production/${name}`, import.meta.url)));
+  blocksOf(fileURLToPath(new URL(`../../docs/cluster/${name}`, import.meta.url)));
 
 describe.skipIf(process.platform !== 'linux')('enabling TLS and then authentication on a running cluster', () => {
   const machines = new Machines();

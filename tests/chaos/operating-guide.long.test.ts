@@ -7,14 +7,13 @@ import { Machines } from './guide/machines.ts';
 import { type Block, blocksOf } from './guide/pages.ts';
 
 const page = (name: string): readonly Block[] =>
-  blocksOf(fileURLToPath(new URL(`../../docs/${name}`, import.meta.url)));
-const troubleshooting = page('production/troubleshooting.md');
-const deployment = page('production/deployment.md');
-const nodes = page('cluster/running-nodes.md');
-const client = page('cluster/client.md');
-const monitoring = page('production/monitoring.md');
-const upgrades = page('production/upgrades.md');
-const backups = page('production/backup-restore.md');
+  blocksOf(fileURLToPath(new URL(`../../docs/cluster/${name}`, import.meta.url)));
+const troubleshooting = page('troubleshooting.md');
+const deployment = page('deployment.md');
+const nodes = page('running-nodes.md');
+const client = page('client.md');
+const monitoring = page('monitoring.md');
+const backups = page('backup-restore.md');
 
 // Each machine needs its own loopback address, and only Linux provides those by default.
 describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
@@ -74,7 +73,7 @@ describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
   test('deployment', async () => {
     await follow(deployment, 'systemd');
     await follow(nodes, 'Options');
-    await follow(troubleshooting, 'Clusters and CRDT stores');
+    await follow(troubleshooting, 'First steps');
   });
 
   test.each([
@@ -86,7 +85,7 @@ describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
     [client, 'Leases'],
     [client, 'Transactions'],
     [nodes, 'Restart the cluster'],
-    [upgrades, 'Upgrade a cluster'],
+    [deployment, 'Upgrade a cluster'],
     [nodes, 'Add a member'],
     [nodes, 'Remove a member'],
     [nodes, "Change a member's address"],
@@ -196,7 +195,7 @@ describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
     await expect(machines.carryOut({ ...block, output: undefined })).rejects.toThrow(/status 1/);
   });
   test('every code block in the manual was run', () => {
-    const all = [troubleshooting, deployment, nodes, client, monitoring, upgrades, backups].flat();
+    const all = [troubleshooting, deployment, nodes, client, monitoring, backups].flat();
     expect(all.filter((block) => !done.has(block)).map(({ place }) => place)).toEqual([]);
   });
 });

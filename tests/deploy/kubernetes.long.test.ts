@@ -27,7 +27,7 @@ function createHost(): ContainerHost {
 
 /** Runs the `quorate` command on the manual page that starts with `name`, and returns its output. */
 function runFromManual(name: string, cwd: string): string {
-  const page = readFileSync(join(ROOT, 'docs/production/containers.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/cluster/containers.md'), 'utf8');
   const args = new RegExp(`^quorate (${name}[^>\n]*)`, 'm').exec(page)![1]!.trim().replaceAll("'", '').split(' ');
   return execFileSync(process.execPath, [join(ROOT, 'packages/quorate/bin/quorate.js'), ...args], { cwd }).toString();
 }

@@ -42,7 +42,7 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
   test.each([
     ['leader election', 'features/leader-election'],
     ['graceful shutdown', 'production/graceful-shutdown'],
-    ['service discovery', 'features/service-discovery'],
+    ['service discovery', 'services/discovery'],
   ])('a search for "%s" finds its page first', async (words, path) => {
     const page = await open('');
     await page.getByRole('button', { name: 'Search' }).click();

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { openRepo } from '../../tools/check/repo.js';
 import { examplesIn } from '../../tools/docs/readme-examples.js';
 
-const PAGE = 'docs/start/recipes.md';
+const PAGE = 'examples/recipes.md';
 const examples = examplesIn(PAGE, openRepo(fileURLToPath(new URL('../..', import.meta.url))).text(PAGE));
 const [importing, rest] = [/^import \{ .+ \} from 'quorate';$/, /\S/];
 
