@@ -31,6 +31,9 @@ export interface ActorAdmin {
    * Yields the actors of a type that have a state, an alarm, or an undelivered or deferred message. They are sorted
    * only in chunks of about a thousand, and on Redis one may appear twice.
    *
+   * It rejects with `unsupported` on a custom backend that has no `keys` method, where `get` shows no deferred messages
+   * either.
+   *
    * @param options `prefix` selects the ids that start with it.
    */
   list(type: AnyActor | string, options?: { readonly prefix?: string }): AsyncGenerator<ActorSummary, void>;
@@ -39,6 +42,9 @@ export interface ActorAdmin {
   /**
    * Deletes everything that `get` shows, after the actor's running handler has ended. Its next call starts from the
    * initial state. Returns false if there was nothing to delete.
+   *
+   * Idempotency keys stay until they expire. If the actor is busy for longer than `timeoutMs`, or its owner has just
+   * crashed, the call rejects with the outcome `unknown`. Check with `get`, and repeat it with a longer timeout.
    */
   delete(type: AnyActor | string, id: string): Promise<boolean>;
   /**

@@ -37,6 +37,10 @@ export interface ActorReader<State> {
    * Returns a stub for another actor. Its calls take effect even if this handler fails afterwards. If this handler runs
    * again, they return their first results instead of taking effect twice, and fail with `mismatch` if their arguments
    * have changed.
+   *
+   * A call is recognised by its target, its method and how often the handler has called that method. One that has
+   * failed or changed nothing runs again. Each call writes a row, which is deleted after the outer call's timeout, or
+   * after a day for alarms, messages and calls with a key. Reads write none.
    */
   call<D extends AnyActor>(actor: D, id: string, options?: ActorCallOptions): ActorStub<D>;
 }
@@ -62,6 +66,8 @@ export interface ActorSelf<State, Alarm extends string = string> extends ActorRe
    * Returns a stub whose methods queue a message for another actor, or for this one. Messages are saved with the state
    * and then delivered exactly once, in order for each receiver. A message whose handler keeps failing is overtaken by
    * later ones: see the option `deferAfterFailures`.
+   *
+   * An actor can have 1,000 undelivered messages.
    */
   send<D extends AnyActor>(actor: D, id: string): ActorSender<D>;
   /** Deletes the state and cancels all alarms. The next call starts from the initial state. */
@@ -73,13 +79,24 @@ type Handlers<Self> = Readonly<Record<string, (self: Self, ...args: any[]) => un
 
 /** The second argument of {@link defineActor}. */
 export interface ActorSpec<State, Calls, Reads, Alarm extends string> {
-  /** Returns the state of an actor that has none stored. States, arguments and results cannot contain instances of classes. */
+  /**
+   * Returns the state of an actor that has none stored. States, arguments and results cannot contain instances of
+   * classes with methods.
+   *
+   * It is stored when a handler in `calls` or `alarms` has used `self.state` and succeeded. Until then, each read gets
+   * a new initial state.
+   */
   readonly state: () => State;
   /** Methods that may change the actor. An actor runs one of them at a time, including its awaits. */
   readonly calls: Calls & Handlers<ActorSelf<NoInfer<State>, NoInfer<Alarm>>>;
   /** Methods that see the committed state, without waiting for running calls. */
   readonly reads?: Reads & Handlers<ActorReader<NoInfer<State>>>;
-  /** The handlers of alarms, by name. Each receives the alarm's argument and id. One that throws is retried. */
+  /**
+   * The handlers of alarms, by name. Each receives the alarm's argument and id. One that throws is retried.
+   *
+   * The retries are at most about five minutes apart. If a type is no longer deployed, its alarms stay stored and do
+   * not fire, with a `QUORATE_ACTORS` warning.
+   */
   readonly alarms?: {
     // biome-ignore lint/suspicious/noExplicitAny: only `any` lets a handler declare the type of its argument
     readonly [Name in Alarm]: (self: ActorSelf<NoInfer<State>, NoInfer<Alarm>>, argument: any, id: string) => unknown;
@@ -122,6 +139,9 @@ export interface ActorRead<Arguments extends readonly unknown[], Result> {
    * Yields the current result, and then the new one after each commit that changes it. A slow subscriber skips to the
    * latest. It continues through moves, crashes and outages. It ends when the loop is left, the stub's `signal` aborts
    * or the actors are closed, and throws if the handler does.
+   *
+   * It also throws if the first value does not arrive within the timeout. The subscribers of one read in one process
+   * share one request.
    *
    * @example
    * for await (const items of actors.cart('ann', { signal }).items.subscribe()) render(items);

@@ -29,13 +29,21 @@ export interface ActorsOptions extends StopOptions {
   readonly tls?: TlsOptions | false | undefined;
   /** The number of shards, from 1 to 1,024. It is fixed when the group first starts. Default 256. */
   readonly shards?: number | undefined;
-  /** How long the actors of a crashed process stay unavailable, in milliseconds. At least 500. Default 10,000. */
+  /**
+   * How long the actors of a crashed process stay unavailable, in milliseconds. At least 500. Default 10,000.
+   *
+   * On a backend without a clock, such as etcd, the next process waits this long from its own start. A process that no
+   * other can reach gives up its shards after twice this time.
+   */
   readonly ttlMs?: number | undefined;
   /** How long a call or an alarm may take, including retries, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
   /**
    * How long a moving shard waits for running handlers before it abandons them, in milliseconds. Default 5,000, or
    * during a shutdown its whole timeout.
+   *
+   * The changes of an abandoned handler are discarded, its further calls fail with `lease-lost`, and its call runs
+   * again on the new owner.
    */
   readonly handOverMs?: number | undefined;
   /** An actor leaves memory after it has been idle for this many milliseconds. Default 120,000. */
@@ -49,7 +57,12 @@ export interface ActorsOptions extends StopOptions {
   readonly memoryBytesMax?: number | undefined;
   /** The maximum number of unanswered calls to one actor, up to 10,000. Default 1,000. */
   readonly mailboxMax?: number | undefined;
-  /** The maximum size of a state, a result or a list of arguments as JSON, up to 4 MiB. Default 256 KiB. */
+  /**
+   * The maximum size of a state, a result or a list of arguments as JSON, up to 4 MiB. Default 256 KiB.
+   *
+   * It also bounds an actor's undelivered messages, and the arguments of its alarms. Text that is not ASCII takes up to
+   * three times its size in the backend.
+   */
   readonly valueBytesMax?: number | undefined;
   /**
    * After this many consecutive failures of one sender's messages, a failing message is retried separately, and later

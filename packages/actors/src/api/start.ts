@@ -44,6 +44,9 @@ const INTERRUPT_MS = 2000;
  * running processes (`mismatch`), if those cannot connect to this one (`refused`), or if the backend is full
  * (`unavailable`, with the reason `no-space`).
  *
+ * Without a signal handler of your own, running calls get ten seconds after SIGTERM, and two after Ctrl-C. While the
+ * backend is unreachable, changes wait and reads stop within `ttlMs`. Calls then fail with `timed-out`.
+ *
  * @example
  * const actors = await startActors(shared, { cart });
  * await actors.cart('ann').add('tea');

@@ -61,7 +61,12 @@ export class KvAtomicOperation {
     return this.#add(deleteMutation(key));
   }
 
-  /** Adds `n` to a {@link KvU64}, modulo 2^64. A missing key is set to `n`. */
+  /**
+   * Adds `n` to a {@link KvU64}, modulo 2^64. A missing key is set to `n`.
+   *
+   * A `Deno.KvU64` is accepted too. The key is not read, so counters cause no conflicts. If it has a value of another
+   * type, the commit rejects with `type-mismatch`.
+   */
   sum(key: KvKey, n: bigint): this {
     return this.#add(numericMutation('sum', key, n));
   }

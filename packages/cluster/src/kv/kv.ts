@@ -42,6 +42,10 @@ const DELETE_BATCH_SIZE = 500;
  * A transactional key-value store with the API of Deno KV, plus interactive transactions and snapshots. Get one from
  * `client.kv()` or `shared.kv()`. Calls fail with a {@link KvError}.
  *
+ * On PostgreSQL, the coordinator needs a pool, and reading needs only the `SELECT` privilege. Processes take turns to
+ * commit their batches, so one that is paused during its commit delays the others for up to 10 seconds. Watches poll
+ * every 200 ms there, and a snapshot can expire once it has been idle for 100 seconds.
+ *
  * @example
  * await kv.transaction(async (tx) => {
  *   const { value } = await tx.get<number>(['visits']);
@@ -153,6 +157,9 @@ export class Kv extends KvReader implements Disposable {
    * Runs `work` as a strictly serializable transaction, and resolves with its result. If `work` throws, nothing is
    * written. If another commit changes what it has read, `work` runs again, so it must have no other side effects. It
    * never runs again after a commit whose outcome is unknown.
+   *
+   * What it has read includes the gaps in a listed range. Conflicting transactions of one process wait in a queue, and
+   * those of different processes retry after random delays. No database connection is held while `work` runs.
    */
   async transaction<T>(work: (tx: KvTransaction) => T | Promise<T>, options?: KvTransactionOptions): Promise<T> {
     checkFunction('transaction', work);

@@ -44,7 +44,7 @@ export interface KvListOptions extends KvReadOptions {
 
 /** Options of `set`. */
 export interface KvSetOptions {
-  /** Deletes the key after this many milliseconds. The key may remain visible for a moment longer. */
+  /** Deletes the key after this many milliseconds, by the caller's clock. It may remain visible for a moment longer. */
   readonly expireIn?: number | undefined;
 }
 

@@ -32,7 +32,17 @@ class SharedFailure extends Error {}
 
 const unwrapped = (error: unknown): unknown => (error instanceof SharedFailure ? error.cause : error);
 
-/** A read-through cache shared by all instances. Create it with `shared.cache()`. */
+/**
+ * A read-through cache shared by all instances. Create it with `shared.cache()`.
+ *
+ * While it is in use, each process reads a small log of its invalidations once a second. After two idle seconds, the
+ * next `get()` waits for that read for up to half a second. A process that has missed more than about 250 invalidations
+ * reads all its values from the backend again.
+ *
+ * A value's age is measured by the backend's clock on PostgreSQL, MySQL and Redis, and by the instances' clocks
+ * elsewhere. Each cache sends up to 64 reads and 64 writes at a time. Many misses together can therefore delay lock
+ * renewals, unless caches have their own pool.
+ */
 export class Cache<V, Loaded = unknown> {
   /** The name of the cache. */
   readonly name: string;
@@ -89,6 +99,10 @@ export class Cache<V, Loaded = unknown> {
   /**
    * Returns the value of `key`, loading it if necessary. Rejects with the loader's error if no stale value may be used.
    * While the backend is unreachable, each process loads values for itself. Objects and arrays are frozen.
+   *
+   * An error of another instance's loader is a plain `Error`, so check its `name`, `code` or `status`. The backend
+   * counts as unreachable if it is silent for two seconds. After three timeouts, calls stop waiting for it until it
+   * responds again.
    */
   async get(key: string, options: CacheGetOptions<Loaded> = {}): Promise<V> {
     const signal = options.signal ?? undefined;

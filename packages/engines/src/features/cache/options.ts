@@ -4,7 +4,11 @@ export interface CacheOptions {
   readonly freshMs: number;
   /** How long after `freshMs` the stale value is returned while one instance reloads it, in milliseconds. Default 0. */
   readonly staleMs?: number;
-  /** How long after `freshMs` the stale value is returned if loading fails, in milliseconds. Default 0. */
+  /**
+   * How long after `freshMs` the stale value is returned if loading fails, in milliseconds. Default 0.
+   *
+   * Meanwhile, one instance retries every second.
+   */
   readonly staleIfErrorMs?: number;
   /** Timeout of the loader, in milliseconds. Default 10,000. */
   readonly loadMs?: number;
@@ -28,5 +32,9 @@ export interface CacheGetOptions<V = unknown> {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Loads the value of a key. `signal` aborts after `loadMs`, and when the coordinator is closed. */
+/**
+ * Loads the value of a key. `signal` aborts after `loadMs`, and when the coordinator is closed.
+ *
+ * If it needs another cached value, use a second cache with a shorter `loadMs`.
+ */
 export type CacheLoader<V> = (key: string, call: { readonly signal: AbortSignal }) => V | Promise<V>;

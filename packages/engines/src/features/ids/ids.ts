@@ -43,6 +43,9 @@ const RETRY_MS = 1000;
 /**
  * Generates unique 64-bit Snowflake ids as decimal strings. Each process leases a worker id, so generating an id needs
  * no request. Create it with `shared.ids()`.
+ *
+ * If all worker ids are in use, `shared.ids()` waits, with a `QUORATE_IDS` warning. After `shared.close()` alone, the
+ * worker id stays valid until its lease expires, so that unfinished requests can still generate ids.
  */
 export class Ids implements AsyncDisposable {
   /** The name within which the ids are unique. */

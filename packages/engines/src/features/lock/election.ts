@@ -29,6 +29,8 @@ export class Election<Tx = never> {
    *
    * If leadership is lost, `term.signal` aborts, and the instance campaigns again once `lead` has settled. Outages are
    * retried, and permanent errors reject. `options.signal` ends the campaign, or asks the leader to stop.
+   *
+   * At `close()`, a waiting candidate rejects with `closed`, which never becomes an unhandled rejection.
    */
   run<T>(lead: (term: LockHandle<Tx>) => T | Promise<T>, options: AcquireOptions = {}): Promise<T> {
     return quietWhenClosed(this.#run(lead, options));

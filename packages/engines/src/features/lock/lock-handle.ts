@@ -33,7 +33,12 @@ interface Parts<Tx> extends Fence {
 export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   /** The name of the lock. */
   readonly name: string;
-  /** The fencing token, which is greater than that of every earlier holder. */
+  /**
+   * The fencing token, which is greater than that of every earlier holder.
+   *
+   * To fence a value in the backend itself, pass the handle to `shared.backend.records.put(key, bytes, revision,
+   * handle)`.
+   */
   readonly token: bigint;
   readonly #parts: Parts<Tx>;
   /** `lost` lasts until the holder calls `release()`. */
@@ -56,6 +61,8 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   /**
    * Aborts with a `lease-lost` error when the lock is released, is lost or may have been lost, and with `closed` on
    * shutdown. It is a getter, so `{ ...handle }` does not copy it.
+   *
+   * If renewals fail, it aborts a tenth of `ttlMs` before the lease expires.
    */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {

@@ -34,6 +34,8 @@ export interface TokenOption {
    * The current holder's fencing token, from this or another process. The call then enters without waiting, and
    * releasing its handle does not release the lock. The inner handle ends with the outer one. Rejects with `lease-lost`
    * if the token is not current.
+   *
+   * Another process notices a lost lock up to a second late.
    */
   readonly token?: bigint | undefined;
 }
@@ -58,7 +60,13 @@ export interface LockUse {
 
 const ACQUIRE = new Operation('lock.take');
 
-/** A distributed lock with automatic renewal and fencing tokens. Create it with `shared.lock()`. */
+/**
+ * A distributed lock with automatic renewal and fencing tokens. Create it with `shared.lock()`.
+ *
+ * Do not delete a lock's row or key to free it, because the next waiter acquires it before the holder notices. Stop the
+ * holder instead. A process that waits for thousands of locks sends its requests in batches, and its waiters can lose
+ * their place in the queue. Raise `ttlMs` there, and set `waitMaxMs`.
+ */
 export class Lock<Tx = never> {
   /** The name of the lock. */
   readonly name: string;
@@ -114,6 +122,11 @@ export class Lock<Tx = never> {
   /**
    * Acquires the lock, runs `fn`, releases the lock, and returns the result of `fn`. `fn` should stop when
    * `held.signal` aborts, and fence its writes with `held.guard` or `held.token`.
+   *
+   * An error of `fn` is rethrown unchanged, so its `outcome` describes only the call that failed, not the earlier work.
+   *
+   * A nested call with the same name rejects. That is detected through the async context, so callbacks of a connection
+   * that was opened under the lock count as nested. Use the client's promise API or `AsyncResource.bind`.
    */
   async run<T>(
     fn: (held: LockHandle<Tx>) => T | Promise<T>,

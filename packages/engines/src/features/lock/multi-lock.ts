@@ -68,6 +68,8 @@ export class MultiLockHandle<Tx = never> implements AsyncDisposable {
 /**
  * A lock on several names. They are always acquired in sorted order, which prevents deadlocks. Create it with
  * `shared.lockAll()`.
+ *
+ * While it waits for one name, it holds the earlier ones.
  */
 export class MultiLock<Tx = never> {
   /** The names, sorted and without duplicates. */

@@ -44,6 +44,9 @@ export interface Access<Tx = never> {
  * Every caller first acquires a gate lock. A reader then takes a slot and releases the gate. A writer keeps the gate
  * and waits until all slots are free, so new readers cannot overtake it. Waiting for the gate is fair only if the
  * backend is. A writer's fencing token is that of the gate, and increases from one writer to the next.
+ *
+ * A `read.run()` that is nested in another one enters immediately, even if a writer is waiting. Start a loop's next
+ * read after the previous one has ended.
  */
 export class ReadWriteLock<Tx = never> {
   /** The name of the lock. */

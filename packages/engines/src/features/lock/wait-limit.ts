@@ -21,6 +21,10 @@ export interface LockAcquireOptions extends AcquireOptions {
   /**
    * Maximum wait in milliseconds, after which the call rejects with `timed-out`. The message says whether this process
    * holds the lock, another one does, or the backend did not respond. Unlimited by default.
+   *
+   * Under heavy contention, prefer it to a timeout signal. If the queue takes longer than this, a backend that keeps
+   * the order grants the lock to waiters that are about to time out, and throughput drops. Raise it, or use
+   * `tryAcquire()`.
    */
   readonly waitMaxMs?: number | undefined;
 }

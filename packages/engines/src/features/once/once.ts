@@ -27,11 +27,17 @@ export interface OnceOptions<Tx = never> {
   /**
    * An open transaction to run in. Roll it back if the call rejects, because it may contain part of the work. By
    * default, a backend with transactions begins and commits its own.
+   *
+   * Await each query, and close cursors and `copy` streams before the callback returns. On PostgreSQL, each call holds
+   * a server lock until the commit, so keep a transaction well below 10,000 calls.
    */
   readonly tx?: Tx | undefined;
   /**
    * On backends without transactions, how long other calls get `in-progress` if this process crashes, in milliseconds.
    * Default 10,000.
+   *
+   * If the result cannot be stored in time there, the call rejects with the outcome `applied`. Quorate keeps trying for
+   * ten minutes or until `close()`, and then warns. Meanwhile another instance can repeat the work.
    */
   readonly ttlMs?: number | undefined;
   /**
@@ -42,13 +48,25 @@ export interface OnceOptions<Tx = never> {
   /**
    * Minimum time to keep the result, in milliseconds. It is deleted some time later, and the key then counts as new.
    * Calls that also set `keepMs` see the expiry immediately, except on etcd and Quorate. Unlimited by default.
+   *
+   * To delete many results that were stored without it, match your own key prefix, because open sagas keep their step
+   * results in the same place. On backends other than SQL, list the keys with
+   * `shared.backend.records.list('once/payment:')`, and delete each with `records.put(key, undefined, revision)`. On
+   * Redis, `revision` is the write time in microseconds. On PostgreSQL:
+   *
+   * ```sql
+   * delete from quorate_record
+   * where key like 'once/payment:%'
+   *   and key not in (select key from quorate_expiry)
+   *   and rev < extract(epoch from now() - interval '7 days') * 1e6;
+   * ```
    */
   readonly keepMs?: number | undefined;
 }
 
 export const ONCE: Operation<'once'> = new Operation('once');
 
-/** Returns the result of `fn` for `key`. Every caller, including the first, receives it after a JSON round trip. */
+/** Returns the result of `fn` for `key`. Every caller, including the first, receives the stored copy. */
 export async function once<Tx, T>(
   context: Context<Tx>,
   key: string,

@@ -2,7 +2,7 @@
 export interface Message<M = unknown> {
   /** The ordering key. Messages with the same key are delivered in order, and different keys concurrently. */
   readonly key: string;
-  /** Any JSON value. */
+  /** Any storable value. */
   readonly body: M;
 }
 

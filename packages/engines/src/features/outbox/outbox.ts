@@ -47,7 +47,12 @@ export type { Deliver, Delivery, Message } from './delivery.ts';
 export interface RelayOptions {
   /** Timeout of one delivery, in milliseconds. Default 30,000. */
   readonly runMaxMs?: number;
-  /** Maximum number of concurrent deliveries, each with a different key. Default 64. */
+  /**
+   * Maximum number of concurrent deliveries, each with a different key. Default 64.
+   *
+   * Waiting for a rate limit counts towards `runMaxMs`. With a limit of 2 calls a second, for example, keep this below
+   * 30, so that no delivery waits for more than half of its timeout.
+   */
   readonly concurrentMax?: number;
   /**
    * Number of failed attempts before a message is dead-lettered. Default 20, which takes about an hour, or 3 if the
@@ -59,7 +64,13 @@ export interface RelayOptions {
    * second and doubles up to about five minutes.
    */
   readonly retryDelayMs?: (failures: number) => number;
-  /** Whether a dead letter blocks later messages with its key (`hold-key`) or not (`skip`). Default `hold-key`. */
+  /**
+   * Whether a dead letter blocks later messages with its key (`hold-key`) or not (`skip`). Default `hold-key`.
+   *
+   * With `skip` and hundreds of dead letters per key on PostgreSQL, add an index:
+   *
+   * `create index concurrently on quorate_outbox (name, key) where why is not null and holds`
+   */
   readonly whenPoisoned?: 'hold-key' | 'skip';
   /** Stops the relay after the deliveries in flight have finished. */
   readonly signal?: AbortSignal | undefined;
@@ -152,6 +163,13 @@ export class Outbox<Tx = never, M = unknown> {
   /**
    * Delivers messages at least once. Call it in every instance; one of them is active at a time. Resolves when `signal`
    * aborts or the coordinator is closed, and rejects only on permanent errors.
+   *
+   * After two early crashes, the relay delivers one message at a time to find their cause. If crashes continue, stop
+   * the relays and delete the row. A running relay delivers what it has already read, and a locked row can block the
+   * whole outbox.
+   *
+   * If reading the table takes over ten seconds, delivery stalls with a `QUORATE_OUTBOX` warning. Look for table locks,
+   * or give the relay its own pool.
    */
   async relay(deliver: Deliver<M>, options: RelayOptions = {}): Promise<void> {
     checkFunction('deliver', deliver);
@@ -251,6 +269,8 @@ export class Outbox<Tx = never, M = unknown> {
 
   /**
    * Requeues the dead letters of `key`, followed by the messages that they block. Returns the number of dead letters.
+   *
+   * Like `drop()`, it assigns new positions. With a large backlog, both can time out and still take effect.
    */
   redrive(key: string): Promise<number> {
     return unblockKey(this.#context, this.name, key, 'retry');

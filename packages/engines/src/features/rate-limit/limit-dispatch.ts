@@ -21,6 +21,8 @@ type Dispatch<Options, Handler> = (options: Options, handler: Handler) => boolea
  * `fetch` does not pass its signal to interceptors, so an aborted request still consumes its share. For calls with a
  * timeout, use `limitFetch`.
  *
+ * Await pending requests before you close the agent.
+ *
  * @example
  * const dispatcher = new Agent().compose(limitDispatch(shared.limit('github', { perSecond: 10 })));
  */

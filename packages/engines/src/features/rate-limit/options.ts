@@ -10,6 +10,9 @@ export interface RateLimiterOptions {
   /**
    * The maximum amount within any period of `windowMs`, as in "100 per minute". Above 10,000, and for calls with a
    * `key`, a call may stay counted up to 1% longer than `windowMs`.
+   *
+   * Such a window, and any on etcd or a Quorate cluster, is one row or key with at most 101 counters. Any other stores
+   * one row or list entry per unit.
    */
   readonly max?: number | undefined;
   /** The length of the sliding window, in milliseconds. */
@@ -19,13 +22,20 @@ export interface RateLimiterOptions {
   /**
    * What happens while the backend is unreachable: `reject` fails the call, and `allow` lets it pass uncounted. Default
    * `reject`. A burst or a full connection pool is no outage, and never lets a call pass uncounted.
+   *
+   * With `allow`, an overloaded call waits for at least five seconds. Then `tryAcquire()` denies it, and `acquire()`
+   * tries again. After three timeouts, calls fail or pass immediately until the backend responds again.
    */
   readonly onFailure?: 'reject' | 'allow' | undefined;
 }
 
 /** Options of {@link RateLimiter.remaining} and {@link RateLimiter.reset}. */
 export interface RateLimitKeyOptions {
-  /** Gives this key, such as a user id, its own allowance. Calls without a key share a separate one. */
+  /**
+   * Gives this key, such as a user id, its own allowance. Calls without a key share a separate one.
+   *
+   * A key's stored state expires when it is idle. Keys do not appear in metrics or traces.
+   */
   readonly key?: string | number | bigint | undefined;
 }
 
@@ -52,6 +62,8 @@ export interface WaitOptions extends ConsumeOptions {
   /**
    * Maximum wait in milliseconds, after which the call rejects with `rate-limited`. 0 means never wait. Waiting for the
    * backend's response is limited separately, by `timeoutMs`. Unlimited by default.
+   *
+   * In a token bucket, callers without it can starve callers with it. Set it on all callers or on none.
    */
   readonly waitMaxMs?: number | undefined;
 }

@@ -28,7 +28,15 @@ const OVERLOADED: Decision = { waitMs: 1000 };
 
 const ACQUIRE = new Operation('limit.take');
 
-/** A rate limiter shared by all instances. Create it with `shared.limit()`. */
+/**
+ * A rate limiter shared by all instances. Create it with `shared.limit()`.
+ *
+ * The limit holds by the backend's clock. On etcd and Quorate clusters, admitting a call takes a quorum write, and time
+ * comes from the instances' clocks. If those differ by one second, capacity can return one second early.
+ *
+ * A call whose response is lost or slow may be counted twice, or although it has failed. There is no order between
+ * processes, so in a sliding window cheap calls can starve an expensive one.
+ */
 export class RateLimiter {
   /** The name of the limit. */
   readonly name: string;

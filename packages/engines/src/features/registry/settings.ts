@@ -22,6 +22,8 @@ export interface SettingsOptions<T> extends StopOptions {
   /**
    * Receives the values after each change by any instance. If they differ from the defaults, it is also called before
    * `settings()` resolves.
+   *
+   * It is not awaited, and an error that it throws becomes a warning.
    */
   readonly onChange?: ((values: Readonly<T>) => void) | undefined;
   /** Polling interval in milliseconds. Default 1,000. */
@@ -39,6 +41,11 @@ const PAUSE_MS = 50;
 /**
  * Dynamic configuration shared by all instances. It is stored in one record, so values that are set together are seen
  * together. Create it with `shared.settings()`.
+ *
+ * An instance can skip intermediate values. The fields of nested objects are not checked, and get no defaults.
+ *
+ * If you edit the record `settings/NAME` in SQL, also set `rev = rev + 1`, or a concurrent `set()` can undo the edit.
+ * If it is not valid JSON, the defaults apply with a `QUORATE_SETTINGS` warning, until `set()` replaces it.
  */
 export class Settings<T extends object> implements AsyncDisposable {
   /** The name of these settings. */

@@ -13,7 +13,11 @@ import { checkSteps, type Step } from './steps.ts';
 export interface SagaOptions<Tx = never, I = unknown, R = unknown> {
   /** The version of the steps. Change it whenever you change them. Default 1. */
   readonly version?: number;
-  /** The steps of earlier versions, by version number, for sagas that started with them and have not finished. */
+  /**
+   * The steps of earlier versions, by version number, for sagas that started with them and have not finished.
+   *
+   * An instance that lacks a saga's version leaves the saga alone, and warns.
+   */
   readonly before?: Readonly<Record<number, readonly Step<Tx, I, R>[]>>;
   /** How long the sagas of a crashed process wait before another can resume them, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;

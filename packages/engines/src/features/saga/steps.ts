@@ -26,7 +26,13 @@ export type StepUndo<Tx = never> = SagaUndo & StepTools<Tx>;
 export interface Step<Tx = never, I = unknown, R = unknown> {
   /** Identifies the step in the saga's journal. A renamed step counts as a different step. */
   readonly name: string;
-  /** Performs the step. Pass `call.key` on as an idempotency key. Throw a `SagaRefusal` for a permanent refusal. */
+  /**
+   * Performs the step. Pass `call.key` on as an idempotency key. Throw a `SagaRefusal` for a permanent refusal.
+   *
+   * An error with `retryable: false` and `outcome: 'not-applied'` counts as a refusal too. If the result cannot be
+   * stored, the step is not repeated, and the saga is compensated or becomes stuck. A step that awaits its own saga
+   * never ends.
+   */
   run(scope: SagaScope<I, R>, call: StepCall<Tx>): R | Promise<R>;
   /** Undoes the step when a later one is refused. It may be called although `run` never took effect. */
   compensate?(scope: SagaScope<I, R>, call: StepUndo<Tx>): unknown;
@@ -40,6 +46,8 @@ export interface Step<Tx = never, I = unknown, R = unknown> {
    *
    * Where compensation is impossible (after the pivot, or at a pivot with an unknown outcome), the default is 20, which
    * takes about an hour, and the saga is then stuck. `compensate` always has 20 attempts.
+   *
+   * A crash during the step uses an attempt, also if the process calls `close()` after an uncaught error.
    */
   readonly attemptsMax?: number;
 }

@@ -30,6 +30,10 @@ export function checkSize(what: string, size: number): void {
 /**
  * A distributed semaphore. Each permit is a separate lock with its own fencing tokens. Create it with
  * `shared.semaphore()`.
+ *
+ * A caller tries the permits one round trip at a time, so a large semaphore is slow when it is nearly full. If a
+ * deployment changes `size`, the larger value applies until the old instances have stopped. A call chain that holds all
+ * permits and requests another is refused with `invalid-argument`.
  */
 export class Semaphore<Tx = never> {
   /** The name of the semaphore. */

@@ -17,9 +17,9 @@ import { BATCH_MAX, VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
 
 /** One event for {@link Stream.append}. */
 export interface StreamEntry<E = unknown> extends WhenUsedOptions {
-  /** Chooses the partition. Every group receives the events of a key in order. */
+  /** Chooses the partition, as in Kafka's Java client. Every group receives the events of a key in order. */
   readonly key: string;
-  /** Any JSON value of up to 1 MiB. */
+  /** Any storable value of up to 1 MiB. */
   readonly body: E;
   /**
    * Up to 128 printable ASCII characters, without spaces. While the stream keeps an event that was given this id,
@@ -70,6 +70,9 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
    * Rolls back and rejects with `lease-lost` if the consumer has lost the partition. Needs a SQL backend. On SQLite,
    * `work` must be synchronous. If the handler's last transaction fails, so does the batch, even if the error is
    * caught.
+   *
+   * To skip the events after a failure, commit an empty transaction. If the process is paused just before the commit,
+   * the partition waits. PostgreSQL ends the transaction after `ttlMs`. On MySQL and SQLite, end the process.
    */
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /** The same for a transaction that you have begun, such as an ORM's. Call it last, and roll back if it rejects. */
@@ -79,7 +82,10 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
 /** Handles one event. If it rejects, or resolves with a `Response` that is not `ok`, the event is retried. */
 export type StreamHandler<E> = (event: StreamDelivery<E>) => unknown;
 
-/** Handles consecutive events of one partition. If it rejects, they are retried, and then in smaller batches. */
+/**
+ * Handles consecutive events of one partition. If it rejects, they are retried together once. Each further failure
+ * halves the batch, and each success doubles it again.
+ */
 export type StreamBatchHandler<E, Tx = never, Own extends Tx = Tx> = (
   events: readonly StreamEvent<E>[],
   batch: StreamBatch<Tx, Own>,

@@ -31,6 +31,10 @@ export interface StreamOptions<In = unknown, E = In> {
   /**
    * Events that every group has passed are deleted after this many milliseconds. At least a minute, or `Infinity`. The
    * value is stored with the stream. Default: the stream's, or `Infinity` for a new one.
+   *
+   * Every process that appends to or consumes any stream trims all of them in the background. It can take an hour to
+   * learn of a stream that another process has left. On a single PostgreSQL or MySQL connection, it trims unused
+   * streams only after its own appends and batches. An expired stream keeps its name and position until `delete()`.
    */
   readonly keepMs?: number | undefined;
   /** A hard limit: older events are deleted even if a group has not read them. Stored like `keepMs`. Default none. */
@@ -53,6 +57,8 @@ export interface StreamAppendOptions<Tx = never> extends WhenUsedOptions {
   /**
    * In a versioned stream: the version of the key's last event, or 0 if it has none. With any other, the call is
    * refused with the reason `version-conflict`. All events must have the same key.
+   *
+   * After a conflict, `tx` stays usable. Above `read committed`, PostgreSQL can abort it, so roll back and retry.
    */
   readonly expectedVersion?: number | undefined;
 }
@@ -88,11 +94,20 @@ export interface StreamConsumeOptions extends StopOptions {
   /**
    * Where the group starts if it does not exist yet. It is refused like that of `seek()` if retention has deleted events
    * from there on. Default: the first event that is left.
+   *
+   * A consumer that was refused handles nothing, and is listed as a problem. With `latest`, the group starts when its
+   * consumer first reaches the backend. This instance's appends wait for that, unless they are in a transaction. To
+   * include everything that is appended meanwhile, pass `new Date()`.
    */
   readonly from?: StreamStart | undefined;
   /** How many partitions this consumer handles at once. Default 10, or 1 for `consumeBatches()`. */
   readonly concurrentMax?: number | undefined;
-  /** The most events that are read and acknowledged together, up to 1,000. Default 100. */
+  /**
+   * The most events that are read and acknowledged together, up to 1,000. Default 100.
+   *
+   * A batch also ends at about 1 MiB. Under a steady load, a partition without a full batch collects events for up to
+   * 20 ms.
+   */
   readonly sizeMax?: number | undefined;
   /** The number of failed attempts after which `whenPoisoned` applies. Default 20, which takes about an hour. */
   readonly attemptsMax?: number | undefined;

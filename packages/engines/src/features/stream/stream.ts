@@ -103,6 +103,9 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   /**
    * Appends up to 10,000 events in order, either all or none. They get their positions after the commit.
    *
+   * Its own retries store the events at most once. To repeat a call whose outcome is `unknown`, give the events an
+   * `id`.
+   *
    * @example
    * await orders.append([{ key: order.id, body: { type: 'paid' } }], { tx });
    * await accounts.append([{ key: 'ann', body: withdrawal }], { expectedVersion: 7 });
@@ -198,6 +201,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * Starts a consumer of a group in this process. The consumers of a group share its partitions, and handle each event
    * at least once. It runs until `stop()` or `shared.close()`, and survives outages.
    *
+   * With tracing, a handler continues the trace that appended its event, and a batch that of its first event.
+   *
    * @example
    * orders.consume('mail', (event) => sendMail(event.body));
    */
@@ -263,6 +268,9 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * committed before the call, unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the
    * next event. If an event cannot be decoded, reading its `body` throws.
    *
+   * A stream that does not exist has no events, and is not created. The live readers of one process share their
+   * requests.
+   *
    * @example
    * for await (const event of orders.read({ after: lastSeen, follow: true })) show(event);
    */
@@ -306,6 +314,9 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    * Moves a group, and creates it if necessary. With a position, that event is the next one. Batches that are running
    * can no longer commit once this has resolved, and end before the replay starts. Moving an existing group to
    * `earliest` or a time is refused with the reason `trimmed` if retention has deleted events that it would have read.
+   *
+   * A group that is moved to a future time passes over all events before it. The caller's clock decides whether a time
+   * is in the future, and the backend's clock sets the `time` of events.
    */
   async seek(group: string, to: StreamStart): Promise<StreamSeekResult> {
     return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to));
@@ -371,6 +382,9 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   /**
    * Deletes the stream with its events, groups and dead letters. Its consumers stop, and a later append starts a new
    * stream. If the call fails, some events may be left, so repeat it. Returns whether the stream existed.
+   *
+   * Stop the producers first. Events that are appended during the call can remain, and in a versioned stream the call
+   * then rejects. Live readers that have passed an event throw `mismatch`.
    */
   async delete(): Promise<boolean> {
     const { log, upkeep } = this.#handle;

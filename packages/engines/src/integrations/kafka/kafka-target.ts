@@ -57,6 +57,14 @@ const POISON: ReadonlySet<unknown> = new Set([10, 18, 87]);
  * A message counts as delivered when all in-sync replicas have it. One that the topic can never accept, for example
  * because of its size, is dead-lettered immediately.
  *
+ * Duplicates are possible. Consumers can recognise them by `id`, or by `position` if they track it per partition and
+ * key. To send tombstones, pass your own function to `relay()`.
+ *
+ * An idempotent producer can lose messages, so one of KafkaJS is refused, and the option is disabled for the messages
+ * of `@platformatic/kafka`. That client crashes the process if a topic is recreated with fewer partitions. Its version
+ * 1.35 also does so if a partition has no leader, or if brokers stop responding while `maxInflights` is not above the
+ * relay's `concurrentMax`.
+ *
  * @example
  * void shared.outbox().relay(kafkaTarget(producer, { topic: 'orders' }));
  */

@@ -33,6 +33,9 @@ export interface WebhookReceiver {
   /**
    * Whether `url` may lead to a loopback, link-local or private address. Default true for a fixed receiver, and false for
    * one that is chosen per message.
+   *
+   * If it is false, Quorate checks the address that it connects to, and uses no proxy. With your own `fetch`, it can
+   * only check what the name resolves to beforehand, so that function must check its own connections.
    */
   readonly allowPrivateAddresses?: boolean;
 }

@@ -23,6 +23,50 @@ const UNKNOWN_FRAMEWORK = 'idempotency() must be passed to use() of Express or H
  * Responses are stored for seven days, except those with which the handler invites a retry: 408, 425, 429, 503, and
  * errors with `Retry-After`.
  *
+ * Mount it once per route. A second one with the same coordinator and `sender` only enforces its `required` option.
+ * With two coordinators for one backend, every request gets 409.
+ *
+ * Parsed bodies are compared as JSON, where the order of keys matters. Uploaded files on disk are compared only by name
+ * and size, and streams as far as the first handler read them. Promises, web streams and object streams are not
+ * compared.
+ *
+ * Headers that earlier middleware has set, such as those of CORS, are computed again for a replay. Other headers are
+ * stored, but trailers are not. Percent-encode header values that are not ASCII. A compressed response is decoded for a
+ * client that does not accept its encoding.
+ *
+ * Send a correct `Content-Length` if a response must be replayable after the client has disconnected. A handler that
+ * stops early must destroy the response or fail its stream. Set `server.timeout`, or a stalled client keeps its key in
+ * progress. For a timeout that leaves the handler running, send 504.
+ *
+ * If the backend is unreachable before the handler starts, the middleware raises an error whose `status`, 503, your
+ * error handler must keep. If that happens afterwards, the response is sent, and retries get 500 until it is stored,
+ * which Quorate attempts for ten minutes.
+ *
+ * In Express:
+ *
+ * - Mount middleware that sets headers inside `res.end`, such as express-interceptor, after this one.
+ * - A replay repeats a new session cookie only if `express-session` is mounted after this one.
+ * - On Express 5, a request whose body has not been read gets 415.
+ *
+ * In Fastify:
+ *
+ * - The plugin covers every route of the instance, regardless of `prefix`, and runs after the `preHandler` hooks. An
+ *   Express router inside Fastify needs its own.
+ * - Call `app.pg.transact()` in the handler instead of using the route option `pg: { transact: true }`.
+ * - End handlers with `reply.send()` or a return value. Over HTTP/2 with `handlerTimeout` or `request.signal`, use
+ *   `reply.send()`.
+ * - With `@fastify/compress` or `reply.trailer()`, the response is not stored if the client disconnects.
+ *
+ * In Hono:
+ *
+ * - Read the body from `c.req`, not `c.env.incoming`. A response written to `c.env.outgoing` is not stored.
+ * - Responses are buffered until they are complete, except with `streamSSE` and `streamText`. Streams have no
+ *   backpressure, so give each write its own buffer, and yield to the event loop in long exports.
+ * - `stream` and `streamText` end normally after an error, so a partial response can be stored. Stop on
+ *   `c.req.raw.signal`. A stream learns of a disconnect only after six times `ttlMs`.
+ * - A request that a route forwards to `app.fetch` with the same key gets 422.
+ * - On Bun, set `content-type` yourself, because Bun's default is not stored.
+ *
  * @example
  * app.use(express.json());
  * app.use(idempotency(shared, { sender: (request: Request) => request.user.id }));

@@ -20,6 +20,9 @@ export interface IdempotencyOptions<R = any> {
    * Runs each POST and PATCH request in a transaction, which the handler gets from `requestTransaction()`. It commits
    * together with the stored response, before that is sent. A status of 400 or more, an error or a crash rolls it back,
    * and a retry runs the handler again. PostgreSQL and MySQL only. Default false.
+   *
+   * Requests without a key get a transaction too, and each holds a connection. The response is buffered until the
+   * commit. If that fails, the client gets 500 or 503 instead.
    */
   readonly transaction?: boolean | undefined;
   /**
@@ -37,12 +40,17 @@ export interface IdempotencyOptions<R = any> {
   /**
    * Maximum size of a stored response body, in bytes. A larger response is sent but not stored, and a retry gets 500.
    * The default, 380 MiB, is also the maximum.
+   *
+   * Storing a response briefly takes about ten times its size in memory, so lower it on export routes. A response must
+   * also fit into a record of the backend.
    */
   readonly answerMaxBytes?: number | undefined;
   /**
    * Also store responses that invite a retry: 408, 425, 429, 503, and errors with `Retry-After`. Enable it if a handler
    * can send such a response after it has done some work; the client then needs a new key. Default false, which frees
    * the key.
+   *
+   * In NestJS, enable it unless you import `QuorateModule`, without which the middleware does not see thrown errors.
    */
   readonly keepsAll?: boolean | undefined;
 }

@@ -18,6 +18,8 @@ export interface LimitRequestsOptions<R = any> {
   /**
    * Returns the key whose allowance the request uses, such as the id of the authenticated user. Without this function,
    * or if it returns undefined, null or `''`, the key is the client's IP address.
+   *
+   * IPv6 addresses share a key if they have the same /56 prefix.
    */
   key?(request: R): RateLimitKeyOptions['key'] | null | Promise<RateLimitKeyOptions['key'] | null>;
   /** The cost of a request, or a function that returns it. A cost of 0 exempts the request. Default 1. */
@@ -55,6 +57,8 @@ interface HonoContext extends HonoRequest {
  * `Retry-After` when a client has used up its allowance, and adds `RateLimit` and `RateLimit-Policy` headers.
  *
  * If the backend is unreachable, it responds with 503, unless the limit has `onFailure: 'allow'`.
+ *
+ * The headers are those of the IETF draft `draft-ietf-httpapi-ratelimit-headers`.
  *
  * @example
  * const limit = shared.limit('api', { max: 100, windowMs: 60_000 });
