@@ -40,7 +40,7 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
   }
 
   test.each([
-    ['leader election', 'features/leader-election'],
+    ['leader election', 'features/locks'],
     ['graceful shutdown', 'production/graceful-shutdown'],
     ['service discovery', 'services/discovery'],
   ])('a search for "%s" finds its page first', async (words, path) => {
