@@ -93,6 +93,9 @@ export class Lock<Tx = never> {
   /**
    * Waits for the lock. Release the returned handle when you are done.
    *
+   * The waiters of one process share at most one pool connection. Where they poll, they can notice a free lock up to
+   * 0.7 seconds late.
+   *
    * @example
    * await using handle = await shared.lock('invoices').acquire({ waitMaxMs: 5_000 });
    */
