@@ -41,7 +41,7 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
 
   test.each([
     ['leader election', 'features/locks'],
-    ['graceful shutdown', 'production/graceful-shutdown'],
+    ['graceful shutdown', 'production/database-operations'],
     ['service discovery', 'services/discovery'],
   ])('a search for "%s" finds its page first', async (words, path) => {
     const page = await open('');
@@ -50,7 +50,7 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
     await page.locator('.VPLocalSearchBox a.result').first().click();
     await page.waitForURL((address) => address.pathname !== '/');
     expect(new URL(page.url()).pathname).toBe(`/${path}.html`);
-    await page.getByRole('heading', { level: 1, name: words }).waitFor();
+    await page.getByRole('heading', { name: words }).first().waitFor();
   });
 
   test('has the generated API and CLI references', async () => {

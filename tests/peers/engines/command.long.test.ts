@@ -462,7 +462,7 @@ describe.skipIf(redisProgram === undefined)('the listing commands on Redis', () 
         expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
       }
       const manual = await readFile(
-        new URL('../../../docs/production/database-monitoring.md', import.meta.url),
+        new URL('../../../docs/backends/redis.md', import.meta.url),
         'utf8',
       );
       const rights = /a read-only user needs `(.+?)`/.exec(manual)![1]!.split(' ');

@@ -63,18 +63,16 @@ const readManual = (): Promise<string> => readFile(new URL(MANUAL, import.meta.u
 // To regenerate the table, run this file with `npx vitest run --update`.
 test("the manual's table of features by backend follows from their capabilities", async () => {
   const all = everyBackend();
-  const rows = [
-    ['Feature', 'Capability', ...all.map(({ backend }) => backend.name)],
-    ['---', '---', ...all.map(() => '---')],
-    ...Object.entries(FEATURES).map(([name, feature]) => [
-      feature,
-      `\`${name}\``,
-      ...all.map(({ capabilities }) => (capabilities.includes(name as Capability) ? 'yes' : 'no')),
-    ]),
-  ];
+  const rows = Object.entries(FEATURES).map(([name, feature]) => {
+    const namesOf = (has: boolean): string[] =>
+      all.filter(({ capabilities }) => capabilities.includes(name as Capability) === has).map((each) => each.backend.name);
+    const [having, lacking] = [namesOf(true), namesOf(false)];
+    const most = lacking.length === 0 ? 'all' : `all but ${lacking.join(', ')}`;
+    return `| ${feature} | \`${name}\` | ${having.length < lacking.length ? having.join(', ') : most} |\n`;
+  });
   const [manual, table] = [await readManual(), /^\| Feature \| Capability .*\n(?:\|.*\n)+/m];
   expect(manual).toMatch(table);
-  const generated = rows.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
+  const generated = `| Feature | Capability | Backends |\n|---|---|---|\n${rows.join('')}`;
   await expect(manual.replace(table, generated)).toMatchFileSnapshot(MANUAL);
 });
 

@@ -38,7 +38,7 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     await server?.stop();
   });
 
-  const page = readFileSync(new URL('../../../docs/production/graceful-shutdown.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/production/database-operations.md', import.meta.url), 'utf8');
 
   test("the manual's example finishes a request in flight and exits by itself", async () => {
     const code = /```ts run postgres\n(.*?)await shutDown\(\);/s.exec(page)![1]!;

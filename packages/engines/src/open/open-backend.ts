@@ -50,6 +50,25 @@ function owningClient({ shared, close: closeClient }: Opened): Coordinator<unkno
  * Opens the backend that a URL names, and prepares it. The coordinator owns its client, so `close()` disconnects. If
  * the driver is not installed, the error names the package. `Tx` is the type of the driver's transactions.
  *
+ * Parameters of the URL:
+ * - SQLite: `synchronous=normal`.
+ * - PostgreSQL: `schema`, and `sslmode`, `sslrootcert` (a file, or `system`), `sslcert`, `sslkey` and `sslpassword`, as
+ *   in `psql`. With postgres.js, `require` does not verify the server. `pg` does, also with `prefer` and `allow`,
+ *   unless you set `sslmode=no-verify` or `uselibpqcompat=true`. With postgres.js, a URL can list several hosts, of
+ *   which the primary is used.
+ * - MySQL: `singleWriter`, `ssl-mode` (`REQUIRED`, `VERIFY_CA` or `VERIFY_IDENTITY`), `ssl-ca`, `ssl-cert` and
+ *   `ssl-key`. A mode such as `prefer` connects without TLS. Only host names can be verified, not IP addresses.
+ * - PostgreSQL and MySQL: `query_timeout`, in milliseconds, where 0 means none. Default 30,000. A statement without a
+ *   response then fails, and its connection is replaced. This includes your statements in `shared.transaction()`, but
+ *   not `prepare()`. With postgres.js it is in seconds, and there is no limit with a synchronous standby.
+ * - Redis: `eviction`, `persistence` and `keyPrefix`. With `rediss`, also `ssl_ca_certs`, `ssl_certfile`,
+ *   `ssl_keyfile`, `ssl_check_hostname=false`, and `ssl_cert_reqs=none` or `skip_verify=true`.
+ * - Redis Sentinel: also `sentinelUsername` and `sentinelPassword`, the Sentinels' own login. Ports default to 26379,
+ *   and `/DATABASE` may follow the primary's name.
+ *
+ * On Redis, a second connection is the `subscriber`. Each reconnects if the server has become a replica, or is silent
+ * for five seconds.
+ *
  * @param url Such as `sqlite:app.db`, `postgres://user@host/database`, `mysql://…`, `redis://host` or `memory:`.
  * @example
  * const shared = await openBackend(process.env.QUORATE_ENGINE ?? 'sqlite:app.db');

@@ -11,11 +11,17 @@ export interface CoordinatorOptions extends WarningOptions, WorkOptions {
    * Whether to handle SIGTERM while locks are held, if the program has no handler of its own. Holders then get two
    * seconds to stop and release before the process ends. A process that has started actors also handles SIGINT.
    * Default true.
+   *
+   * It has no effect in worker threads, with a custom `env`, or with two copies of Quorate in one process.
    */
   readonly handleSignals?: boolean | undefined;
   /** Encodes every stored value of the application, for example to encrypt it. Earlier values can still be read. */
   readonly codec?: Codec | undefined;
-  /** Whether it may store values without a codec, although another coordinator has used one there. Default false. */
+  /**
+   * Whether it may store values without a codec, although another coordinator has used one there. Default false.
+   *
+   * Without it, such writes reject with the reason `codec-required`. Locks and service registrations still work.
+   */
   readonly unencoded?: boolean | undefined;
   /**
    * Whether a second declaration of a cron job, worker, consumer, relay, saga, cache or actor type replaces the first.

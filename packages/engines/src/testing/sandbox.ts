@@ -30,7 +30,12 @@ export interface SandboxOptions {
   readonly ioMaxMs?: number | undefined;
 }
 
-/** An in-memory backend with its own clock, for an application's tests. Create it with {@link sandbox}. */
+/**
+ * An in-memory backend with its own clock, for an application's tests. Create it with {@link sandbox}.
+ *
+ * Outside `advance()`, the clock is paused for at least 250 ms, and then runs at its normal speed. So after `crash()`,
+ * a call that needs the instance's locks or actors waits `ttlMs` in real time, unless you advance the clock first.
+ */
 export interface Sandbox<Instance = Coordinator> extends AsyncDisposable {
   /** Returns a new coordinator, which stands for one process of the application. All of them share the backend. */
   instance(options?: CoordinatorOptions): Instance;

@@ -27,9 +27,14 @@ export interface ConsulOptions extends BackendOptions {
   readonly endpoints: readonly string[];
   /** An ACL token with write access to sessions and to the keys under `prefix`. None by default. */
   readonly token?: string;
-  /** TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates. */
+  /**
+   * TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates.
+   *
+   * It needs `https://` endpoints, and is read once, so create a new coordinator for a new certificate. An intermediate
+   * CA needs its root in `ca` too, or `allowPartialTrustChain: true`.
+   */
   readonly tls?: ConnectionOptions;
-  /** Prefix of all keys. Default `quorate`. */
+  /** Prefix of all keys, without a leading or trailing `/`. Default `quorate`. */
   readonly prefix?: string;
   /** The servers' `session_ttl_min`, in milliseconds. Default 10,000. */
   readonly ttlMinMs?: number;

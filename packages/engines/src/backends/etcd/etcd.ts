@@ -29,7 +29,12 @@ export interface EtcdOptions extends KeyspaceOptions {
   readonly username?: string;
   /** The password of `username`. */
   readonly password?: string;
-  /** TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates. */
+  /**
+   * TLS options as for `tls.connect`: `ca`, and `cert` and `key` if the server requires client certificates.
+   *
+   * It needs `https://` endpoints, and is read once, so create a new coordinator for a new certificate. An intermediate
+   * CA needs its root in `ca` too, or `allowPartialTrustChain: true`.
+   */
   readonly tls?: ConnectionOptions;
 }
 
@@ -62,6 +67,13 @@ export class EtcdBackend extends KeyspaceEngine {
 /**
  * Creates a coordinator on etcd 3.4 or later, using its JSON gateway. It connects on first use, and idle connections do
  * not keep the process alive.
+ *
+ * Leases last whole seconds, at least two, and expire up to half a second late. A restart or leader change restarts
+ * every lease, so a crashed holder's lock stays held for longer. It also works against the nodes of a Quorate cluster,
+ * but without queues, workflows and streams.
+ *
+ * The error "socket hang up" usually means that an `http://` endpoint expects TLS, and "Parse Error" that the endpoint
+ * is the gRPC port of a server with `--listen-client-http-urls`.
  *
  * @example
  * const shared = etcd({ endpoints: ['http://127.0.0.1:2379'] });

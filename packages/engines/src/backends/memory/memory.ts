@@ -9,6 +9,10 @@ import { MemoryBackend } from './memory-engine.ts';
  * Creates an in-memory coordinator, for tests, simulations and single-process programs. Each call creates a separate
  * one that shares nothing with the others.
  *
+ * With fake timers, create a new one after `clearAllTimers()`. Advance the clock instead of setting it, because a cron
+ * job can take a minute to notice a jump. Keep advancing while a cache waits for another load, or pauses after a failed
+ * one. Deno's `sanitizeOps` reports a timer that ends 100 ms after `close()`.
+ *
  * @param options The common options, or just an `env`.
  * @example
  * const shared = memory();

@@ -196,6 +196,11 @@ export class MysqlBackend implements Backend<MysqlClient> {
  * holds locks or runs queue workers, it keeps one of the pool's connections for renewals. Call `prepare()` to create
  * its tables.
  *
+ * The `tx` that Quorate passes is a promise-based connection, even for a callback pool. If you return a connection to
+ * the pool with a transaction open, Quorate's writes on it reject with an unknown outcome. After `in-progress` from
+ * `once()` in your own transaction, roll back immediately, because neighbouring keys wait for it. Use `read committed`
+ * for batches that roll back to savepoints.
+ *
  * @example
  * const shared = mysql(createPool(process.env.DATABASE_URL));
  * await shared.prepare();

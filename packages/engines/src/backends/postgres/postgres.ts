@@ -68,7 +68,13 @@ const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscrib
 
 /** Options of {@link postgres}. */
 export interface PostgresOptions extends BackendOptions {
-  /** The schema that holds Quorate's tables. Default: the `?schema=` of the pool's URL, or else the `search_path`. */
+  /**
+   * The schema that holds Quorate's tables. Default: the `?schema=` of the pool's URL, or else the `search_path`.
+   *
+   * Work is refused in a transaction that leads to other tables than the pool's: on another server, in another
+   * database, or through its `search_path`. `prepare()` refuses a `?schema=` that lacks the tables if the `search_path`
+   * has them.
+   */
   readonly schema?: string;
   /**
    * Whether to use prepared statements, which saves planning time. A pooler in transaction mode must support them, as
@@ -82,6 +88,8 @@ export interface PostgresOptions extends BackendOptions {
    *
    * Pass a connected `pg.Client`, a postgres.js client, or a function that creates a `pg.Client`. With a function, a
    * lost connection is replaced, and `close()` ends it.
+   *
+   * A function that connects the client itself must add an `error` listener first.
    */
   readonly subscriber?: PostgresSubscriber;
 }
@@ -227,6 +235,9 @@ export class PostgresBackend implements Backend<PostgresClient> {
  * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool, or PGlite. It works behind a pooler in
  * transaction mode and opens no connections of its own. While it holds or waits for locks, it keeps one of the pool's
  * connections. Call `prepare()` to create its tables.
+ *
+ * Names, message keys and message bodies must fit the database's encoding. The `binary` option of `pg` is refused. Give
+ * a `pg.native` pool a `query_timeout`, or `once()` can hang when the server ends a session.
  *
  * @example
  * const shared = postgres(new pg.Pool());

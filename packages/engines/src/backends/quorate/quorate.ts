@@ -96,6 +96,8 @@ export class QuorateBackend extends KeyspaceEngine {
  * Creates a coordinator on a Quorate cluster, from the result of `connect()`. Closing the coordinator leaves the client
  * open. In a process with an embedded node, use `node.shared()` instead.
  *
+ * Leases last whole seconds. A restart or leader change restarts every lease, including the expiry set by `keepMs`.
+ *
  * @example
  * const shared = quorate(await connect());
  */

@@ -243,6 +243,10 @@ export class RedisCoordinator extends Coordinator implements Sharing {
  * Creates a coordinator on Redis or Valkey, using your ioredis or `redis` client, which may be a cluster client. It
  * never blocks that client. An idle queue worker waits for jobs on a copy of it, which closes when the worker stops.
  *
+ * After a broken connection, ioredis resends commands. Locks and records tolerate that, but a rate limit can count a
+ * call twice, and `settings.set()`, `pause()` or `resume()` can take effect twice. Prefer ioredis for a busy cluster.
+ * Quorate's own Redis gateway is refused: use `quorate()` there.
+ *
  * @example
  * const shared = redis(new Redis());
  */

@@ -165,6 +165,11 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
  * Pass a path for a file that only Quorate opens. If your application opens the file too, pass its connection: Quorate
  * then works on it between your transactions, and takes part in them through `shared.within(db)`.
  *
+ * With a connection, Quorate opens none of its own, so yours can be encrypted or use `nativeBinding`. Set the key
+ * first, and await `shared.close()` before you close it. Quorate's writes can change its `last_insert_rowid()` and
+ * `changes()` at any `await` outside a transaction, so use the result of `run()`. The driver's `backup()` works on it,
+ * but restarts whenever another process writes.
+ *
  * @example
  * const shared = sqlite('app.db');
  * await shared.prepare();

@@ -116,6 +116,9 @@ export class ZooKeeperBackend implements Backend {
  * Creates a coordinator on ZooKeeper 3.5 or later. It connects on first use, and idle connections do not keep the
  * process alive.
  *
+ * Servers log its reconnections as `EndOfStreamException`. To silence that, set their `NIOServerCnxn` logger to
+ * `ERROR`.
+ *
  * @example
  * const shared = zookeeper({ endpoints: ['127.0.0.1:2181'] });
  */

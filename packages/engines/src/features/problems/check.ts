@@ -7,7 +7,12 @@ import type { Series } from '../stats/series.ts';
 import { periodOf } from '../stats/stats.ts';
 import type { Subject } from '../stats/storage.ts';
 
-/** Something that needs an operator, as listed by `shared.admin.problems()`. */
+/**
+ * Something that needs an operator, as listed by `shared.admin.problems()`.
+ *
+ * Failing outboxes, schedules and actors are reported by the process in which they fail, within a few seconds. Retries,
+ * and failures that are no longer kept, come from the statistics, within a minute.
+ */
 export interface Problem {
   /** The kind of thing that has the problem. */
   readonly feature: 'queue' | 'workflow' | 'stream' | 'outbox' | 'saga' | 'cron' | 'actors' | 'lock' | 'cluster';
@@ -39,7 +44,20 @@ export interface Problem {
     | 'stalled'
     | 'lost'
     | 'unavailable';
-  /** A `warning` may pass by itself, or may be intended. */
+  /**
+   * A `warning` may pass by itself, or may be intended.
+   *
+   * - `dead-letters`, `stuck` and `unavailable` are errors. Dead jobs that are kept for under an hour count like
+   *   `failed`.
+   * - `failed` is an error if no run has completed in the last hour.
+   * - `failing` is an error for a cron job, a schedule, an outbox or an actor. A queue, step or consumer group is
+   *   reported if it has unfinished work whose retries span 30 seconds, and are pending or were due in the last ten
+   *   minutes. That is an error after five retries without a success. It is a warning if five or more retries outnumber
+   *   the successes of those minutes, or one job has failed five times.
+   * - `late` is an error for an outbox, a schedule, or a queue or workflow without a worker.
+   * - `stalled` is an error for a cron job.
+   * - All others are warnings.
+   */
   readonly severity: 'error' | 'warning';
   /** How many jobs, runs, events or attempts it concerns. Counting may stop at 1,000. */
   readonly count: number;

@@ -37,6 +37,13 @@ export interface QueueOptions<In = unknown, D = In, R = unknown> {
   /**
    * Spreads the queue over the nodes of a Redis Cluster, in up to 256 shards. The number is fixed at first use. Other
    * backends ignore it. By default, a queue has the number that is stored, or else no shards.
+   *
+   * Another number rejects with `mismatch`, and so does a queue that already has jobs without shards. With shards:
+   * - Arrival order and `priority` apply within a shard, and `addMany()` stores all or none of the jobs of one shard.
+   * - `queueConcurrentMax` is refused. `queueRateLimit` applies to the whole queue.
+   * - `keepMax` and `keepDeadMax` are divided among the shards, so not exactly the latest jobs are kept.
+   * - `pause()` and `resume()` change one shard after another. Repeat a call that has rejected.
+   * - A call that takes an id needs two requests, and adding a job with a `key` and an `id` or `dedupeKey` three.
    */
   readonly shards?: number | undefined;
   /**

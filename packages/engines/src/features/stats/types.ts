@@ -57,7 +57,13 @@ export interface StatsDurations {
 
 /** What has happened during some time. */
 export interface StatsFigures {
-  /** Jobs added, runs started or events appended. It is 0 for a step. */
+  /**
+   * Jobs added, runs started or events appended. It is 0 for a step.
+   *
+   * Duplicates do not count. Work from SQL counts when it leaves the intake, and events from SQL when a process next
+   * uses their stream. Jobs and runs with `tx` count if it commits within five minutes. They also count after a
+   * rollback if a worker has `keepMax`, `keepDeadMax`, or a `keepMs` or `keepDeadMs` below ten minutes.
+   */
   readonly added: number;
   /** Jobs, runs or steps that have succeeded, or events that a group has handled. */
   readonly completed: number;
@@ -70,7 +76,11 @@ export interface StatsFigures {
    * minute, and count up to 100,000 jobs or runs. Undefined if none has measured it.
    */
   readonly backlog: number | undefined;
-  /** From the time at which work was due until its start. Undefined if nothing has started, and for a step. */
+  /**
+   * From the time at which work was due until its start. Undefined if nothing has started, and for a step.
+   *
+   * On PostgreSQL and MySQL, the wait of a job with a key begins when it gets the key's turn.
+   */
   readonly wait: StatsDurations | undefined;
   /** The duration of attempts. For a workflow, that of runs from their start to their end. Undefined if none ended. */
   readonly run: StatsDurations | undefined;
@@ -82,7 +92,12 @@ export interface StatsPoint extends StatsFigures {
   readonly at: Date;
 }
 
-/** The errors that have the same class, and the same message apart from numbers, ids and quoted values. */
+/**
+ * The errors that have the same class, and the same message apart from numbers, ids and quoted values.
+ *
+ * The first 150 characters are compared. Email addresses and the paths of URLs are ignored too, but not a number after
+ * `HTTP` or `status`. Each hour of minutes and each day of hours keeps 20 groups.
+ */
 export interface StatsError {
   /**
    * Identifies the group in every period and process. It is `other` for the errors that did not fit among the stored
@@ -113,7 +128,13 @@ export interface StatsPart extends StatsFigures {
   readonly name: string;
 }
 
-/** The history of a queue, a workflow or a stream. Other processes report at the end of each minute. */
+/**
+ * The history of a queue, a workflow or a stream. Other processes report at the end of each minute.
+ *
+ * During an outage, a process keeps an hour of figures and writes them later. Attempts that a crash interrupts do not
+ * count as `retried`. Deleting a queue does not delete its history. Each active minute or hour takes about 200 bytes,
+ * and as much again for each step name or group, so a queue that is always busy takes about 750 KB.
+ */
 export interface Stats {
   /** The start of the period that the figures cover. */
   readonly since: Date;

@@ -26,13 +26,6 @@ const OPTIONS: Names<QuorateModuleOptions> = {
   afterClose: true,
 };
 
-/**
- * The NestJS module. Import `forRoot()` or `forRootAsync()` once, and `registerQueue()` wherever a queue is injected.
- *
- * @example
- * \@Module({ imports: [QuorateModule.forRoot({ coordinator: postgres(pool), afterClose: () => pool.end() })] })
- * class AppModule {}
- */
 const ASYNC_OPTIONS: Names<QuorateModuleAsyncOptions> = {
   imports: true,
   useFactory: true,
@@ -41,6 +34,20 @@ const ASYNC_OPTIONS: Names<QuorateModuleAsyncOptions> = {
   useExisting: true,
 };
 
+/**
+ * The NestJS module. Import `forRoot()` or `forRootAsync()` once, and `registerQueue()` wherever a queue is injected.
+ *
+ * The application refuses to start if two handlers have the same queue, workflow, consumer group or cron job name. A
+ * handler does not run if its queue, workflow, stream or coordinator is a mock. The handlers of a lazily loaded module
+ * start before `LazyModuleLoader.load()` resolves. If loads overlap, the last one starts those of all.
+ *
+ * At shutdown, requests and the `onModuleDestroy` and `beforeApplicationShutdown` hooks can still use the coordinator.
+ * It waits at most `requestsMs` for the HTTP server, and a request that still awaits a `result()` then gets `closed`.
+ *
+ * @example
+ * \@Module({ imports: [QuorateModule.forRoot({ coordinator: postgres(pool), afterClose: () => pool.end() })] })
+ * class AppModule {}
+ */
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class QuorateModule {
   /** Provides the coordinator to all modules, and runs their decorated handlers. */

@@ -129,6 +129,8 @@ const ENCLOSING: readonly OperationKind[] = [
  *
  * Dispose of the result to stop tracing. Calling this twice does not duplicate spans.
  *
+ * The spans of queues also have the standard `messaging.*` attributes. A trace context above 2 KiB is not stored.
+ *
  * @example
  * const tracing = traceOperations();
  */
