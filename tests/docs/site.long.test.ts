@@ -53,6 +53,15 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
     await page.getByRole('heading', { name: words }).first().waitFor();
   });
 
+  test('has both books in its navigation', async () => {
+    const page = await open('start/quick-start.html');
+    const sidebar = page.locator('.VPSidebar');
+    await sidebar.getByRole('link', { name: 'Job queues' }).waitFor();
+    await page.locator('.VPNavBar').getByRole('link', { name: 'Servers and building blocks' }).click();
+    await page.waitForURL('**/cluster/running-nodes.html');
+    await sidebar.getByRole('link', { name: 'etcd compatibility' }).waitFor();
+  });
+
   test('has the generated API and CLI references', async () => {
     // The network can be idle while the browser is still parsing these long pages.
     const textOf = (page: Page) => expect.poll(() => page.locator('main').textContent(), { timeout: 100_000 });
