@@ -461,10 +461,7 @@ describe.skipIf(redisProgram === undefined)('the listing commands on Redis', () 
         const ended = await quorate(['locks', '--json', '--engine', address], { cwd });
         expect([ended.status, objects(ended)]).toMatchObject([0, [{ name: 'door' }]]);
       }
-      const manual = await readFile(
-        new URL('../../../docs/backends/redis.md', import.meta.url),
-        'utf8',
-      );
+      const manual = await readFile(new URL('../../../docs/backends/redis.md', import.meta.url), 'utf8');
       const rights = /a read-only user needs `(.+?)`/.exec(manual)![1]!.split(' ');
       const asReader = async (...more: string[]): Promise<Ended> => {
         for (const node of cluster.nodes) await node.ask('acl', 'setuser', 'reader', 'on', '>hush', '~*', ...more);

@@ -65,7 +65,9 @@ test("the manual's table of features by backend follows from their capabilities"
   const all = everyBackend();
   const rows = Object.entries(FEATURES).map(([name, feature]) => {
     const namesOf = (has: boolean): string[] =>
-      all.filter(({ capabilities }) => capabilities.includes(name as Capability) === has).map((each) => each.backend.name);
+      all
+        .filter(({ capabilities }) => capabilities.includes(name as Capability) === has)
+        .map((each) => each.backend.name);
     const [having, lacking] = [namesOf(true), namesOf(false)];
     const most = lacking.length === 0 ? 'all' : `all but ${lacking.join(', ')}`;
     return `| ${feature} | \`${name}\` | ${having.length < lacking.length ? having.join(', ') : most} |\n`;
