@@ -53,7 +53,9 @@ describe('SQLite by URL', () => {
     await queue.result(await queue.add(1)).catch(() => {});
     await expect(quorate('status', '--engine', url)).rejects.toMatchObject({
       code: 1,
-      stdout: expect.stringMatching(/^sqlite: 1 instance with background work, 1 problem\n\nHOST .*\nerror +queue +hooks /s),
+      stdout: expect.stringMatching(
+        /^sqlite: 1 instance with background work, 1 problem\n\nHOST .*\nerror +queue +hooks /s,
+      ),
     });
   });
 

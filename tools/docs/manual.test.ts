@@ -23,7 +23,7 @@ const PARTS = [
 const FOR_CONTRIBUTORS = ['decisions', 'internals'];
 
 const repo = openRepo(fileURLToPath(new URL('../..', import.meta.url)));
-const pages = repo.paths.filter((path) => /^docs\/.+\/.+\.md$/.test(path));
+const pages = repo.paths.filter((path) => path.startsWith('docs/') && path.endsWith('.md') && path !== INDEX);
 const folderOf = (page: string): string => page.split('/')[1]!;
 
 /** Counts as `wc -w` does, including code and the separators of tables. */
@@ -44,7 +44,7 @@ describe.each(PARTS)('$title', ({ title, folders, others, wordsMax }) => {
   });
 });
 
-test('every folder of the manual counts towards a total', () => {
+test('every page of the manual counts towards a total', () => {
   const known = [...PARTS.flatMap(({ folders }) => folders), ...FOR_CONTRIBUTORS];
   expect(pages.filter((page) => !known.includes(folderOf(page)))).toEqual([]);
 });

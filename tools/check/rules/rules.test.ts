@@ -137,7 +137,7 @@ describe('families', () => {
     [readme, `${readme}:0 quorate/patterns/toys/top has no README that explains its patterns and when to use them`],
     [
       CATALOGUE,
-      `${CATALOGUE}:0 has no row of quorate/patterns/toys/top: | Use case | Pattern: `Export` | [toys/top] |`,
+      `${CATALOGUE}:0 has no row of quorate/patterns/toys/top: | Use case | Pattern: \`Export\` | [toys/top] |`,
     ],
     ['examples/toys/main.ts', 'examples/toys:0 is missing: an example of quorate/patterns/toys/top to run'],
     ['examples/README.md', 'examples/README.md:0 does not name examples/toys'],
@@ -146,9 +146,7 @@ describe('families', () => {
     const rest = { ...good, [`${src}/toys/top/index.ts`]: '' };
     expect(problems(families, rest)).toEqual([`${CATALOGUE}:3 quorate/patterns/toys/top exports no spin`]);
     const misspelt = good[CATALOGUE].replace('turn()', 'trun()');
-    expect(problems(families, { ...good, [CATALOGUE]: misspelt })).toEqual([
-      `${CATALOGUE}:3 quorate exports no trun`,
-    ]);
+    expect(problems(families, { ...good, [CATALOGUE]: misspelt })).toEqual([`${CATALOGUE}:3 quorate exports no trun`]);
   });
   test.each([
     ['is not run', "```ts\nimport { spin } from 'quorate/patterns/toys/top';\n```\n"],

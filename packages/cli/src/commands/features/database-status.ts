@@ -20,7 +20,13 @@ export function runDatabaseStatus(url: URL, flags: EngineFlags): Promise<void> {
         const problems = await shared.admin.problems(time);
         if (problems.some(({ severity }) => severity === 'error')) process.exitCode = 1;
         const tables = [
-          listed(INSTANCE_COLUMNS, instances, (each) => [each.host, each.pid, each.startedAt, each.seenAt, each.running]),
+          listed(INSTANCE_COLUMNS, instances, (each) => [
+            each.host,
+            each.pid,
+            each.startedAt,
+            each.seenAt,
+            each.running,
+          ]),
           listedProblems(problems),
         ].filter(({ objects }) => objects.length > 0);
         const summary = `${engine}: ${pluralize(instances.length, 'instance')} with background work, ${pluralize(problems.length, 'problem')}\n`;

@@ -72,7 +72,9 @@ export class JobStore {
 
   /** Limits the concurrency of the application's calls, which may concern thousands of jobs at once. */
   limited<T>(call: () => Promise<T>): Promise<T> {
-    return this.#context.limiters.calls('job').run(call, { what: `cron job ${this.#name}`, shedAfterMs: this.#timeoutMs });
+    return this.#context.limiters
+      .calls('job')
+      .run(call, { what: `cron job ${this.#name}`, shedAfterMs: this.#timeoutMs });
   }
 
   /** If the record is too large for the backend, drops the older half of its history. Otherwise it would never run. */

@@ -63,7 +63,10 @@ export class Job<Tx = never> implements AsyncDisposable {
       context.state(ProcessDirectory).addTask(job.stopped, () => ({ kind: 'cron', name }));
       // Only a warning, because a program whose one-off date has passed must still start.
       if (calendar.next(since) === undefined)
-        context.warnings.emit('QUORATE_JOB', `cron job ${name} will not run: all times of ${calendar.text} are in the past`);
+        context.warnings.emit(
+          'QUORATE_JOB',
+          `cron job ${name} will not run: all times of ${calendar.text} are in the past`,
+        );
     } catch (error) {
       job.stop();
       throw error;
