@@ -4,7 +4,7 @@ import { SessionStore as FastifyStore } from '@quorate/adapters/fastify-session'
 import * as keyv from '@quorate/adapters/keyv';
 import * as socketIo from '@quorate/adapters/socket.io';
 import { actorsCommand } from '@quorate/cli/commands/features/actors';
-import { engineCommands } from '@quorate/cli/commands/features/engines';
+import { featureCommands, operatingCommands } from '@quorate/cli/commands/features/engines';
 import { servicesCommand } from '@quorate/cli/commands/services/services-command';
 import * as nestjs from '@quorate/engines/nestjs';
 import { postgres } from '@quorate/engines/postgres';
@@ -14,7 +14,12 @@ import type { PublicMethod } from './public-methods.fixture.ts';
 type Command = ReturnType<typeof actorsCommand>;
 
 /** The commands on an application's backend. A command keeps the flags that it has parsed, so each call makes new ones. */
-export const commands = (): Command[] => [...engineCommands(), actorsCommand(), servicesCommand()];
+export const commands = (): Command[] => [
+  ...featureCommands(),
+  ...operatingCommands(),
+  actorsCommand(),
+  servicesCommand(),
+];
 
 /** The actions in the help of a command, each with a placeholder for every argument. */
 export function actionsOf(command: Command): string[][] {
