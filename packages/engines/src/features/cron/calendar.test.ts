@@ -38,6 +38,7 @@ describe('a calendar', () => {
     ['0 9 * * MON#1', '01-05 02-02 03-02 04-06', 'the first Monday'],
     ['0 9 * * FRI-SUN,MON', '01-02 01-03 01-04 01-05', 'long weekends'],
     ['0 9 13 * *', '01-13 02-13 03-13 04-13', 'that day'],
+    ['0 9 31 * *', '01-31 03-31 05-31 07-31', 'no short months'],
   ])('%s matches the same days as in crontab: %s, %s', async (cron, expected) => {
     const found = await times({ cron }, '2026-01-01T10:00Z', 4);
     expect(found.map((time) => time.slice(5, 10)).join(' ')).toBe(expected);
