@@ -2,11 +2,10 @@
 import { newJob } from '../features/queue/new-jobs.ts';
 import type { QueueJobOptions } from '../features/queue/options.ts';
 import { type AddedIds, VERSION_MAX } from '../ports/queue-store.ts';
-import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import type { QueueWorld } from './queue-case.ts';
 import { type Claimed, COMPLETE, HOUR_MS, KEEP, keyed, listAll, type ManualWorker, storeCase } from './queue-worker.ts';
-import { type EngineCase, hasOneWriter } from './subject.ts';
+import { type EngineCase, hasOneWriter, transactionWithRetry } from './subject.ts';
 
 /** Adds jobs such as `a2`, whose version is the digit. With 0 they have none, and with 9 the greatest. */
 async function addVersioned(
@@ -56,10 +55,7 @@ export const queueIdentityCases: readonly EngineCase[] = [
       if (!hasOneWriter(client)) await queue.cancel('x');
       await queue.add('new', { id: 'x', tx });
     };
-    await client.transaction(work).catch((error: unknown) => {
-      if (!(error instanceof EngineError && error.reason === 'serialization-failure')) throw error;
-      return client.transaction!(work);
-    });
+    await transactionWithRetry(client, work);
     await worker.expect('first new', 'the jobs');
   }),
 

@@ -2,6 +2,7 @@ import type { ConformanceCase } from '@quorate/env/conformance';
 import type { Coordinator } from '../coordinator.ts';
 import { allowPlainText } from '../features/admin/plain-text.ts';
 import { type EngineEnv, sleep } from '../runtime/async/time.ts';
+import { EngineError } from '../runtime/errors/engine-error.ts';
 import { expectThat } from './expect.ts';
 
 /**
@@ -60,6 +61,17 @@ export type EngineCase = ConformanceCase<EngineSubject> & { readonly alone?: tru
 
 /** Whether an open transaction keeps all others from writing, as on SQLite. */
 export const hasOneWriter = ({ shared }: EngineClient): boolean => shared.backend.syncTransactions !== undefined;
+
+export const isSerializationFailure = (error: unknown): boolean =>
+  error instanceof EngineError && error.reason === 'serialization-failure';
+
+/** At `repeatable read`, PostgreSQL aborts a transaction that meets a newer row. Like an application, this repeats it. */
+export async function transactionWithRetry(client: EngineClient, work: (tx: unknown) => Promise<void>): Promise<void> {
+  await client.transaction!(work).catch((error: unknown) => {
+    if (!isSerializationFailure(error)) throw error;
+    return client.transaction!(work);
+  });
+}
 
 /** Waits for a condition, and fails the case if that takes too long. */
 export async function waitUntil(

@@ -5,7 +5,7 @@ import { expectCode, expectEqual } from './expect.ts';
 import { queueCase } from './queue-case.ts';
 import { HOUR_MS, listAll, storeCase } from './queue-worker.ts';
 import { bodiesOf, streamCase } from './stream-world.ts';
-import { type EngineCase, hasOneWriter, withClients } from './subject.ts';
+import { type EngineCase, hasOneWriter, isSerializationFailure, transactionWithRetry, withClients } from './subject.ts';
 import { workflowCase } from './workflow-case.ts';
 
 const IGNORE = { whenUsed: 'ignore' } as const;
@@ -17,7 +17,10 @@ const outcomesOf = async (calls: readonly Promise<unknown>[]): Promise<string[]>
 async function expectRefusal(call: Promise<unknown>, what: string): Promise<void> {
   const found = await call.then(
     () => 'resolved',
-    (error: unknown) => (error instanceof EngineError ? `${error.code} ${error.outcome}` : String(error)),
+    (error: unknown) => {
+      if (isSerializationFailure(error)) throw error;
+      return error instanceof EngineError ? `${error.code} ${error.outcome}` : String(error);
+    },
   );
   expectEqual(found, 'mismatch not-applied', what);
 }
@@ -117,7 +120,7 @@ const queues: readonly EngineCase[] = [
       await expectRefusal(queue.add('bob', { id: '0', tx }), 'an id of the same transaction');
       await queue.addMany([{ data: 'bob', id: '1', ...IGNORE }, { data: 'last' }], { tx });
     };
-    await client.transaction(work);
+    await transactionWithRetry(client, work);
     expectEqual((await listAll(queue, 'waiting', 100)).sort(), ['ann', 'first', 'last'], 'the jobs');
   }),
 ];

@@ -62,6 +62,16 @@ export function isRepeatable(error: unknown): boolean {
   return [SERIALIZATION_FAILURE, DEADLOCK, UNKNOWN_PREPARED_STATEMENT, IN_FAILED_TRANSACTION].includes(code as string);
 }
 
+/** Within the application's transaction, a lost race for an id aborts that transaction, so only it can be repeated. */
+export function asConflict(error: unknown): unknown {
+  if (codeOf(error) !== UNIQUE_VIOLATION || !isRepeatable(error)) return error;
+  return new EngineError('unavailable', 'PostgreSQL: another transaction has used the same id: run this one again', {
+    cause: driverErrorOf(error),
+    reason: 'serialization-failure',
+    outcome: 'not-applied',
+  });
+}
+
 /** Connection errors, exhausted resources and shutdowns. */
 const OUTAGE = /^(?:08|53|57P)/;
 /** What `pg` and postgres.js report for a connection that has closed. */

@@ -50,7 +50,7 @@ import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { type BatchQuery, batchQuery } from '../driver/automatic-prepares.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
-import { isLockTimeout } from '../errors.ts';
+import { asConflict, isLockTimeout } from '../errors.ts';
 import { notifiedColumn } from '../notifications.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
@@ -151,7 +151,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const insertion = this.#insertion(queue, jobs, tx !== undefined);
     const [row] = await (tx === undefined
       ? this.#insert(queue, jobs, insertion)
-      : queryWithin(tx, this.#warnings)(...insertion));
+      : queryWithin(tx, this.#warnings)(...insertion).catch((error: unknown) => Promise.reject(asConflict(error))));
     if (!isNull(row?.['overtaking'])) throw new IntakeAheadError(listIn<string>(row?.['overtaking']));
     if (row?.['stopping'] === true) throw jobStopping();
     if (!isNull(row?.['used'])) throw new UsedIdsError(new Map(listIn<[string, string]>(row?.['used'])));
