@@ -95,7 +95,9 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
     const [first] = await store.read('late', 0, 1, held, undefined);
     const late = await pool.connect();
     await late.query('begin');
-    await new PostgresBackend(late).outboxes.read('late', 0, 2, held, undefined);
+    // The backend refuses to write through a connection that it can see is in a transaction.
+    const delaying = { query: late.query.bind(late) };
+    await new PostgresBackend(delaying).outboxes.read('late', 0, 2, held, undefined);
     const meanwhile = [
       await store.read('late', 0, 4, held, undefined).catch(String),
       await store.park('late', first!.position, true, 'no', held).catch(String),
