@@ -62,6 +62,32 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     jobTable: 'quorate_queue_job',
   });
 
+  // The conformance suite accepts a retry of this transaction, which only `repeatable read` needs.
+  test('at read committed, an id that was used after the transaction began leaves it usable', async () => {
+    const queue = open('used meanwhile');
+    const tx = await begin();
+    await queue.add(0, { id: 'first', tx });
+    await queue.add(1, { id: 'used' });
+    await expect(queue.add(2, { id: 'used', tx })).rejects.toMatchObject({ code: 'mismatch' });
+    await tx.query('commit');
+    expect((await queue.counts()).waiting).toBe(2);
+  });
+
+  test('a transaction that loses the race for an id can be retried', async () => {
+    const queue = open('raced');
+    const [winner, loser] = [await begin(), await begin()];
+    await queue.add(1, { id: 'raced', tx: winner });
+    const lost = queue.add(1, { id: 'raced', tx: loser }).catch((error: unknown) => error);
+    const waiting = () => pool.query(`select from pg_locks where locktype = 'transactionid' and not granted`);
+    await expect.poll(async () => (await waiting()).rowCount, WAIT).toBeGreaterThan(0);
+    await winner.query('commit');
+    expect(await lost).toMatchObject({ code: 'unavailable', reason: 'serialization-failure', outcome: 'not-applied' });
+    await loser.query('rollback; begin');
+    await queue.add(1, { id: 'raced', tx: loser });
+    await loser.query('commit');
+    expect((await queue.counts()).waiting).toBe(1);
+  });
+
   test('an idle worker finds a job whose notification is lost', async () => {
     const handled: number[] = [];
     open('unannounced', connect()).work(({ data }) => void handled.push(data));
