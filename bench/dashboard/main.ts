@@ -1,4 +1,7 @@
-/** Times the dashboard's pages and searches on a PostgreSQL that holds a million runs, a million jobs and their statistics. */
+/**
+ * Times the dashboard's pages and searches on a PostgreSQL that holds a million runs, a million jobs and their
+ * statistics.
+ */
 
 import pg from 'pg';
 import { dashboard } from 'quorate/dashboard';

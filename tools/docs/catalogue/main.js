@@ -1,6 +1,6 @@
 /**
- * `npm run catalogue` updates the "Used in" column of the pattern catalogue. Given the path of another checkout, it only
- * counts the patterns in use there.
+ * `npm run catalogue` updates the "Used in" column of the pattern catalogue. Given the path of another checkout, it
+ * only counts the patterns in use there.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -65,7 +65,9 @@ export const hasOneWriter = ({ shared }: EngineClient): boolean => shared.backen
 export const isSerializationFailure = (error: unknown): boolean =>
   error instanceof EngineError && error.reason === 'serialization-failure';
 
-/** At `repeatable read`, PostgreSQL aborts a transaction that meets a newer row. Like an application, this repeats it. */
+/**
+ * At `repeatable read`, PostgreSQL aborts a transaction that meets a newer row. Like an application, this repeats it.
+ */
 export async function transactionWithRetry(client: EngineClient, work: (tx: unknown) => Promise<void>): Promise<void> {
   await client.transaction!(work).catch((error: unknown) => {
     if (!isSerializationFailure(error)) throw error;

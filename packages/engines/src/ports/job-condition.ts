@@ -3,7 +3,8 @@ import type { QueueJobState } from './job-states.ts';
 
 /**
  * Limits a change to some jobs. The store checks it atomically with the change of each job, and treats a job that does
- * not meet it like one that does not exist. Times are whole milliseconds, and are compared with those that `get` returns.
+ * not meet it like one that does not exist. Times are whole milliseconds, and are compared with those that `get`
+ * returns.
  */
 export interface JobCondition {
   /** The job is in one of these states. */

@@ -101,7 +101,8 @@ export interface OutboxStore<Tx> {
   /**
    * Unblocks a key. Its dead letters are requeued in order, or deleted if `drops` is set. Returns their number.
    *
-   * @param through Nothing is changed if one of them has a greater position. That is checked atomically with the change.
+   * @param through Nothing is changed if one of them has a greater position. That is checked atomically with the
+   * change.
    */
   unpark(outbox: string, key: string, drops: boolean, through?: number): Promise<number>;
   /** Yields when messages may have been committed, until `signal` aborts. These are hints, and the relay also polls. */

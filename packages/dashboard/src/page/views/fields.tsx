@@ -9,7 +9,9 @@ import { formatExact, ZONE } from './format.ts';
 export const initialValues = (fields: readonly Field[], given: Params = {}): Params =>
   Object.fromEntries(fields.map(({ name, value = '' }) => [name, given[name] ?? value]));
 
-/** Writes a time so that it means the same everywhere and later. Other text stays as it is, and the server explains it. */
+/**
+ * Writes a time so that it means the same everywhere and later. Other text stays as it is, and the server explains it.
+ */
 function absolute(text: string): string {
   const time = parseTime(text, new Date());
   return time === undefined || time.dependsOn === 'nothing' ? text : formatExact(Number(time.at));

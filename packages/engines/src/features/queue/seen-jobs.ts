@@ -1,4 +1,6 @@
-/** Changes the jobs that an operator has seen, and no others. See docs/decisions/0059-dashboard-actions-and-problems.md. */
+/**
+ * Changes the jobs that an operator has seen, and no others. See docs/decisions/0059-dashboard-actions-and-problems.md.
+ */
 
 import { type JobCondition, meets } from '../../ports/job-condition.ts';
 import type { FinishRange, StoredQueueJob } from '../../ports/queue-store.ts';

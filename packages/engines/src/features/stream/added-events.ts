@@ -11,7 +11,10 @@ import { positionBefore } from './storage/search.ts';
 
 const recordsOf = <Tx>({ context }: Log<Tx>): RecordStore => withTimeouts(context.env, context.backend.records);
 
-/** @param activeAt When this process began to work on the stream. A stream's history starts a minute before the first. */
+/**
+ * @param activeAt When this process began to work on the stream. A stream's history starts a minute before the
+ * earliest such time.
+ */
 export async function countAdded<Tx>(log: Log<Tx>, activeAt: Instant): Promise<number> {
   const [records, key] = [recordsOf(log), countedKeyOf(log.name)];
   const record = await records.get(key);

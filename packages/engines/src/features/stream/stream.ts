@@ -332,7 +332,10 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     return statusOf(this.#handle.log);
   }
 
-  /** Returns the history of the stream, or of one `group`: throughput, lag, durations and errors. Default: the last hour. */
+  /**
+   * Returns the history of the stream, or of one `group`: throughput, lag, durations and errors. Default: the last
+   * hour.
+   */
   async stats(options: StreamStatsOptions = {}): Promise<Stats> {
     const { timeoutMs } = this.#handle.log.settings;
     return statsOf(this.#context, `stream/${this.name}`, options, timeoutMs, partOf('group', options.group));

@@ -26,8 +26,8 @@ end
 /**
  * Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false
  * equals the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and
- * the other fields, or false if those have their defaults. `waits` has the position in `jobs` and the `waitedMs` of each
- * job that has not waited as long as the one before it. `endings` is the text that announces the settlements.
+ * the other fields, or false if those have their defaults. `waits` has the position in `jobs` and the `waitedMs` of
+ * each job that has not waited as long as the one before it. `endings` is the text that announces the settlements.
  */
 export const EXCHANGE: Script = queueScript(`${CLAIMS}
 local function restart(job, new)
