@@ -60,12 +60,12 @@ export const MAY_IMPORT = {
 };
 
 /**
- * The layers of a package, from the public API down to the bytes. At run time, a layer may import only later ones.
+ * The layers inside a folder, from the highest to the lowest. At run time, a layer may import only later ones.
  *
  * @type {Readonly<Record<string, readonly string[]>>}
  */
 export const LAYERS = {
-  cluster: [
+  'packages/cluster/src/': [
     'node',
     'client',
     'core/server',
@@ -82,6 +82,31 @@ export const LAYERS = {
     'protocol',
     'kv',
     'wire',
+  ],
+  'packages/engines/src/features/': [
+    'admin',
+    'problems',
+    'inspection',
+    'transactions',
+    'workflow',
+    'outbox',
+    'queue',
+    'schedule',
+    'stream',
+    'queue-jobs',
+    'saga',
+    'once',
+    'cron',
+    'calendar',
+    'cache',
+    'registry',
+    'ids',
+    'kv',
+    'read-write-lock',
+    'semaphore',
+    'lock',
+    'rate-limit',
+    'stats',
   ],
 };
 

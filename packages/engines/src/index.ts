@@ -3,25 +3,24 @@ export { type CloseOptions, Coordinator } from './coordinator.ts';
 export type { Admin, AdminOptions } from './features/admin/admin.ts';
 export type { Cache } from './features/cache/cache.ts';
 export type { CacheGetOptions, CacheLoader, CacheOptions } from './features/cache/options.ts';
-export type { ScheduleOptions } from './features/cron/calendar.ts';
+export type { ScheduleOptions } from './features/calendar/calendar.ts';
+export type { MissedRunPolicy } from './features/calendar/missed.ts';
 export type { JobRun } from './features/cron/history.ts';
 export type { Job, JobContext, JobHandler, JobOptions } from './features/cron/job.ts';
 export type { JobOutcome } from './features/cron/job-record.ts';
-export type { MissedRunPolicy } from './features/cron/missed.ts';
 export type { Ids, IdsOptions } from './features/ids/ids.ts';
 export type { JobStatus } from './features/inspection/jobs.ts';
-export type { HeldLock } from './features/inspection/locks.ts';
 export type { ListOptions } from './features/inspection/options.ts';
 export type { QueueStatus, QueuesOptions } from './features/inspection/queues.ts';
 export type { SagaDetails, SagaEvent, SagaListOptions, SagaStatus } from './features/inspection/sagas.ts';
 export type { ScheduleStatus } from './features/inspection/schedules.ts';
 export type { WorkflowStatus } from './features/inspection/workflows.ts';
 export type { Election } from './features/lock/election.ts';
+export type { HeldLock } from './features/lock/held-locks.ts';
 export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
 export type { LockHandle } from './features/lock/lock-handle.ts';
 export type { LostLock } from './features/lock/lost-locks.ts';
 export type { MultiLock, MultiLockHandle } from './features/lock/multi-lock.ts';
-export type { Access, ReadWriteLock, ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
 export type { OnceOptions } from './features/once/once.ts';
 export type {
   DeadLetter,
@@ -51,12 +50,10 @@ export type {
   QueueBulkOptions,
   QueueCancelAllOptions,
   QueueCountOptions,
-  QueueDelay,
   QueueDeleteAllOptions,
   QueueEmptyOptions,
   QueueEntry,
   QueueFinishedJob,
-  QueueJobOptions,
   QueueJobUpdate,
   QueueListFilter,
   QueueListOptions,
@@ -66,10 +63,11 @@ export type {
   QueueWorkOptions,
 } from './features/queue/options.ts';
 export type { Queue } from './features/queue/queue.ts';
-export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue/schema.ts';
 export type { StreamReference, TriggerFunction, TriggerOptions } from './features/queue/triggers.ts';
 export type { QueueWorker } from './features/queue/worker.ts';
 export type { QueueWorkerInfo } from './features/queue/worker-directory.ts';
+export type { QueueDelay, QueueJobOptions } from './features/queue-jobs/job-options.ts';
+export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue-jobs/schema.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
 export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
 export type {
@@ -80,6 +78,7 @@ export type {
   WaitOptions,
 } from './features/rate-limit/options.ts';
 export type { RateLimiter } from './features/rate-limit/rate-limiter.ts';
+export type { Access, ReadWriteLock, ReadWriteLockOptions } from './features/read-write-lock/read-write-lock.ts';
 export type { Instance, Instances, InstancesOptions } from './features/registry/instances.ts';
 export type { RegisterOptions, Registration } from './features/registry/registration.ts';
 export type { Settings, SettingsOptions } from './features/registry/settings.ts';

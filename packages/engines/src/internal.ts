@@ -3,21 +3,14 @@
 export { allowPlainText, markAsTool } from './features/admin/plain-text.ts';
 export { featureOfLease, isIntakeQueue, isInternalQueue } from './features/inspection/internal-names.ts';
 export { timeOfList } from './features/inspection/options.ts';
-export {
-  listProcesses,
-  listsTasks,
-  ProcessDirectory,
-  type ProcessInfo,
-  type ProcessTask,
-} from './features/inspection/process-directory.ts';
 export { cronResumption, type Resumption, scheduleResumption } from './features/inspection/resumption.ts';
 export { listSagaIds, readSagas } from './features/inspection/sagas.ts';
 export { Lock } from './features/lock/lock.ts';
 export { unblockKey } from './features/outbox/dead-letters.ts';
 export { type Check, Inspection, type Symptom, tally } from './features/problems/check.ts';
 export { checksFor } from './features/problems/problems.ts';
-export { storedIdsOf } from './features/queue/job-ids.ts';
 export { deleteJobsAddedUntil, type JobChange, type Seen, SeenJobs } from './features/queue/seen-jobs.ts';
+export { storedIdsOf } from './features/queue-jobs/job-ids.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
 export { errorGroupOf } from './features/stats/error-groups.ts';
 export { writeStats } from './features/stats/samples.ts';
@@ -56,6 +49,13 @@ export { awaitOutcome, checkOutcome } from './runtime/handlers/outcome.ts';
 export type { StoredWork, WorkHooks } from './runtime/handlers/work-hooks.ts';
 export { withTimeouts } from './runtime/intercept.ts';
 export { processEnv } from './runtime/process/process-env.ts';
+export {
+  listProcesses,
+  listsTasks,
+  ProcessDirectory,
+  type ProcessInfo,
+  type ProcessTask,
+} from './runtime/process-directory.ts';
 export { randomId } from './runtime/random-id.ts';
 export { type StopOptions, stopOnAbort } from './runtime/stop-signal.ts';
 export { Operation } from './runtime/tracing/operation.ts';

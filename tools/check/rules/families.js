@@ -4,8 +4,8 @@ import { examplesIn } from '../../docs/readme-examples.js';
 /** @import { Row } from '../../docs/catalogue/rows.js' */
 /** @import { Problem, Repo, Rule } from '../types.ts' */
 
-/** `base` holds shared types and no patterns, so it is exempt. */
-const BASE = 'base';
+/** These folders are exempt. `base` holds only shared types, and `workflow` is published with `transactions`. */
+const NOT_FAMILIES = ['base', 'workflow'];
 /** The root entry point, which exports the in-process functions. */
 const ENTRY = 'packages/quorate/src/index.ts';
 
@@ -20,7 +20,7 @@ export const families = {
     const names = repo.paths.flatMap((path) => /^packages\/patterns\/src\/(.+)\/index\.ts$/.exec(path)?.[1] ?? []);
     const rows = rowsOf(textOf(repo, CATALOGUE));
     return [
-      ...names.filter((name) => name !== BASE).flatMap((name) => wrongFamily(repo, name, rows)),
+      ...names.filter((name) => !NOT_FAMILIES.includes(name)).flatMap((name) => wrongFamily(repo, name, rows)),
       ...rows.flatMap((row) => wrongRow(repo, row)),
     ];
   },

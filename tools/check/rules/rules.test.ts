@@ -69,6 +69,18 @@ describe('layers', () => {
   });
   test('reports a folder that belongs to no layer', () =>
     shows(layers, { 'packages/cluster/src/new/a.ts': '' }, 'is in no layer', { 'packages/patterns/src/new/a.ts': '' }));
+
+  const features = 'packages/engines/src/features';
+  test('reports a feature that imports a higher feature', () => {
+    const bad = { [`${features}/schedule/a.ts`]: "import { b } from '../workflow/finding/b.ts';" };
+    const good = {
+      [`${features}/workflow/finding/b.ts`]: "import '../../schedule/a.ts';",
+      [`${features}/schedule/a.ts`]: "import '../calendar/c.ts'; import '../../runtime/queue/d.ts';",
+    };
+    shows(layers, bad, `schedule imports ${features}/workflow/finding/b.ts from a higher layer`, good);
+  });
+  test('reports a feature that belongs to no layer', () =>
+    shows(layers, { [`${features}/new/a.ts`]: '' }, 'is in no layer', { 'packages/engines/src/runtime/a.ts': '' }));
 });
 
 describe('ports', () => {

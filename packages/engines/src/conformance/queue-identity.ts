@@ -1,6 +1,7 @@
 /** Cases for chosen ids, versions and the keys of dead letters, which call a `QueueStore` directly. */
-import { newJob } from '../features/queue/new-jobs.ts';
-import type { QueueJobOptions } from '../features/queue/options.ts';
+
+import type { QueueJobOptions } from '../features/queue-jobs/job-options.ts';
+import { newJob } from '../features/queue-jobs/new-jobs.ts';
 import { type AddedIds, VERSION_MAX } from '../ports/queue-store.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import type { QueueWorld } from './queue-case.ts';

@@ -1,5 +1,5 @@
 /** Cases for requests, time, schemas, restarts and redrives of workflows. */
-import type { QueueSchema } from '../features/queue/schema.ts';
+import type { QueueSchema } from '../features/queue-jobs/schema.ts';
 import { expectCode, expectEqual } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 import { workflowCase } from './workflow-case.ts';

@@ -1,5 +1,5 @@
 /** Cases for workflows whose workers have different code. */
-import { newJob } from '../features/queue/new-jobs.ts';
+import { newJob } from '../features/queue-jobs/new-jobs.ts';
 import type { WorkflowScope } from '../features/workflow/scope.ts';
 import { jobIdOf, queueOf } from '../features/workflow/storage/format.ts';
 import { sleep } from '../runtime/async/time.ts';

@@ -1,5 +1,5 @@
 /** Cases for the parts of a `JournalStore` that outlive one execution: restarts, reopening, output and the index. */
-import { newJob } from '../features/queue/new-jobs.ts';
+import { newJob } from '../features/queue-jobs/new-jobs.ts';
 import type { JobIndexSearch, JobPhase } from '../ports/job-index.ts';
 import type { InboxSignals, OutputWrite } from '../ports/journal-store.ts';
 import type { QueueOutcome } from '../ports/queue-store.ts';

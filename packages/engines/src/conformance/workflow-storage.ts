@@ -1,5 +1,5 @@
 /** Cases for what a workflow's store accepts: after a failover, at the end of a run, at its limits and under a lock. */
-import { newJob } from '../features/queue/new-jobs.ts';
+import { newJob } from '../features/queue-jobs/new-jobs.ts';
 import type { InboxSignals } from '../ports/journal-store.ts';
 import type { Ending } from '../ports/queue-store.ts';
 import { sleep } from '../runtime/async/time.ts';

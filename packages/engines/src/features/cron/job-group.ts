@@ -1,10 +1,10 @@
 import type { LeaseStore } from '../../ports/backend.ts';
+import { batchedRecords, type Records } from '../../runtime/async/batched-records.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import type { Context } from '../../runtime/context.ts';
 import { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
 import { batchedAcquirer } from '../lock/batched-acquirer.ts';
-import { batchedRecords, type Records } from './batched-records.ts';
 
 /** The state that the jobs of one coordinator share. */
 export class JobGroup {

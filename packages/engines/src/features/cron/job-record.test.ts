@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { calendarOf } from './calendar.ts';
+import { errorText } from '../../runtime/errors/error-details.ts';
+import { calendarOf } from '../calendar/calendar.ts';
 import {
   type AttemptResult,
   claim,
   dueAt,
-  errorText,
   finish,
   type JobRules,
   register,

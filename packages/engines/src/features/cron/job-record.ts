@@ -6,11 +6,9 @@
  * The property names are part of the stored format. Times are milliseconds since the Unix epoch.
  */
 
-import { reasonOf } from '@quorate/patterns/base';
-import { isInstance, nameOf, truncate } from '../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf } from '../../runtime/errors/error-details.ts';
-import type { Calendar } from './calendar.ts';
-import { chooseTime, LATE_MS, type MissedRunPolicy, passedLocally } from './missed.ts';
+import { type ErrorDetails, errorDetailsOf, errorText } from '../../runtime/errors/error-details.ts';
+import type { Calendar } from '../calendar/calendar.ts';
+import { chooseTime, LATE_MS, type MissedRunPolicy, passedLocally } from '../calendar/missed.ts';
 
 /** The prefix of the records and leases of jobs. */
 export const JOB_PREFIX = 'job/';
@@ -73,8 +71,6 @@ export interface JobRules extends Declaration {
   readonly since?: number;
 }
 
-/** Errors are stored with every run, so they are truncated to this many characters. */
-const ERROR_LENGTH_MAX = 500;
 /** Every instance reads the record, and some backends limit its size. So only this many runs keep `errorDetails`. */
 const DETAILED_RUNS_MAX = 3;
 
@@ -265,11 +261,6 @@ function isExhausted({ attempts, startedAt }: StoredRun, { attemptsMax }: JobRul
 
 function failed({ token: _, ...run }: StoredRun, now: number, error: string): StoredRun {
   return { ...run, endedAt: now, outcome: 'failed', error, isAskedFor: undefined };
-}
-
-export function errorText(error: unknown): string {
-  const text = isInstance(Error, error) ? `${nameOf(error)}: ${reasonOf(error)}` : reasonOf(error);
-  return text.length > ERROR_LENGTH_MAX ? `${truncate(text, ERROR_LENGTH_MAX)}…` : text;
 }
 
 /** The unfinished run. Runs of one job never overlap, so only the last one can be unfinished. */

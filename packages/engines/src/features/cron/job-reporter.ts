@@ -1,11 +1,12 @@
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { errorText } from '../../runtime/errors/error-details.ts';
 import { guardedListener } from '../../runtime/handlers/listeners.ts';
 import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { watchForStall } from '../../runtime/tracing/stalls.ts';
 import { type JobRun, toJobRun } from './history.ts';
-import { CRASHED, errorText, JOB_PREFIX, type StoredRun } from './job-record.ts';
+import { CRASHED, JOB_PREFIX, type StoredRun } from './job-record.ts';
 
 const RUN = new Operation('job.run');
 

@@ -17,6 +17,7 @@ import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Permit } from '../../runtime/limiter/permit.ts';
+import { LATE_MS } from '../calendar/missed.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { runAttempt } from './job-attempt.ts';
 import type { JobDefinition } from './job-definition.ts';
@@ -33,7 +34,6 @@ import {
 } from './job-record.ts';
 import type { Snapshot } from './job-store.ts';
 import { type ClaimedRun, claimRun, recordResult, type ServerTime } from './job-writes.ts';
-import { LATE_MS } from './missed.ts';
 
 /** The record is read this long before a run, which also makes the pool open its connections. */
 const PREFETCH_MS = 1000;

@@ -1,9 +1,9 @@
 import type { Fence } from '../../ports/backend.ts';
+import type { Records } from '../../runtime/async/batched-records.ts';
 import { retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isOutage, isTooLarge, LARGE_BYTES } from '../../runtime/errors/classify.ts';
-import type { Records } from './batched-records.ts';
 import { JOB_PREFIX, type JobRecord } from './job-record.ts';
 import { decodeRecord, encodeRecord } from './record-format.ts';
 

@@ -1,10 +1,10 @@
 import { Coalescer } from '../../runtime/async/coalescer.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
 import type { Context } from '../../runtime/context.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
+import { ProcessDirectory } from '../../runtime/process-directory.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
-import { ProcessDirectory } from '../inspection/process-directory.ts';
-import { outsideAll } from '../lock/scopes.ts';
-import { calendarOf } from './calendar.ts';
+import { calendarOf } from '../calendar/calendar.ts';
 import { historyOf, type JobRun } from './history.ts';
 import { type ControlledJob, requestExtraRun, setPaused } from './job-control.ts';
 import { JobDefinition } from './job-definition.ts';

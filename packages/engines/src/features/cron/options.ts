@@ -3,12 +3,12 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { checkAbove, checkFunction, clampDuration, copyOf } from '../../runtime/validation/arguments.ts';
+import type { Calendar, ScheduleOptions } from '../calendar/calendar.ts';
+import { checkMissed, type MissedRunPolicy } from '../calendar/missed.ts';
 import type { LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { ttlOn } from '../lock/ttl.ts';
-import type { Calendar, ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
-import { checkMissed, type MissedRunPolicy } from './missed.ts';
 import { CRON_OPTIONS } from './option-names.ts';
 
 /** Options of `shared.cron()`. */

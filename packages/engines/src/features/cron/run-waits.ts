@@ -1,5 +1,5 @@
+import { allInScope } from '../../runtime/process/lock-scopes.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
-import { allInScope } from '../lock/scopes.ts';
 
 /** Code that runs under the leases in `holding` is waiting for `run` to end. */
 interface Wait {

@@ -1,4 +1,4 @@
-import { type Calendar, calendarOf, scheduleOf } from './calendar.ts';
+import { type Calendar, calendarOf, scheduleOf } from '../calendar/calendar.ts';
 import type { Declaration, JobRecord, JobRules } from './job-record.ts';
 import { COUNT_MAX } from './options.ts';
 

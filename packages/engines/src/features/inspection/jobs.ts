@@ -1,7 +1,7 @@
 import { recordsUnder } from '../../runtime/async/read-records.ts';
 import type { Context } from '../../runtime/context.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import { type ScheduleOptions, scheduleOf } from '../cron/calendar.ts';
+import { type ScheduleOptions, scheduleOf } from '../calendar/calendar.ts';
 import { historyOf, type JobRun } from '../cron/history.ts';
 import { dueAt, JOB_PREFIX, type JobRecord, type JobRules } from '../cron/job-record.ts';
 import { defaultStallMs } from '../cron/options.ts';

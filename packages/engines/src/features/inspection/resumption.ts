@@ -1,9 +1,9 @@
 /** What resuming a paused schedule or cron job would start. */
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
-import type { Calendar } from '../cron/calendar.ts';
+import type { Calendar } from '../calendar/calendar.ts';
+import { chooseTime, type MissedRunPolicy } from '../calendar/missed.ts';
 import { dueAt, JOB_PREFIX, withPause } from '../cron/job-record.ts';
-import { chooseTime, type MissedRunPolicy } from '../cron/missed.ts';
 import { decodeRecord } from '../cron/record-format.ts';
 import { StoredRules } from '../cron/stored-rules.ts';
 import { ScheduleRules } from '../schedule/record.ts';

@@ -1,5 +1,6 @@
 import type { Context } from '../../runtime/context.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
+import { heldInScope, runAndRelease } from '../../runtime/process/lock-scopes.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFunction } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
@@ -8,7 +9,6 @@ import { criticalSection } from './critical-section.ts';
 import type { LeaseRequest } from './lease-driver.ts';
 import { handlesNamed, type LockHandle } from './lock-handle.ts';
 import { reenter } from './reentry.ts';
-import { heldInScope, runAndRelease } from './scopes.ts';
 import { ttlOn } from './ttl.ts';
 import { type AcquireOptions, LOCK_CALL_LENGTH, type LockAcquireOptions, withWaitLimit } from './wait-limit.ts';
 import { WaitQueues } from './wait-queues.ts';

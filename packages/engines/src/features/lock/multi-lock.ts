@@ -3,13 +3,13 @@ import { settleAll } from '../../runtime/async/settled.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { awaitUnderLock } from '../../runtime/handlers/outcome.ts';
+import { runWithin } from '../../runtime/process/lock-scopes.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { bindMethods } from './bind-methods.ts';
 import { criticalSection } from './critical-section.ts';
 import { Lock, type LockOptions, refuseDeadlock } from './lock.ts';
 import type { LockHandle } from './lock-handle.ts';
-import { runWithin } from './scopes.ts';
 import {
   checkLosses,
   type LockAcquireOptions,

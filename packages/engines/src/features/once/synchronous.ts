@@ -3,9 +3,9 @@
 import type { Context } from '../../runtime/context.ts';
 import { inProgress, invalid } from '../../runtime/errors/engine-error.ts';
 import { checkOutcome } from '../../runtime/handlers/outcome.ts';
+import { callSynchronously, syncStoresOf } from '../../runtime/sync-stores.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
-import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { Callback } from './callback.ts';
 import { keyRequestOf, type OnceOptions } from './once.ts';
 import { encodeRecord, recordName, replyIn } from './record.ts';

@@ -5,11 +5,14 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import { randomId } from '../../runtime/random-id.ts';
+import { syncStoresOf } from '../../runtime/sync-stores.ts';
 import {
   checkAbove,
   checkFrom,
   checkFunction,
+  checkInteger,
   checkKnown,
   checkName,
   copyOf,
@@ -20,9 +23,7 @@ import type { Values } from '../../runtime/values/values.ts';
 import { Election } from '../lock/election.ts';
 import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { outsideAll } from '../lock/scopes.ts';
-import { checkInteger, holdsKeys } from '../queue/options.ts';
-import { syncStoresOf } from '../transactions/sync-stores.ts';
+import { holdsKeys } from '../queue/options.ts';
 import { withErrors } from './dead-letter-errors.ts';
 import { outboxStoreOf, unblockKey } from './dead-letters.ts';
 import type { Deliver, Message } from './delivery.ts';

@@ -1,6 +1,6 @@
 import type { Context } from '../../runtime/context.ts';
+import { ProcessDirectory, type ProcessTask } from '../../runtime/process-directory.ts';
 import { WarningThrottle } from '../../runtime/warnings.ts';
-import { ProcessDirectory, type ProcessTask } from '../inspection/process-directory.ts';
 
 /** With the default delays, the attempt after these starts a quarter of a minute after the first. */
 const FAILURES_TOLERATED = 4;

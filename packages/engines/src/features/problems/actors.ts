@@ -1,4 +1,4 @@
-import type { ProcessTask } from '../inspection/process-directory.ts';
+import type { ProcessTask } from '../../runtime/process-directory.ts';
 import { type Check, type Finding, symptom, tally } from './check.ts';
 
 /** The hosts report what fails, because finding it in the store would take a scan of every actor. */

@@ -1,7 +1,7 @@
 /** The interface through which each feature reports its problems. */
 import type { Backend } from '../../ports/backend.ts';
 import type { Context } from '../../runtime/context.ts';
-import { listProcesses, type ProcessInfo } from '../inspection/process-directory.ts';
+import { listProcesses, type ProcessInfo } from '../../runtime/process-directory.ts';
 import { readSeries } from '../stats/reading.ts';
 import type { Series } from '../stats/series.ts';
 import { periodOf } from '../stats/stats.ts';

@@ -1,9 +1,9 @@
 /** Finds the schedules whose latest run or job has failed. It starts from the failures, since schedules may be many. */
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
-import { storedIdOf } from '../queue/job-ids.ts';
-import { optionsIn } from '../queue/new-jobs.ts';
-import { queueStoreOf } from '../queue/store.ts';
+import { storedIdOf } from '../queue-jobs/job-ids.ts';
+import { optionsIn } from '../queue-jobs/new-jobs.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { lastStarted, ScheduleRules, scheduleOfStarted, startedIdOf } from '../schedule/record.ts';
 import { ScheduleStore } from '../schedule/store.ts';
 import { summaryOf } from '../workflow/run-info.ts';

@@ -4,7 +4,7 @@ import { readEach } from '../../runtime/async/read-each.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { isInternalQueue } from '../inspection/internal-names.ts';
 import { listQueues, type QueueStatus } from '../inspection/queues.ts';
-import { queueStoreOf } from '../queue/store.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { patternOf } from '../stats/error-groups.ts';
 import { activeNames, discardedFailures, largerOf, retries } from './attempts.ts';
 import {

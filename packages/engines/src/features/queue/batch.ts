@@ -7,10 +7,10 @@ import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { checked } from '../../runtime/validation/arguments.ts';
+import type { QueueDelay } from '../queue-jobs/job-options.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 import type { QueueBatchHandler, QueueBatchJob, QueueJob } from './job.ts';
 import { BATCH_JOB } from './job-signatures.ts';
-import type { QueueDelay } from './options.ts';
 
 const BATCH = new Operation('queue.batch');
 

@@ -7,14 +7,13 @@ import type { DueAnswer } from '../../ports/due-work.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import type { Running } from '../../runtime/declarations.ts';
-import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
-import { boundary, checked, NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
-import { outsideAll } from '../lock/scopes.ts';
-import type { OutcomeHandler } from './attempt.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
+import { boundary, checked } from '../../runtime/validation/arguments.ts';
+import { type Companion, Companions } from '../queue-jobs/companion-queues.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './options.ts';
-import { queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 
 /**
@@ -22,34 +21,8 @@ import { type QueueWorker, Worker } from './worker.ts';
  * process from slowing down.
  */
 const STANDBY_POLL_MS = 5000;
-const HASH_MARK = '#';
-
-export interface Companion {
-  readonly queue: string;
-  readonly concurrentMax: number;
-  /** Set if the queue's jobs are timers. `stopWhenEmpty()` then does not wait for the delayed ones. */
-  readonly isRecurring?: boolean;
-  /** Returns the handler of the companion's jobs. Called when its worker starts. */
-  handler(): OutcomeHandler;
-}
 
 export type CompanionOptions = Pick<QueueWorkOptions, 'ttlMs' | 'pollMs'>;
-
-/** The name of an internal queue. If it would be too long, it has a hash of the owner's name. */
-export function companionQueueOf(prefix: string, owner: string): string {
-  const name = prefix + owner;
-  return new TextEncoder().encode(name).length <= NAME_MAX_BYTES ? name : prefix + HASH_MARK + fingerprintOf([owner]);
-}
-
-/** The companions of one coordinator that have no worker yet. */
-export class Companions {
-  readonly standingBy: Map<string, Set<Standby>> = new Map();
-
-  /** Called when this process has added a job, which then need not wait for a poll. */
-  wake(queue: string): void {
-    for (const standby of this.standingBy.get(queue) ?? []) standby.start();
-  }
-}
 
 /** Serves one companion until `stop()`. */
 export class Standby {
@@ -65,7 +38,7 @@ export class Standby {
     this.#companion = companion;
     this.#options = { ttlMs, pollMs };
     const { standingBy } = context.state(Companions);
-    standingBy.set(companion.queue, (standingBy.get(companion.queue) ?? new Set<Standby>()).add(this));
+    standingBy.set(companion.queue, (standingBy.get(companion.queue) ?? new Set()).add(this));
     this.#lookAgain(true);
   }
 

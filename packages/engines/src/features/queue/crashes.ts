@@ -3,7 +3,9 @@
  * not started or another job has ended the process. So the count alone proves nothing. The worker isolates the job's
  * last attempt, and notes that in the job before it starts. Only a crash that leaves this note behind is the job's own.
  */
+
 import type { ClaimedQueueJob } from '../../ports/queue-store.ts';
+import type { IsolationNote } from '../queue-jobs/new-jobs.ts';
 
 /** No job is dead-lettered after fewer crashes. */
 const CRASHES_MIN = 5;
@@ -12,19 +14,6 @@ const CRASHES_MIN = 5;
  * after this many.
  */
 const ROUNDS_MAX = 3;
-
-/**
- * Says that an isolated attempt has begun. It is stored in the job's options, and removed when the attempt ends without
- * a crash.
- */
-export interface IsolationNote {
-  /** The job's attempts minus its crashes. If that has changed, the job has made progress, and the note is obsolete. */
-  readonly attempts: number;
-  /** The number of isolated attempts that have started. */
-  readonly rounds: number;
-  /** Whether no other work has run beside the latest of them. */
-  readonly isAlone: boolean;
-}
 
 type Counts = Pick<ClaimedQueueJob, 'attempt' | 'crashes'>;
 

@@ -5,8 +5,8 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { CALLER, type Caller } from '../../runtime/handlers/caller.ts';
 import { checkKnown } from '../../runtime/validation/arguments.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
-import { JOB_OPTIONS } from './job-options.ts';
-import { BATCH_MAX } from './new-jobs.ts';
+import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
+import { BATCH_MAX } from '../queue-jobs/new-jobs.ts';
 import type { QueueEntry } from './options.ts';
 
 const ENTRY_FIELDS = { ...JOB_OPTIONS.add, data: true } as const;

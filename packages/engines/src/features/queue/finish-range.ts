@@ -2,8 +2,8 @@
 import type { FinishRange, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { lacks, queueStoreOf } from '../queue-jobs/store.ts';
 import type { QueueListFilter } from './options.ts';
-import { lacks, queueStoreOf } from './store.ts';
 
 /** Far in the future, and within the range of every store's timestamps. */
 const TIME_MAX_MS = 2 ** 47;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { memory } from '../../backends/memory/index.ts';
 import { attach } from '../../runtime/attach.ts';
+import { historyIn } from '../queue-jobs/new-jobs.ts';
 import { JobHistory } from './history.ts';
-import { historyIn } from './new-jobs.ts';
 
 const { values } = attach(memory(), 'test');
 const STORED = '{"attemptsMax":3,"worker":"web-1:17"}';

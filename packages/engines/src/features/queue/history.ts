@@ -3,8 +3,8 @@ import { truncate } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import type { IsolationNote } from './crashes.ts';
-import { HISTORY_FIELDS, type StoredError, type StoredLogLine, type StoredOptions } from './new-jobs.ts';
+import type { IsolationNote } from '../queue-jobs/new-jobs.ts';
+import { HISTORY_FIELDS, type StoredError, type StoredLogLine, type StoredOptions } from '../queue-jobs/new-jobs.ts';
 
 /**
  * The size of options that every store accepts. Without a codec, the following limits leave room for the job's other

@@ -18,11 +18,11 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
 import { CodecUse } from '../../runtime/values/codec-use.ts';
-import { type Companion, companionQueueOf } from './companions.ts';
-import { storedIdOf } from './job-ids.ts';
+import { type Companion, companionQueueOf } from '../queue-jobs/companion-queues.ts';
+import { storedIdOf } from '../queue-jobs/job-ids.ts';
+import { newJob, VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
+import { type RequestedJob, withContent } from '../queue-jobs/used-ids.ts';
 import { UNFINISHED } from './keyed-jobs.ts';
-import { newJob, VALUE_MAX_BYTES } from './new-jobs.ts';
-import { type RequestedJob, withContent } from './used-ids.ts';
 
 const JOBS_AT_ONCE = 200;
 const BATCH_MAX_LENGTH = 4 * 2 ** 20;

@@ -6,13 +6,13 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { Meter } from '../stats/meter.ts';
 import type { BacklogProbe } from '../stats/recorder.ts';
 import { minuteOf, queueOfSubject, type Subject, turnKeyOf } from '../stats/storage.ts';
 import { LOOKUP_MAX_MS } from '../stats/uncommitted.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 import { FINAL_ERROR, type WithFinalError } from './hooks.ts';
-import { queueStoreOf } from './store.ts';
 
 /** Counting takes time in proportion to the result, so it stops here. */
 const BACKLOG_MAX = 100_000;

@@ -5,14 +5,14 @@ import type { Context } from '../../runtime/context.ts';
 import { onBehalfOf } from '../../runtime/handlers/caller.ts';
 import { checkKnown } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
+import { storedIdOf } from '../queue-jobs/job-ids.ts';
+import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
+import { newJob, toBatch, VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
+import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
+import { type RequestedJob, UsedJobIds, withContent } from '../queue-jobs/used-ids.ts';
 import { PAGE_MAX } from './bulk.ts';
-import { storedIdOf } from './job-ids.ts';
-import { JOB_OPTIONS } from './job-options.ts';
-import { newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueEntry } from './options.ts';
-import { type QueueSchema, validated } from './schema.ts';
 import type { TriggerTarget } from './triggers.ts';
-import { type RequestedJob, UsedJobIds, withContent } from './used-ids.ts';
 
 /** A job that the function of {@link Queue.on} returns. It adds nothing if its `id` is in use. */
 export type QueueTriggerAction<D = unknown> = Omit<QueueEntry<D>, 'whenUsed'>;

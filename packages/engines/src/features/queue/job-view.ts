@@ -1,9 +1,9 @@
 /** Builds the job that a handler receives. It runs for every job, so the argument checks are set up only once. */
 import type { Caller } from '../../runtime/handlers/caller.ts';
 import { checked } from '../../runtime/validation/arguments.ts';
+import type { QueueDelay } from '../queue-jobs/job-options.ts';
 import { COMPLETE_WITHIN, type QueueJob } from './job.ts';
 import { JOB } from './job-signatures.ts';
-import type { QueueDelay } from './options.ts';
 
 /** The attempt behind a job. */
 export interface JobOwner<Tx> {

@@ -3,9 +3,9 @@
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import { visibleKeyOf } from './debounce-keys.ts';
-import { historyIn } from './new-jobs.ts';
-import type { QueueDelay } from './options.ts';
+import { visibleKeyOf } from '../queue-jobs/debounce-keys.ts';
+import type { QueueDelay } from '../queue-jobs/job-options.ts';
+import { historyIn } from '../queue-jobs/new-jobs.ts';
 
 /** The key of the method behind `shared.within(tx).complete(job)`. @internal */
 export const COMPLETE_WITHIN: unique symbol = Symbol('complete');

@@ -2,9 +2,9 @@
 import type { FinishRange, KeyedJobs, QueueJobState, QueueStore, StoredQueueJob } from '../../ports/queue-store.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
-import { storedDedupeKeyOf } from './debounce-keys.ts';
+import { storedDedupeKeyOf } from '../queue-jobs/debounce-keys.ts';
+import { optionsIn } from '../queue-jobs/new-jobs.ts';
 import { isInRange } from './finish-range.ts';
-import { optionsIn } from './new-jobs.ts';
 
 export const UNFINISHED: readonly QueueJobState[] = ['delayed', 'waiting', 'running'];
 

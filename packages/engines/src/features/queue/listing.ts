@@ -2,11 +2,11 @@
 import type { QueueJobState, QueueStore } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
-import { checkName } from '../../runtime/validation/arguments.ts';
+import { checkInteger, checkName } from '../../runtime/validation/arguments.ts';
 import { FINISHED, PAGE_MAX } from './bulk.ts';
 import { checkReverse, expectListsByFinish, finishRangeOf } from './finish-range.ts';
 import { KEYED_STATES, listKeyed, selectionOf, type Target } from './keyed-jobs.ts';
-import { checkInteger, checkState, type QueueListFilter, type QueueListOptions } from './options.ts';
+import { checkState, type QueueListFilter, type QueueListOptions } from './options.ts';
 
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
 

@@ -7,17 +7,18 @@ import type { EngineEnv } from '../../runtime/async/time.ts';
 import { IDLE_POLL_MS } from '../../runtime/async/wait-loop.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { Work } from '../../runtime/handlers/work.ts';
-import type { WhenUsedOptions } from '../../runtime/identity.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import {
   boundOption,
   checkAbove,
   checkFrom,
   checkFunction,
+  checkInteger,
   checkKnown,
   clampDuration,
 } from '../../runtime/validation/arguments.ts';
-import type { QueueSchema } from './schema.ts';
+import type { QueueDelay, QueueJobOptions } from '../queue-jobs/job-options.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 
 /** What a schema with the output `T` accepts if it has defaults. */
 type WithDefaults<T> = T extends object ? { [Key in keyof T]?: WithDefaults<T[Key]> | undefined } : T | undefined;
@@ -53,58 +54,10 @@ export interface QueueOptions<In = unknown, D = In, R = unknown> {
   readonly timeoutMs?: number | undefined;
 }
 
-/** When a job may start. Set one of the two. */
-export interface QueueDelay {
-  /** The job does not start until this many milliseconds have passed. */
-  readonly delayMs?: number | undefined;
-  /** The job does not start before this time, on the server's clock. */
-  readonly runAt?: Date | undefined;
-}
-
 /** What {@link Queue.update} changes. The job keeps what is left out. */
 export interface QueueJobUpdate extends QueueDelay {
   /** The new priority, from -1,000 to 1,000. */
   readonly priority?: number | undefined;
-}
-
-/** The options of one job. */
-export interface QueueJobOptions extends QueueDelay, WhenUsedOptions {
-  /**
-   * The job's id, such as an order number. Nothing is added while the id is in use, so `add()` is idempotent, and
-   * another payload or key is refused. The id of a completed job stays in use for seven days, or for the worker's
-   * `keepMs` if that is set. It has up to 512 bytes, and cannot be combined with `dedupeKey`. By default it is random.
-   *
-   * Cancelling or deleting a job frees its id. If the cancelled job's handler is still running, `add()` waits up to
-   * `timeoutMs` for it, and then rejects with the reason `job-stopping`. In a transaction, it rejects without waiting.
-   */
-  readonly id?: string | undefined;
-  /** An integer from -1,000 to 1,000. A higher priority runs first, but never reorders an ordered key. Default 0. */
-  readonly priority?: number | undefined;
-  /**
-   * Jobs with the same key run one at a time, in the order in which they were added. A delayed or retrying job holds
-   * back its key, and so does a dead letter. Outside transactions, overlapping calls of `add()` on one coordinator keep
-   * their order, because they are sent one at a time. If one fails in an outage, those that wait behind it reject too.
-   */
-  readonly key?: string | undefined;
-  /**
-   * How many jobs with this `key` may run at once, across all workers, up to 1,000. Above 1 they are unordered, and a
-   * delayed or retrying job holds back no other. A free slot goes to the key's job with the highest priority. Use the
-   * same value for all jobs of a key. Default 1.
-   */
-  readonly keyConcurrentMax?: number | undefined;
-  /** If a job with this value has not started yet, nothing is added, and its id is returned. */
-  readonly dedupeKey?: string | undefined;
-  /**
-   * With `dedupeKey`: the existing job takes over the new payload, delay, `attemptsMax`, `runMaxMs` and context. If
-   * that job has started, the new one waits for it, like a job with the same `key`. Each `key` has a debounce of its
-   * own. With `waitMaxMs`, a job is due at most that many milliseconds after it was first added, however often it is
-   * replaced. It cannot be combined with a `keyConcurrentMax` above 1. Default false.
-   */
-  readonly debounce?: boolean | { readonly waitMaxMs?: number | undefined } | undefined;
-  /** Overrides the worker's `attemptsMax` for this job. */
-  readonly attemptsMax?: number | undefined;
-  /** Overrides the worker's `runMaxMs` for this job. */
-  readonly runMaxMs?: number | undefined;
 }
 
 /** Options of {@link Queue.addMany}. */
@@ -367,12 +320,6 @@ function checkQuota(name: string, quota: Quota | undefined): Quota | undefined {
     max: checkInteger(`${name}.max`, quota.max, 1, 10_000),
     windowMs: clampDuration(checkFrom(`${name}.windowMs`, quota.windowMs, 1)),
   };
-}
-
-export function checkInteger(what: string, value: number, min: number, max: number = Number.MAX_SAFE_INTEGER): number {
-  if (Number.isInteger(value) && value >= min && value <= max) return value;
-  const range = max === Number.MAX_SAFE_INTEGER ? `>= ${min}` : `from ${min} to ${max}`;
-  throw invalid(`${what} must be an integer ${range}, not ${shown(value)}`);
 }
 
 export function checkState<State extends QueueJobState>(state: State, allowed: readonly State[]): State {

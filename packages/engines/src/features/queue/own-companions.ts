@@ -2,10 +2,10 @@
 
 import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
+import type { Companion } from '../queue-jobs/companion-queues.ts';
+import { newJob, VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
 import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
-import type { Companion } from './companions.ts';
 import type { Intake } from './intake.ts';
-import { newJob, VALUE_MAX_BYTES } from './new-jobs.ts';
 
 interface Owner {
   readonly name: string;

@@ -4,15 +4,15 @@ import { retry } from '../../runtime/async/retry.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
+import { syncStoresOf } from '../../runtime/sync-stores.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
+import { withTraceContext } from '../queue-jobs/new-jobs.ts';
+import { noTransactions } from '../queue-jobs/store.ts';
+import { type RequestedJob, UsedJobIds } from '../queue-jobs/used-ids.ts';
 import { Meter } from '../stats/meter.ts';
-import { syncStoresOf } from '../transactions/sync-stores.ts';
 import { PAGE_MAX } from './bulk.ts';
 import type { Intake } from './intake.ts';
 import { subjectOfQueue } from './job-stats.ts';
-import { withTraceContext } from './new-jobs.ts';
-import { noTransactions } from './store.ts';
-import { type RequestedJob, UsedJobIds } from './used-ids.ts';
 
 const ADD = new Operation('queue.add');
 

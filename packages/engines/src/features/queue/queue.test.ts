@@ -1,8 +1,8 @@
 import { describe, expect, expectTypeOf, test, vi } from 'vitest';
 import { sleep } from '../../runtime/async/time.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 import type { QueueBatchJob } from './job.ts';
 import { entries, never, simulated } from './queue.fixture.ts';
-import type { QueueSchema } from './schema.ts';
 
 test('bad input is refused, and nothing is half-added', () =>
   simulated(async (open) => {

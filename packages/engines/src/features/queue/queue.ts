@@ -13,10 +13,16 @@ import { expectUsable } from '../../runtime/durability.ts';
 import { type EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { Caller } from '../../runtime/handlers/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
-import { checkAbove, checkFrom, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFrom, checkFunction, checkInteger, checkName } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
-import { outsideAll } from '../lock/scopes.ts';
+import { storedIdsOf } from '../queue-jobs/job-ids.ts';
+import type { QueueJobOptions } from '../queue-jobs/job-options.ts';
+import { addedId, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
+import { checkSchema, type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
+import { declareShards, lacks, queueStoreOf } from '../queue-jobs/store.ts';
+import { withContent } from '../queue-jobs/used-ids.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { statsOf } from '../stats/stats.ts';
 import type { Stats, StatsOptions } from '../stats/types.ts';
@@ -27,14 +33,11 @@ import { withCompanions } from './companions.ts';
 import { jobsOfEntries } from './entries.ts';
 import { Intake } from './intake.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
-import { storedIdsOf } from './job-ids.ts';
 import { jobTargetOf, type QueueTriggerAction } from './job-trigger.ts';
 import { selectionOf } from './keyed-jobs.ts';
 import { listJobs } from './listing.ts';
-import { addedId, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from './new-jobs.ts';
 import {
   batchSettings,
-  checkInteger,
   checkState,
   type QueueAddManyOptions,
   type QueueAddOptions,
@@ -44,7 +47,6 @@ import {
   type QueueCountOptions,
   type QueueDeleteAllOptions,
   type QueueEntry,
-  type QueueJobOptions,
   type QueueJobUpdate,
   type QueueListFilter,
   type QueueListOptions,
@@ -61,10 +63,7 @@ import { Producer } from './producer.ts';
 import { sharedLimitsOf } from './rate-limits.ts';
 import { Results } from './results.ts';
 import { storeKeepMs } from './retention.ts';
-import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
-import { declareShards, lacks, queueStoreOf } from './store.ts';
 import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from './triggers.ts';
-import { withContent } from './used-ids.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 

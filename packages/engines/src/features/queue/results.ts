@@ -15,8 +15,8 @@ import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import type { Values } from '../../runtime/values/values.ts';
+import { historyIn } from '../queue-jobs/new-jobs.ts';
 import { Announcements, ReadPacer } from './announcements.ts';
-import { historyIn } from './new-jobs.ts';
 
 /** A busy queue announces all the time. So a caller's reads are up to this far apart, and further for each caller. */
 const GAP_MAX_MS = 10;

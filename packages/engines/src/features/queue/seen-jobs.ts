@@ -7,11 +7,11 @@ import type { FinishRange, StoredQueueJob } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { BulkChange, type BulkTarget, PAGE_MAX } from './bulk.ts';
 import { expectListsByFinish, finishRangeOf } from './finish-range.ts';
 import type { QueueListFilter } from './options.ts';
 import { storeKeepMs } from './retention.ts';
-import { queueStoreOf } from './store.ts';
 
 /** Selects jobs or runs. The store checks the condition in the write that changes each of them. */
 export interface Seen {

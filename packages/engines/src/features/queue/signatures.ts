@@ -3,9 +3,9 @@
 import { ANY, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { inSteps } from '../../runtime/validation/in-steps.ts';
+import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { STATS_OPTIONS } from '../stats/stats.ts';
-import { JOB_OPTIONS } from './job-options.ts';
 import { Queue } from './queue.ts';
 import { TRIGGER_OPTIONS } from './triggers.ts';
 

@@ -1,7 +1,7 @@
 import { expect, expectTypeOf, test } from 'vitest';
 import type { Coordinator } from '../../coordinator.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 import { simulated } from '../workflow/workflow.fixture.ts';
-import type { QueueSchema } from './schema.ts';
 
 const withDefault: QueueSchema<{ size?: number | undefined }, { size: number }> = {
   '~standard': {

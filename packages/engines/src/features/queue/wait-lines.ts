@@ -11,12 +11,13 @@ import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { afterMicrotasks } from '../../runtime/process/microtasks.ts';
+import { Companions } from '../queue-jobs/companion-queues.ts';
+import { storedIdOf } from '../queue-jobs/job-ids.ts';
+import { newJob } from '../queue-jobs/new-jobs.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { type HeldJob, RELEASE } from './attempt.ts';
-import { type CompanionOptions, Companions, Standby } from './companions.ts';
-import { storedIdOf } from './job-ids.ts';
+import { type CompanionOptions, Standby } from './companions.ts';
 import { UNFINISHED } from './keyed-jobs.ts';
-import { newJob } from './new-jobs.ts';
-import { queueStoreOf } from './store.ts';
 
 export interface Line<Stage> {
   /** A waiter is in at most one line of each stage. */

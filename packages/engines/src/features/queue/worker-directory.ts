@@ -1,7 +1,7 @@
 /** Tells operators which workers are running. */
 import type { Context } from '../../runtime/context.ts';
-import { listProcesses } from '../inspection/process-directory.ts';
-import type { QueueWorkerInfo } from './worker-info.ts';
+import { listProcesses } from '../../runtime/process-directory.ts';
+import type { QueueWorkerInfo } from '../../runtime/worker-info.ts';
 
 export type { QueueWorkerInfo };
 

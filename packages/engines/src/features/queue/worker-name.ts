@@ -1,5 +1,5 @@
 import type { Context } from '../../runtime/context.ts';
-import { identityOf } from '../inspection/process-directory.ts';
+import { identityOf } from '../../runtime/process-directory.ts';
 
 /** The name of this process in the jobs that it runs. */
 export class WorkerName {

@@ -6,13 +6,13 @@ import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts'
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove } from '../../runtime/validation/arguments.ts';
 import { EncodedValue } from '../../runtime/values/codec.ts';
 import { isSameValue } from '../../runtime/values/compare.ts';
 import { forReader } from '../../runtime/values/shared-copy.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import { outsideAll } from '../lock/scopes.ts';
 import { pollChanges, untilClosed } from './polling.ts';
 import { checkService, heartbeatsOf, registeredIn, valuesOf } from './registration.ts';
 

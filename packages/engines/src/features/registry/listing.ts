@@ -1,7 +1,7 @@
 import { readRecords } from '../../runtime/async/read-records.ts';
 import type { Context } from '../../runtime/context.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import { heldLocks } from '../inspection/locks.ts';
+import { heldLocks } from '../lock/held-locks.ts';
 import { INSTANCES, registeredIn, valuesOf } from './registration.ts';
 
 /** An instance's record, as `listRegistered` finds it. */

@@ -4,7 +4,7 @@ import type { Context } from '../../runtime/context.ts';
 import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { guardedListener } from '../../runtime/handlers/listeners.ts';
-import { outsideAll } from '../lock/scopes.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 
 /**
  * Calls `poll` every `pollMs` until `signal` aborts or the coordinator closes, and sooner if the backend reports a

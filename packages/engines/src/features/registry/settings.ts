@@ -5,6 +5,7 @@ import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove, checkName } from '../../runtime/validation/arguments.ts';
 import { ACCEPTED, deserialise, serialise, storedCopy } from '../../runtime/values/format.ts';
@@ -14,7 +15,6 @@ import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { toJsonText } from '../../runtime/values/to-json.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
-import { outsideAll } from '../lock/scopes.ts';
 import { pollChanges, untilClosed } from './polling.ts';
 
 /** Options of `shared.settings()`. */

@@ -7,8 +7,8 @@ import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts'
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import { Lock } from '../lock/lock.ts';
-import { outsideAll } from '../lock/scopes.ts';
 import { type SagaDefinition, UnknownStepsError } from './saga-definition.ts';
 import { numberAndId } from './saga-keys.ts';
 import { SagaWorker } from './worker.ts';

@@ -3,7 +3,7 @@
  * every schedule.
  */
 import type { Context } from '../../runtime/context.ts';
-import { ProcessDirectory, type ProcessTask } from '../inspection/process-directory.ts';
+import { ProcessDirectory, type ProcessTask } from '../../runtime/process-directory.ts';
 
 const SCHEDULES_MAX = 1001;
 /** A failing schedule is tried every minute. One that has not failed here again is repaired, or fails elsewhere. */

@@ -1,7 +1,7 @@
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { storedIdOf } from '../queue/job-ids.ts';
-import { queueStoreOf } from '../queue/store.ts';
+import { storedIdOf } from '../queue-jobs/job-ids.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import type { ScheduleInfo } from './options.ts';
 import type { ScheduleTarget } from './timers.ts';
 

@@ -1,7 +1,7 @@
 /** The options of stored schedules, and the views of them that the application gets. */
-import type { ScheduleOptions } from '../cron/calendar.ts';
-import type { MissedRunPolicy } from '../cron/missed.ts';
-import type { JobOptionsFor } from '../queue/job-options.ts';
+import type { ScheduleOptions } from '../calendar/calendar.ts';
+import type { MissedRunPolicy } from '../calendar/missed.ts';
+import type { JobOptionsFor } from '../queue-jobs/job-options.ts';
 
 /** What a schedule starts, and when. Set either `cron` or `everyMs`. */
 export interface ScheduleDefinition<I = unknown> extends ScheduleOptions, JobOptionsFor<'schedule'> {

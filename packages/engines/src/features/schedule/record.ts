@@ -5,8 +5,8 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import type { Context } from '../../runtime/context.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { type Calendar, parseCalendar, type ScheduleOptions } from '../cron/calendar.ts';
-import { type MissedRunPolicy, passedLocally } from '../cron/missed.ts';
+import { type Calendar, parseCalendar, type ScheduleOptions } from '../calendar/calendar.ts';
+import { type MissedRunPolicy, passedLocally } from '../calendar/missed.ts';
 import type { ScheduleDefinition, ScheduleOutcome } from './options.ts';
 
 /** A worker leaves a schedule with a later format to a newer release. */

@@ -3,16 +3,21 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../runtime/handlers/caller.ts';
-import { boundary, checked, checkFrom, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import {
+  boundary,
+  checked,
+  checkFrom,
+  checkInteger,
+  checkName,
+  type Names,
+} from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
-import { checkMissed } from '../cron/missed.ts';
-import { storedIdOf } from '../queue/job-ids.ts';
-import { JOB_OPTIONS, jobOptionsFor } from '../queue/job-options.ts';
-import { newJob } from '../queue/new-jobs.ts';
-import { checkInteger } from '../queue/options.ts';
-import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
-import { queueStoreOf } from '../queue/store.ts';
-import { checkTags } from '../workflow/finding/terms.ts';
+import { checkMissed } from '../calendar/missed.ts';
+import { storedIdOf } from '../queue-jobs/job-ids.ts';
+import { JOB_OPTIONS, jobOptionsFor } from '../queue-jobs/job-options.ts';
+import { newJob } from '../queue-jobs/new-jobs.ts';
+import { type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { withLastFailures } from './last-failures.ts';
 import type { ScheduleCallOptions, ScheduleDefinition, ScheduleInfo, ScheduleListOptions } from './options.ts';
 import {
@@ -59,6 +64,8 @@ export interface ScheduleOwner extends ScheduleTarget {
   readonly defaultInput?: null;
   /** Default `queue`. */
   readonly kind?: 'queue' | 'workflow';
+  /** Validates the tags of a definition, and returns those to store. Only a workflow has it. */
+  readonly checkTags?: (tags: ScheduleDefinition['tags']) => ScheduleDefinition['tags'];
 }
 
 /**
@@ -245,9 +252,9 @@ export class Schedules<I = unknown, Tx = never> {
     this.#rules.calendarOf({ cron, timeZone, everyMs });
     newJob(env, '', jobOptions);
     const missed = checkMissed(definition.missed);
-    if (definition.tags !== undefined && this.#kind === 'queue')
+    if (definition.tags !== undefined && this.#owner.checkTags === undefined)
       throw invalid('jobs have no tags, so only the schedule of a workflow can set them');
-    const tags = checkTags(definition.tags);
+    const tags = this.#owner.checkTags?.(definition.tags);
     const input =
       definition.input === undefined ? undefined : values.encode('input', definition.input, INPUT_MAX_BYTES);
     return { cron, timeZone, everyMs, missed, overlap, ...jobOptions, tags, input, context: hooks.capture() };

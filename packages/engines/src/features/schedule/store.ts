@@ -6,6 +6,7 @@
 
 import type { NewQueueJob, QueueStore } from '../../ports/queue-store.ts';
 import type { StoredRecord } from '../../ports/record-store.ts';
+import type { Records } from '../../runtime/async/batched-records.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import { readRecords } from '../../runtime/async/read-records.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
@@ -13,11 +14,10 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import type { Records } from '../cron/batched-records.ts';
-import { Companions, companionQueueOf } from '../queue/companions.ts';
-import { newJob } from '../queue/new-jobs.ts';
-import { noTransactions, queueStoreOf } from '../queue/store.ts';
-import { syncStoresOf } from '../transactions/sync-stores.ts';
+import { syncStoresOf } from '../../runtime/sync-stores.ts';
+import { Companions, companionQueueOf } from '../queue-jobs/companion-queues.ts';
+import { newJob } from '../queue-jobs/new-jobs.ts';
+import { noTransactions, queueStoreOf } from '../queue-jobs/store.ts';
 import { FORMAT, type ScheduleRecord } from './record.ts';
 
 export const TIMER_QUEUE_PREFIX = 'quorate/schedules/';

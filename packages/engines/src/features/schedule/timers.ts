@@ -8,21 +8,21 @@
 import { Batcher } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueJobState, QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
+import { batchedRecords } from '../../runtime/async/batched-records.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isOutage, isTransient } from '../../runtime/errors/classify.ts';
+import { errorText } from '../../runtime/errors/error-details.ts';
 import { CALLER, type OnBehalf } from '../../runtime/handlers/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../runtime/validation/arguments.ts';
-import { batchedRecords } from '../cron/batched-records.ts';
-import { errorText } from '../cron/job-record.ts';
-import { type ChosenTime, chooseTime } from '../cron/missed.ts';
+import { type ChosenTime, chooseTime } from '../calendar/missed.ts';
 import type { HeldJob } from '../queue/attempt.ts';
-import { type Companion, companionQueueOf } from '../queue/companions.ts';
-import { storedIdOf } from '../queue/job-ids.ts';
-import { type JobOptionsFor, jobOptionsFor } from '../queue/job-options.ts';
-import { queueStoreOf } from '../queue/store.ts';
+import { type Companion, companionQueueOf } from '../queue-jobs/companion-queues.ts';
+import { storedIdOf } from '../queue-jobs/job-ids.ts';
+import { type JobOptionsFor, jobOptionsFor } from '../queue-jobs/job-options.ts';
+import { queueStoreOf } from '../queue-jobs/store.ts';
 import { FailingSchedules } from './failing.ts';
 import type { ScheduleDefinition } from './options.ts';
 import {

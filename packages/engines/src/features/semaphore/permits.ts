@@ -4,9 +4,9 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import type { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { outsideAll } from '../lock/scopes.ts';
 
 interface Caller<Tx> {
   resolve(held: LockHandle<Tx> | undefined): void;

@@ -1,13 +1,13 @@
 import type { Context } from '../../runtime/context.ts';
 import type { Definition } from '../../runtime/declarations.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { heldInScope, runAndRelease } from '../../runtime/process/lock-scopes.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkFunction } from '../../runtime/validation/arguments.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { criticalSection } from '../lock/critical-section.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { heldInScope, runAndRelease } from '../lock/scopes.ts';
 import { type AcquireOptions, type LockAcquireOptions, withWaitLimit } from '../lock/wait-limit.ts';
 import { acquirePermit } from './permits.ts';
 

@@ -13,7 +13,7 @@ import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { asciiJson } from '../../runtime/values/ascii-json.ts';
 import { BatchSize } from '../../runtime/values/size.ts';
 import { readableError, readableText, type Values } from '../../runtime/values/values.ts';
-import { BATCH_MAX, VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
+import { BATCH_MAX, VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
 
 /** One event for {@link Stream.append}. */
 export interface StreamEntry<E = unknown> extends WhenUsedOptions {

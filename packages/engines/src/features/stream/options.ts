@@ -13,11 +13,11 @@ import {
   checkAbove,
   checkFrom,
   checkFunction,
+  checkInteger,
   checkName,
   clampDuration,
 } from '../../runtime/validation/arguments.ts';
-import { checkInteger } from '../queue/options.ts';
-import { checkSchema, type QueueSchema } from '../queue/schema.ts';
+import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
 
 /**
  * Options of {@link Coordinator.stream}. `In` is the type that `append()` accepts, and `E` the one that readers get.

@@ -1,5 +1,5 @@
 /** What triggers and `wf.waitFor()` use of a stream. */
-import type { QueueSchema } from '../queue/schema.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 import type { StreamConsumer } from './consuming/stream-consumer.ts';
 import type { StreamBatchHandler } from './events.ts';
 import type { StreamConsumeOptions, StreamGroupOwner } from './options.ts';

@@ -13,7 +13,7 @@ import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { intercept, viewOf } from '../../runtime/intercept.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
-import type { QueueSchema } from '../queue/schema.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 import type { StreamEvent } from './events.ts';
 import type { StreamOptions } from './options.ts';
 import type { Stream } from './stream.ts';

@@ -1,7 +1,7 @@
 /** The signatures of the public methods of `shared.within()`. */
 import { ANY, Defined, REST, throws } from '@quorate/patterns/base';
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
-import { JOB_OPTIONS } from '../queue/job-options.ts';
+import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
 import { Within } from './within.ts';
 
 export const WITHIN: ExposedClass = exposedClass<Within<unknown>>(Within, 'within()', {

@@ -1,9 +1,9 @@
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { callSynchronously } from '../../runtime/sync-stores.ts';
 import { checkFunction } from '../../runtime/validation/arguments.ts';
 import { OpenWork } from '../once/open-work.ts';
 import { withTransaction } from '../once/transactional.ts';
-import { callSynchronously } from './sync-stores.ts';
 
 /** `shared.transaction()`: runs `work` in a new transaction, of whichever kind the backend has. */
 export async function runTransaction<Tx, T>(context: Context<Tx>, work: (tx: Tx) => T | Promise<T>): Promise<T> {

@@ -4,12 +4,14 @@ import type { Fence } from '../../ports/backend.ts';
 import type { SyncStores } from '../../ports/sync-transactions.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { syncStoresOf } from '../../runtime/sync-stores.ts';
 import type { OnceOptions } from '../once/once.ts';
 import { onceSynchronously } from '../once/synchronous.ts';
 import type { Message, Outbox } from '../outbox/outbox.ts';
 import { COMPLETE_WITHIN, type QueueBatchJob, type QueueJob } from '../queue/job.ts';
-import type { QueueEntry, QueueJobOptions } from '../queue/options.ts';
+import type { QueueEntry } from '../queue/options.ts';
 import type { Queue } from '../queue/queue.ts';
+import type { QueueJobOptions } from '../queue-jobs/job-options.ts';
 import type { Schedules, SchedulesWithin } from '../schedule/schedules.ts';
 import type { StreamEntry } from '../stream/events.ts';
 import type { StreamAppendOptions } from '../stream/options.ts';
@@ -19,7 +21,6 @@ import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/op
 import type { WorkflowRuns } from '../workflow/runs.ts';
 import type { WorkflowSignalArguments, WorkflowSignalInput } from '../workflow/schemas.ts';
 import type { Workflow } from '../workflow/workflow.ts';
-import { syncStoresOf } from './sync-stores.ts';
 
 /**
  * Writes that commit or roll back with a synchronous transaction, as on SQLite. The methods return their results

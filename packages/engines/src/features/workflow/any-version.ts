@@ -3,7 +3,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../runtime/errors/classify.ts';
 import { checkSize } from '../../runtime/values/size.ts';
-import { VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
+import { VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
 import { MissingVersions } from './missing-versions.ts';
 import type { Definition, WorkflowStartOptions } from './options.ts';
 import { type Requested, type RunData, runJob, storedLimits } from './storage/format.ts';

@@ -2,7 +2,7 @@
 import { IntakeAheadError } from '../../ports/queue-intake.ts';
 import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import { UNFINISHED } from '../queue/keyed-jobs.ts';
-import { type QueueSchema, validated } from '../queue/schema.ts';
+import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
 import { startAnyVersion } from './any-version.ts';
 import { REQUESTED_AT } from './storage/format.ts';
 import type { RunStore, Start } from './storage/run-store.ts';

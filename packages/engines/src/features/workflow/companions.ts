@@ -2,7 +2,7 @@
 
 import type { OnBehalf } from '../../runtime/handlers/caller.ts';
 import type { Reading } from '../../runtime/values/values.ts';
-import type { Companion } from '../queue/companions.ts';
+import type { Companion } from '../queue-jobs/companion-queues.ts';
 import { type ScheduleTarget, scheduleCompanion } from '../schedule/timers.ts';
 import { deadlineCompanion } from './deadline-timers.ts';
 import type { WorkflowStartOptions } from './options.ts';

@@ -1,6 +1,6 @@
 import { expect, expectTypeOf, test } from 'vitest';
 import type { Coordinator } from '../../coordinator.ts';
-import type { QueueSchema } from '../queue/schema.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 import { defineWorkflow } from './contract.ts';
 import type { WorkflowScopeOf } from './open.ts';
 import type { WorkflowRuns } from './runs.ts';

@@ -2,7 +2,7 @@
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import type { StoredValue } from '../../runtime/values/stored.ts';
-import { checkSchema, type QueueSchema } from '../queue/schema.ts';
+import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
 import type { OUTPUT, WorkflowRequestSchemas, WorkflowRequests, WorkflowSignals } from './schemas.ts';
 
 /** Leaves room for the prefix of its queue. */

@@ -1,7 +1,7 @@
 /** The `deadlineMs` of a run. Its worker enforces it, as a cancellation at that time. See also deadline-timers.ts. */
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
-import { dueOf } from '../queue/new-jobs.ts';
+import { dueOf } from '../queue-jobs/new-jobs.ts';
 import type { WorkflowStartOptions } from './options.ts';
 import { abortError, type RunData } from './storage/format.ts';
 

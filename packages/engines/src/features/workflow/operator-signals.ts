@@ -2,7 +2,7 @@
  * Signals from an operator, who lacks the workflow's schemas and acts on what a page has shown. Such a signal may name
  * the only wait that can take it, and its worker reports if the schema rejects it.
  */
-import { workflowCallKey } from '@quorate/patterns/transactions';
+import { workflowCallKey } from '@quorate/patterns/workflow';
 import { sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { randomId } from '../../runtime/random-id.ts';

@@ -9,7 +9,7 @@ import {
   type WorkflowRedrive,
   workflowCallKey,
   workflowTraitsOf,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';

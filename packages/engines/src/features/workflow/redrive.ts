@@ -2,7 +2,7 @@
  * Lets a stuck or finished run continue. Only its payload changes here. Its next worker computes the same plan from the
  * choices in the payload, and stores it in the journal.
  */
-import type { RedriveChoices } from '@quorate/patterns/transactions';
+import type { RedriveChoices } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';

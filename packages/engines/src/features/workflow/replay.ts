@@ -1,7 +1,7 @@
 /** Checks code against the journal of a run. No step runs, and nothing is written. */
 
 import { reasonOf } from '@quorate/patterns/base';
-import { continuedJournal } from '@quorate/patterns/transactions';
+import { continuedJournal } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { isSameValue } from '../../runtime/values/compare.ts';
 import { WITHOUT_CODEC } from '../../runtime/values/values.ts';

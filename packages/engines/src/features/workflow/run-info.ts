@@ -6,12 +6,12 @@ import {
   type WorkflowCallType,
   workflowCallKey,
   workflowTraitsOf,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import { historyIn } from '../queue/new-jobs.ts';
+import { historyIn } from '../queue-jobs/new-jobs.ts';
 import {
   type Entry,
   keyOf,

@@ -4,9 +4,9 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkAbove, checkName } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkInteger, checkName } from '../../runtime/validation/arguments.ts';
 import type { Reading } from '../../runtime/values/values.ts';
-import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
+import type { QueueListOptions, QueueResultOptions } from '../queue/options.ts';
 import type { Seen } from '../queue/seen-jobs.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { partOf, statsOf } from '../stats/stats.ts';
@@ -28,6 +28,7 @@ import {
   type WorkflowRunPage,
 } from './finding/filter.ts';
 import { countRuns, findPage } from './finding/queries.ts';
+import { checkTags } from './finding/terms.ts';
 import { MissingVersions } from './missing-versions.ts';
 import type { Definition, WorkflowRedriveOptions, WorkflowRequestOptions, WorkflowSignalOptions } from './options.ts';
 import { readOutput, type WorkflowChunk, type WorkflowOutputOptions } from './output/reader.ts';
@@ -111,6 +112,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never, S = WorkflowSign
     return new Schedules(this.#context, {
       ...target,
       kind: 'workflow',
+      checkTags,
       timeoutMs: store.timeoutMs,
       schema: this.#schema,
     });

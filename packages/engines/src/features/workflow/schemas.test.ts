@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, test } from 'vitest';
-import type { QueueSchema } from '../queue/schema.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 import type { WorkflowScope } from './scope.ts';
 import { simulated } from './workflow.fixture.ts';
 

@@ -1,8 +1,8 @@
 /** What a workflow function can do. */
 
 import type { StoredValue } from '../../runtime/values/stored.ts';
-import type { JobOptionsFor } from '../queue/job-options.ts';
 import type { StreamReference } from '../queue/triggers.ts';
+import type { JobOptionsFor } from '../queue-jobs/job-options.ts';
 import type { RateLimiter } from '../rate-limit/rate-limiter.ts';
 import type { StreamEvent } from '../stream/events.ts';
 import type { WorkflowContract } from './contract.ts';

@@ -5,7 +5,7 @@ import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/eng
 import { comparesContent } from '../../runtime/identity.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
-import { validated, validateSynchronously } from '../queue/schema.ts';
+import { validated, validateSynchronously } from '../queue-jobs/schema.ts';
 import { ANY_VERSION } from './any-version.ts';
 import { committedRun } from './committed-starts.ts';
 import type { CheckedSchemas } from './contract.ts';

@@ -3,9 +3,9 @@
 import { ANY, Defined, FILTER, INTERNAL, rejects, throws } from '@quorate/patterns/base';
 import { type ExposedClass, exposedClass } from '../../runtime/validation/arguments.ts';
 import { inSteps } from '../../runtime/validation/in-steps.ts';
-import { JOB_OPTIONS } from '../queue/job-options.ts';
 import { FINISH_FILTER, PAGE_OPTIONS, RESULT_OPTIONS } from '../queue/signatures.ts';
 import { TRIGGER_OPTIONS } from '../queue/triggers.ts';
+import { JOB_OPTIONS } from '../queue-jobs/job-options.ts';
 import { SCHEDULES } from '../schedule/signatures.ts';
 import { STATS_OPTIONS } from '../stats/stats.ts';
 import { AdminWorkflow } from './admin-workflow.ts';

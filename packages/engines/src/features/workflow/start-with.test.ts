@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Coordinator } from '../../coordinator.ts';
 import type { Work } from '../../runtime/handlers/work.ts';
-import type { QueueSchema } from '../queue/schema.ts';
+import type { QueueSchema } from '../queue-jobs/schema.ts';
 import { sendWithCrashes } from './start-with.fixture.ts';
 import { simulated } from './workflow.fixture.ts';
 

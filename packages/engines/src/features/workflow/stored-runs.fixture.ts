@@ -1,5 +1,5 @@
 /** Stores runs as an earlier release has left them. */
-import { newJob } from '../queue/new-jobs.ts';
+import { newJob } from '../queue-jobs/new-jobs.ts';
 import type { WorkflowHistory } from './replay.ts';
 import { cancelMessage, type Entry, jobIdOf, type Message, queueOf, resultMessage } from './storage/format.ts';
 import type { Port } from './storage/run-store.ts';

@@ -1,6 +1,6 @@
 /** Stops a run and its descendants without a worker. Every step of it can be repeated. */
 
-import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
+import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
 import { NO_CALLER } from '../../runtime/handlers/caller.ts';
 import { EventMarks } from './events/marks.ts';

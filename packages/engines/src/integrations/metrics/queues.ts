@@ -1,9 +1,8 @@
 import type { Registry } from 'prom-client';
 import type { QueueStatus, QueuesOptions } from '../../features/inspection/queues.ts';
 import type { ScheduleStatus } from '../../features/inspection/schedules.ts';
-import { checkInteger } from '../../features/queue/options.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkInteger, checkKnown } from '../../runtime/validation/arguments.ts';
 import { ScrapedGauges } from './scraped-gauges.ts';
 
 const STATES = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'] as const;

@@ -1,7 +1,7 @@
 /** The one form in which a failure is stored, logged or sent to another process. */
 import { fieldOf, isPlain, reasonOf } from '@quorate/patterns/base';
 import { isPlainJson } from '../values/plain-json.ts';
-import { nameOf, truncate } from './engine-error.ts';
+import { isInstance, nameOf, truncate } from './engine-error.ts';
 
 /** A thrown value as plain JSON of at most 8 KiB. Longer texts end with `…`, and further causes are left out. */
 export interface ErrorDetails {
@@ -163,4 +163,13 @@ function aggregatedBy(error: unknown): unknown[] {
 function storable(text: string, length: number): string {
   const short = text.length > length ? `${truncate(text, Math.max(0, length - 1))}…` : text;
   return short.replace(/[\0\p{Surrogate}]/gu, '\uFFFD');
+}
+
+/** Cron jobs store an error with every run, so its text is truncated to this many characters. */
+const ERROR_LENGTH_MAX = 500;
+
+/** Returns the name and the reason of an error as one short text. */
+export function errorText(error: unknown): string {
+  const text = isInstance(Error, error) ? `${nameOf(error)}: ${reasonOf(error)}` : reasonOf(error);
+  return text.length > ERROR_LENGTH_MAX ? `${truncate(text, ERROR_LENGTH_MAX)}…` : text;
 }

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { describe, expect, test, vi } from 'vitest';
-import type { QueueSchema } from '../../features/queue/schema.ts';
+import type { QueueSchema } from '../../features/queue-jobs/schema.ts';
 import { sandbox } from '../../testing/sandbox.ts';
 import type { Warning } from '../warnings.ts';
 

@@ -44,6 +44,12 @@ export function checkFrom(what: string, value: number, bound: number): number {
   return value;
 }
 
+export function checkInteger(what: string, value: number, min: number, max: number = Number.MAX_SAFE_INTEGER): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  const range = max === Number.MAX_SAFE_INTEGER ? `>= ${min}` : `from ${min} to ${max}`;
+  throw invalid(`${what} must be an integer ${range}, not ${shown(value)}`);
+}
+
 /**
  * Caps a duration at 100 years. Callers pass `Number.MAX_VALUE` to mean "forever", which would overflow a server's
  * clock.

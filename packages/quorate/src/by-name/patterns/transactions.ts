@@ -60,6 +60,8 @@ export {
   type Version,
   VersionedStore,
   type Vote,
+} from '@quorate/patterns/transactions';
+export {
   type WorkflowCall,
   type WorkflowCallEntry,
   type WorkflowCallEvent,
@@ -71,4 +73,4 @@ export {
   type WorkflowOutcome,
   type WorkflowProgress,
   WorkflowReplay,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';

@@ -1,7 +1,7 @@
 import type { LeaseStore, RecordStore } from '../../../ports/backend.ts';
+import { batchedRecords } from '../../../runtime/async/batched-records.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
-import { batchedRecords } from '../../cron/batched-records.ts';
 import { batchedAcquirer } from '../../lock/batched-acquirer.ts';
 
 /** Merges the concurrent lookups of a coordinator's caches, which would otherwise occupy the whole connection pool. */

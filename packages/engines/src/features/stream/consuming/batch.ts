@@ -10,7 +10,7 @@ import type { HandlerRun } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { boundary, checked } from '../../../runtime/validation/arguments.ts';
-import { type QueueSchema, validated } from '../../queue/schema.ts';
+import { type QueueSchema, validated } from '../../queue-jobs/schema.ts';
 import type { Meter } from '../../stats/meter.ts';
 import type { StreamBatch } from '../events.ts';
 import { eventOf, headersOf, type StreamBatchHandler, type StreamEvent, type StreamHandler } from '../events.ts';

@@ -1,5 +1,5 @@
 import { reasonOf } from '@quorate/patterns/base';
-import { ProcessDirectory, type ProcessTask } from '../../inspection/process-directory.ts';
+import { ProcessDirectory, type ProcessTask } from '../../../runtime/process-directory.ts';
 import type { ConsumerConfig } from './batch.ts';
 import { describeEvents } from './work.ts';
 

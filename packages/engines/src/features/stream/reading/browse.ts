@@ -1,8 +1,7 @@
 /** `stream.browse()`: one page of events, in either direction. */
 import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { checkName } from '../../../runtime/validation/arguments.ts';
-import { checkInteger } from '../../queue/options.ts';
+import { checkInteger, checkName } from '../../../runtime/validation/arguments.ts';
 import { inspectedEvent, type StreamEvent } from '../events.ts';
 import { checkBoolean } from '../options.ts';
 import type { Log } from '../storage/log.ts';

@@ -4,7 +4,7 @@ import {
   type WorkflowEventSource,
   workflowCallKey,
   workflowTraitsOf,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import type { Entry, Message, Note, Origin, RememberedEvents, RunData, SearchNote } from '../storage/format.ts';
 import type { Scan } from './scan.ts';

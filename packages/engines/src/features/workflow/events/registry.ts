@@ -2,7 +2,7 @@
  * Finds the runs that wait for a key. Each wait is an empty record, `workflow-waits/<workflow and stream>/<key>/<job
  * id>/<wait id>`, so the cost of a lookup does not depend on other keys.
  */
-import type { WorkflowEventSource } from '@quorate/patterns/transactions';
+import type { WorkflowEventSource } from '@quorate/patterns/workflow';
 import type { RecordStore } from '../../../ports/record-store.ts';
 import { readEach } from '../../../runtime/async/read-each.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';

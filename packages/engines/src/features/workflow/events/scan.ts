@@ -1,11 +1,11 @@
 /** Reads the events of one key for one call, until one matches. */
 import { reasonOf } from '@quorate/patterns/base';
-import { describeWorkflowCall, type WorkflowCallId, type WorkflowMatch } from '@quorate/patterns/transactions';
+import { describeWorkflowCall, type WorkflowCallId, type WorkflowMatch } from '@quorate/patterns/workflow';
 import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import { validated } from '../../queue/schema.ts';
+import { validated } from '../../queue-jobs/schema.ts';
 import { eventOf, type StreamEvent } from '../../stream/events.ts';
 import type { StreamSource } from '../../stream/source.ts';
 import type { Snapshot } from '../../stream/storage/records.ts';

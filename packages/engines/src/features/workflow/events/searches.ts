@@ -8,7 +8,7 @@ import {
   type WorkflowCallId,
   type WorkflowEffect,
   workflowCallKey,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
 import { STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
 import { readEach } from '../../../runtime/async/read-each.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';

@@ -10,7 +10,7 @@ import {
   type WorkflowProgress,
   type WorkflowReplay,
   workflowCallKey,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';

@@ -1,6 +1,6 @@
 /** Finds the failed calls whose errors are part of the error that a function throws. A redrive runs them again. */
 import { fieldOf } from '@quorate/patterns/base';
-import type { WorkflowCauses } from '@quorate/patterns/transactions';
+import type { WorkflowCauses } from '@quorate/patterns/workflow';
 
 /** Bounds the walk through an error whose getters keep returning new ones. */
 const PARTS_MAX = 1_000_000;

@@ -1,6 +1,6 @@
 /** Starts and cancels the children of a run, and reports the run's own end to its parent. All of it can be repeated. */
 
-import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
+import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';

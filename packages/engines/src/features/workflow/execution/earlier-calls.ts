@@ -1,5 +1,5 @@
 /** Decides `wf.isReplaying`: the function repeats itself while the journal has calls that it has yet to make. */
-import type { WorkflowCallId } from '@quorate/patterns/transactions';
+import type { WorkflowCallId } from '@quorate/patterns/workflow';
 import type { Entry } from '../storage/format.ts';
 
 /** Identifies a call without its type, so that a compensation counts as the call that it undoes. */

@@ -1,14 +1,14 @@
 /** Turns the end of a run into the outcome of its job, and reports it in warnings and traces. */
 
 import { reasonOf } from '@quorate/patterns/base';
-import { describeWorkflowCall } from '@quorate/patterns/transactions';
+import { describeWorkflowCall } from '@quorate/patterns/workflow';
 import type { ClaimedQueueJob, QueueOutcome } from '../../../ports/queue-store.ts';
 import { backoffSeconds } from '../../../runtime/async/retry.ts';
 import { EngineError, invalid, truncate } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { FINAL_ERROR, type WithFinalError } from '../../queue/hooks.ts';
-import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import { failureText, type Outcome, type RunFailure, stuckText } from '../storage/format.ts';
 import { type Defect, describeDefect, type FunctionHost } from './function-host.ts';
 import type { ClaimedRun, Journal } from './journal.ts';

@@ -13,7 +13,7 @@ import {
   type WorkflowDefect,
   type WorkflowEffect,
   WorkflowReplay,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { invalid, nameOf, shown } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorFromDetails } from '../../../runtime/errors/error-details.ts';

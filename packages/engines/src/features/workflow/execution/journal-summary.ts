@@ -1,4 +1,4 @@
-import { workflowCallKey } from '@quorate/patterns/transactions';
+import { workflowCallKey } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { Entry } from '../storage/format.ts';
 

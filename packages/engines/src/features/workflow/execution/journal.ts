@@ -13,7 +13,7 @@ import {
   type WorkflowReplay,
   workflowCallKey,
   workflowTraitsOf,
-} from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { ListLengths } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';

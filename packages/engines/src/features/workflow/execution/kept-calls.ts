@@ -1,5 +1,5 @@
 /** Answers the calls of a redriven run that had already ended, without executing them again. */
-import { type ContinuedJournal, type WorkflowEffect, workflowCallKey } from '@quorate/patterns/transactions';
+import { type ContinuedJournal, type WorkflowEffect, workflowCallKey } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { CallEntry, Entry } from '../storage/format.ts';
 import type { ClaimedRun, Journal } from './journal.ts';

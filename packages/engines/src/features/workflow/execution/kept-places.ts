@@ -4,7 +4,7 @@
  * A journal cannot tell the call of a `catch` block from further work. So the present code first replays the journal
  * of the failed run, which shows where it makes each call. The run is stuck if the new path differs.
  */
-import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
+import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
 import type { Entry } from '../storage/format.ts';
 

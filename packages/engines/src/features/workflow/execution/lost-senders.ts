@@ -1,5 +1,5 @@
 /** Finds the messages of a parent or a child whose sender has lost the records that led to them. */
-import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
+import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { Entry, Message, Proof } from '../storage/format.ts';
 
 const OUTCOMES: readonly string[] = ['done', 'failed', 'abandoned'];

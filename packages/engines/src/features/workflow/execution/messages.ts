@@ -1,11 +1,11 @@
 /** Decides what the kernel sees of the inbox, and keeps count of what a restart must carry over or remember. */
 import { reasonOf } from '@quorate/patterns/base';
-import type { WorkflowCallId, WorkflowMessage } from '@quorate/patterns/transactions';
+import type { WorkflowCallId, WorkflowMessage } from '@quorate/patterns/workflow';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { byteLength } from '../../../runtime/values/size.ts';
-import { validated } from '../../queue/schema.ts';
+import { validated } from '../../queue-jobs/schema.ts';
 import type { Definition } from '../options.ts';
 import { type Cancellation, type Message, messageKey, type RunData, type Signal, storable } from '../storage/format.ts';
 import { isObsolete, isStrayCopy, wasReceived } from '../storage/generations.ts';

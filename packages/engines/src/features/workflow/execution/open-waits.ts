@@ -1,5 +1,5 @@
 /** Follows the sleeps and receives of a run, to recognise the entries that a late signal could have prevented. */
-import { type WorkflowCallId, workflowCallKey, workflowTraitsOf } from '@quorate/patterns/transactions';
+import { type WorkflowCallId, workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { Entry } from '../storage/format.ts';
 
 export class OpenWaits {

@@ -2,7 +2,7 @@
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
-import { validated } from '../../queue/schema.ts';
+import { validated } from '../../queue-jobs/schema.ts';
 import { deadlineError } from '../deadline.ts';
 import type { Definition } from '../options.ts';
 import type { WorkflowFunction } from '../scope.ts';

@@ -2,7 +2,7 @@
  * The journal and the function only have copies of errors, so that a replay sees the same. The option `onFailed` gets
  * what was thrown, if that happened in this process.
  */
-import { workflowCallKey } from '@quorate/patterns/transactions';
+import { workflowCallKey } from '@quorate/patterns/workflow';
 import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
 import type { Entry, Note } from '../storage/format.ts';
 

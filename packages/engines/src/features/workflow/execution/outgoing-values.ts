@@ -3,7 +3,7 @@ import { reasonOf } from '@quorate/patterns/base';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
-import { type QueueSchema, validated, validatedEagerly } from '../../queue/schema.ts';
+import { type QueueSchema, validated, validatedEagerly } from '../../queue-jobs/schema.ts';
 import type { Definition } from '../options.ts';
 import { type Outcome, storable } from '../storage/format.ts';
 

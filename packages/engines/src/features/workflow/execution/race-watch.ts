@@ -3,7 +3,7 @@
  * function has lost. The wrappers exist only while a turn lasts, and pass the same members to the built-in function.
  */
 import type { AsyncLocalStorage } from 'node:async_hooks';
-import type { WorkflowReplay } from '@quorate/patterns/transactions';
+import type { WorkflowReplay } from '@quorate/patterns/workflow';
 
 /** Returns where a function's races are reported, or undefined between its turns. */
 type Races = () => WorkflowReplay['races'] | undefined;

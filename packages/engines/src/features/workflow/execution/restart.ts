@@ -6,7 +6,7 @@ import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
-import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import {
   type Cancellation,
   FORMAT,

@@ -1,7 +1,7 @@
 /** Decides what follows an attempt of a step, a transaction or a compensation that has failed. */
 
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
-import { describeWorkflowCall, type WorkflowCallEvent } from '@quorate/patterns/transactions';
+import { describeWorkflowCall, type WorkflowCallEvent } from '@quorate/patterns/workflow';
 import { backoff } from '../../../runtime/async/retry.ts';
 import { isBackendDown, isPermanent, isQuorateError, requestedDelayMs } from '../../../runtime/errors/classify.ts';
 import { isEngineError } from '../../../runtime/errors/engine-error.ts';

@@ -4,7 +4,7 @@
  */
 import { after } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
-import { type WorkflowCallId, type WorkflowReplay, workflowCallKey } from '@quorate/patterns/transactions';
+import { type WorkflowCallId, type WorkflowReplay, workflowCallKey } from '@quorate/patterns/workflow';
 import { isCausedByClose, isOutage } from '../../../runtime/errors/classify.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';

@@ -1,5 +1,5 @@
 /** The lines in which the steps of all workflows wait for their limits. They only decide the order. */
-import { workflowCallKey } from '@quorate/patterns/transactions';
+import { workflowCallKey } from '@quorate/patterns/workflow';
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import { UNFINISHED } from '../../queue/keyed-jobs.ts';

@@ -1,5 +1,5 @@
 /** Records the statistics of steps. */
-import type { WorkflowCallEvent } from '@quorate/patterns/transactions';
+import type { WorkflowCallEvent } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { Meter } from '../../stats/meter.ts';
 import type { StepRequest } from './function-host.ts';

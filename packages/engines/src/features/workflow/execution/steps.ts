@@ -2,7 +2,7 @@
 
 import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
-import { describeWorkflowCall, type WorkflowCallEvent, type WorkflowCallId } from '@quorate/patterns/transactions';
+import { describeWorkflowCall, type WorkflowCallEvent, type WorkflowCallId } from '@quorate/patterns/workflow';
 import { retry } from '../../../runtime/async/retry.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
@@ -11,9 +11,9 @@ import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import type { StoredWork } from '../../../runtime/handlers/work-hooks.ts';
 import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slots.ts';
+import { callSynchronously } from '../../../runtime/sync-stores.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
-import { callSynchronously } from '../../transactions/sync-stores.ts';
 import type { OutputWriter } from '../output/writer.ts';
 import { type CallEntry, keyOf, stepKeyOf, storable } from '../storage/format.ts';
 import type { StepRequest, Task } from './function-host.ts';

@@ -1,5 +1,5 @@
 /** Ends the claim of a run that only waits, and keeps its function for the next claim. */
-import { type WorkflowEffect, workflowTraitsOf } from '@quorate/patterns/transactions';
+import { type WorkflowEffect, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';

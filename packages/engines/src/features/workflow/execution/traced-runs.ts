@@ -6,7 +6,7 @@
  * they could now get each other's results.
  */
 import type { AsyncLocalStorage } from 'node:async_hooks';
-import type { WorkflowReplay } from '@quorate/patterns/transactions';
+import type { WorkflowReplay } from '@quorate/patterns/workflow';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
 
 /** Marks a journal in which all such calls were first made with the native order. */

@@ -1,6 +1,6 @@
 /** Builds the `wf` of a workflow function. It validates the arguments of calls, and passes them on as tasks. */
 import { ANY, guardMethods, type Refuse, rejects, throws } from '@quorate/patterns/base';
-import type { WorkflowCall } from '@quorate/patterns/transactions';
+import type { WorkflowCall } from '@quorate/patterns/workflow';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import {
@@ -10,8 +10,8 @@ import {
   checkName,
   clampDuration,
 } from '../../../runtime/validation/arguments.ts';
-import { JOB_OPTIONS } from '../../queue/job-options.ts';
 import { type StreamReference, sourceOf } from '../../queue/triggers.ts';
+import { JOB_OPTIONS } from '../../queue-jobs/job-options.ts';
 import { ANY_VERSION } from '../any-version.ts';
 import { isContract } from '../contract.ts';
 import type { EventQuery } from '../events/scan.ts';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { newJob } from '../../queue/new-jobs.ts';
+import { newJob } from '../../queue-jobs/new-jobs.ts';
 import { jobIdOf, queueOf } from '../storage/format.ts';
 import { DAY, simulated } from '../workflow.fixture.ts';
 import type { WorkflowFindOptions } from './filter.ts';

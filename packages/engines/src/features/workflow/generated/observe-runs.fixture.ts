@@ -1,6 +1,6 @@
 /** Collects what the store and the workflow's own code have seen of each run, once all have ended. */
 import { isDeepStrictEqual } from 'node:util';
-import { continuedJournal, workflowCallKey } from '@quorate/patterns/transactions';
+import { continuedJournal, workflowCallKey } from '@quorate/patterns/workflow';
 import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
 import { type Entry, isNote, jobIdOf, type Message, type Note, type Proof, type RunData } from '../storage/format.ts';
 import { digestOf } from '../storage/proofs.ts';

@@ -1,5 +1,5 @@
 /** How the output of a run is stored, and how a reader names its place in it. */
-import type { WorkflowCallId } from '@quorate/patterns/transactions';
+import type { WorkflowCallId } from '@quorate/patterns/workflow';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 
 /** One execution of a step's callback. */

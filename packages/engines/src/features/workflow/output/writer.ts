@@ -3,7 +3,7 @@
  * form the next record. See docs/internals/workflows.md#output-and-progress.
  */
 import type { MemoryAccount } from '@quorate/patterns/resilience';
-import { type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
+import { type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
 import type { OutputWrite } from '../../../ports/journal-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';

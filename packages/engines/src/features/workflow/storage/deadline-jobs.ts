@@ -3,9 +3,9 @@ import { Batcher } from '@quorate/env/async';
 import type { NewQueueJob, QueueStore } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import { Companions, companionQueueOf } from '../../queue/companions.ts';
-import { newJob } from '../../queue/new-jobs.ts';
 import { Queue } from '../../queue/queue.ts';
+import { Companions, companionQueueOf } from '../../queue-jobs/companion-queues.ts';
+import { newJob } from '../../queue-jobs/new-jobs.ts';
 import type { RunData } from './format.ts';
 import { BATCH } from './records.ts';
 

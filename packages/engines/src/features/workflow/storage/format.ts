@@ -13,8 +13,8 @@ import type {
   WorkflowEntry,
   WorkflowMessage,
   WorkflowOutcome,
-} from '@quorate/patterns/transactions';
-import { workflowCallKey } from '@quorate/patterns/transactions';
+} from '@quorate/patterns/workflow';
+import { workflowCallKey } from '@quorate/patterns/workflow';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
@@ -25,9 +25,9 @@ import { asciiJson } from '../../../runtime/values/ascii-json.ts';
 import { storedCopy } from '../../../runtime/values/format.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
-import { storedIdOf } from '../../queue/job-ids.ts';
-import { type JobOptionsFor, jobOptionsFor } from '../../queue/job-options.ts';
-import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue/new-jobs.ts';
+import { storedIdOf } from '../../queue-jobs/job-ids.ts';
+import { type JobOptionsFor, jobOptionsFor } from '../../queue-jobs/job-options.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue-jobs/new-jobs.ts';
 import { checkTags, termsOf } from '../finding/terms.ts';
 
 /** The format of new runs. A worker leaves a run with a later format to a newer release. */

@@ -5,7 +5,7 @@
 import type { QueueClaim } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
-import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue-jobs/new-jobs.ts';
 import type { EventMarks } from '../events/marks.ts';
 import { FORMAT, NO_PROGRESS, type Restart, type RunData, type Signal } from './format.ts';
 import { nextEpochOf, remembered } from './generations.ts';

@@ -20,12 +20,12 @@ import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts'
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { randomId } from '../../../runtime/random-id.ts';
+import { syncStoresOf } from '../../../runtime/sync-stores.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
 import { Queue } from '../../queue/queue.ts';
 import { isSeen, type Seen } from '../../queue/seen-jobs.ts';
 import { Meter } from '../../stats/meter.ts';
-import { syncStoresOf } from '../../transactions/sync-stores.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
 import {

@@ -2,7 +2,7 @@
  * Delivers a signal with `startWith`. Any step may be repeated, and may race with other senders and with the end of the
  * run, so each pass looks at the run again.
  */
-import { continuedJournal } from '@quorate/patterns/transactions';
+import { continuedJournal } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { CALLER } from '../../../runtime/handlers/caller.ts';

@@ -9,7 +9,7 @@ import { backoff, retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import type { LockHandle } from './lock-handle.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
 
 /** The default of `readersMax`. Every writer checks at least this many slots. */
 export const READERS_MAX = 10;

@@ -1,13 +1,11 @@
 import { ANY, offAbort, onAbort, rejects } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import { heldInScope, runAndRelease } from '../../runtime/process/lock-scopes.ts';
 import { boundary, checked, checkFrom, checkFunction, copyOf, type Names } from '../../runtime/validation/arguments.ts';
-import { checkSize, Semaphore } from '../semaphore/semaphore.ts';
-import { criticalSection } from './critical-section.ts';
-import { Lock, type LockOptions } from './lock.ts';
-import type { LockHandle } from './lock-handle.ts';
-import { heldInScope, runAndRelease } from './scopes.ts';
-import { READERS_MAX, SlotCount } from './slot-count.ts';
+import { criticalSection } from '../lock/critical-section.ts';
+import { Lock, type LockOptions } from '../lock/lock.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
 import {
   type AcquireOptions,
   checkLosses,
@@ -15,7 +13,9 @@ import {
   releaseAfterError,
   withPromptCancel,
   withWaitLimit,
-} from './wait-limit.ts';
+} from '../lock/wait-limit.ts';
+import { checkSize, Semaphore } from '../semaphore/semaphore.ts';
+import { READERS_MAX, SlotCount } from './slot-count.ts';
 
 const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
 const WAIT = { signal: true, waitMaxMs: true } as const;
@@ -110,7 +110,7 @@ export class ReadWriteLock<Tx = never> {
    * waiting for this one.
    */
   #readAround(options: LockAcquireOptions = {}): LockHandle<Tx> | undefined {
-    const [outer] = heldInScope<Tx>(this.#context, (held) => this.#readers.names.includes(held));
+    const [outer] = heldInScope<LockHandle<Tx>>(this.#context, (held) => this.#readers.names.includes(held));
     if (outer === undefined) return undefined;
     if (options.waitMaxMs !== undefined) checkFrom('waitMaxMs', options.waitMaxMs, 0);
     options.signal?.throwIfAborted();

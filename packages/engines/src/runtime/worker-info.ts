@@ -1,4 +1,4 @@
-import type { Quota } from '../../ports/backend.ts';
+import type { Quota } from '../ports/backend.ts';
 
 /** A worker as listed by {@link Queue.workers}. It reports every 30 seconds. */
 export interface QueueWorkerInfo {

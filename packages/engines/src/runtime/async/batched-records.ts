@@ -1,7 +1,7 @@
 /** Lets concurrent reads and writes of records share their requests, because many schedules can be due together. */
 import { Batcher, type BatcherOptions } from '@quorate/env/async';
 import type { RecordReplacement, RecordStore } from '../../ports/record-store.ts';
-import { isTransient, LARGE_BYTES } from '../../runtime/errors/classify.ts';
+import { isTransient, LARGE_BYTES } from '../errors/classify.ts';
 
 /** Neither method takes an expiry, and `get` takes no fence. */
 export type Records = Pick<RecordStore, 'get' | 'put'>;

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { memory } from '../../backends/memory/index.ts';
 import type { LockHandle } from '../../index.ts';
-import { sleep } from '../../runtime/async/time.ts';
-import { Context } from '../../runtime/context.ts';
-import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { processEnv } from '../../runtime/process/process-env.ts';
-import { allInScope, runAndRelease } from './scopes.ts';
+import { sleep } from '../async/time.ts';
+import { Context } from '../context.ts';
+import { leaseLost } from '../errors/engine-error.ts';
+import { allInScope, runAndRelease } from './lock-scopes.ts';
+import { processEnv } from './process-env.ts';
 
 test('work that schedules its own next round does not keep earlier rounds in scope', async () => {
   await using shared = memory();

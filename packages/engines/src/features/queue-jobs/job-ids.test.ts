@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../runtime/async/time.ts';
-import { entries, simulated } from './queue.fixture.ts';
+import { entries, simulated } from '../queue/queue.fixture.ts';
 
 test('the ids that a process generates form 16 ascending sequences, and each has random digits', () =>
   simulated(async (open, env) => {

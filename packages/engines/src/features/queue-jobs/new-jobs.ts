@@ -6,12 +6,18 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { type Caller, isStorableTrace, NO_CALLER, type TraceContext } from '../../runtime/handlers/caller.ts';
 import { comparesContent } from '../../runtime/identity.ts';
-import { checkAbove, checkFrom, checkKnown, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
+import {
+  checkAbove,
+  checkFrom,
+  checkInteger,
+  checkKnown,
+  checkName,
+  clampDuration,
+} from '../../runtime/validation/arguments.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import type { IsolationNote } from './crashes.ts';
 import { debounceKeyOf, storedDedupeKeyOf } from './debounce-keys.ts';
 import { newJobId, storedIdOf } from './job-ids.ts';
-import { checkInteger, type QueueJobOptions } from './options.ts';
+import type { QueueJobOptions } from './job-options.ts';
 import type { RequestedJob, UsedJobIds } from './used-ids.ts';
 
 /** The limit of a payload or a result, as JSON. */
@@ -34,6 +40,19 @@ export interface StoredOptions extends Caller {
   readonly isolation?: IsolationNote | undefined;
   /** The process of the latest attempt, as `host:pid`. */
   readonly worker?: string | undefined;
+}
+
+/**
+ * Says that an isolated attempt has begun. It is stored in the job's options, and removed when the attempt ends without
+ * a crash.
+ */
+export interface IsolationNote {
+  /** The job's attempts minus its crashes. If that has changed, the job has made progress, and the note is obsolete. */
+  readonly attempts: number;
+  /** The number of isolated attempts that have started. */
+  readonly rounds: number;
+  /** Whether no other work has run beside the latest of them. */
+  readonly isAlone: boolean;
 }
 
 export interface StoredLogLine {

@@ -4,15 +4,15 @@
  */
 import { after } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { recordsUnder } from '../../runtime/async/read-records.ts';
-import type { Context } from '../../runtime/context.ts';
-import { truncate } from '../../runtime/errors/engine-error.ts';
-import { withTimeouts } from '../../runtime/intercept.ts';
-import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
-import { isProcessEnv } from '../../runtime/process/real-env.ts';
-import { randomId } from '../../runtime/random-id.ts';
-import { CodecUse } from '../../runtime/values/codec-use.ts';
-import type { QueueWorkerInfo, WorkerReport } from '../queue/worker-info.ts';
+import { recordsUnder } from './async/read-records.ts';
+import type { Context } from './context.ts';
+import { truncate } from './errors/engine-error.ts';
+import { withTimeouts } from './intercept.ts';
+import { withoutAsyncContext } from './process/async-context.ts';
+import { isProcessEnv } from './process/real-env.ts';
+import { randomId } from './random-id.ts';
+import { CodecUse } from './values/codec-use.ts';
+import type { QueueWorkerInfo, WorkerReport } from './worker-info.ts';
 
 const PREFIX = 'queue-workers/';
 /** Work that runs for a shorter time is never listed, and so costs no request. */

@@ -1,6 +1,6 @@
-import { expectSynchronous, notSynchronous, type SyncStores } from '../../ports/sync-transactions.ts';
-import type { Context } from '../../runtime/context.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { expectSynchronous, notSynchronous, type SyncStores } from '../ports/sync-transactions.ts';
+import type { Context } from './context.ts';
+import { EngineError } from './errors/engine-error.ts';
 
 /** Returns the stores of a synchronous transaction. Throws `unsupported` if the backend has no such transactions. */
 export function syncStoresOf<Tx>({ backend }: Context<Tx>, tx: Tx): SyncStores {

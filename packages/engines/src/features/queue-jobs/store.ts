@@ -1,7 +1,7 @@
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { checkInteger } from './options.ts';
+import { checkInteger } from '../../runtime/validation/arguments.ts';
 
 export function queueStoreOf<Tx>({ backend }: Context<Tx>): QueueStore<Tx> {
   if (backend.queues !== undefined) return backend.queues;

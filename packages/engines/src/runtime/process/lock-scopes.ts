@@ -1,12 +1,18 @@
 /** Tracks the locks that the calling code runs under, so that acquiring one again is refused instead of deadlocking. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
-import type { Context } from '../../runtime/context.ts';
-import { awaitUnderLock } from '../../runtime/handlers/outcome.ts';
-import type { LockHandle } from './lock-handle.ts';
+import type { Context } from '../context.ts';
+import { awaitUnderLock } from '../handlers/outcome.ts';
+
+/** What a scope needs to know about the handle of an acquired lock. */
+interface ScopedLock extends AsyncDisposable {
+  readonly name: string;
+  readonly isHeld: boolean;
+  readonly isReleased: boolean;
+}
 
 interface Scope {
   readonly context?: Context<unknown>;
-  held?: LockHandle<never> | undefined;
+  held?: ScopedLock | undefined;
   outer: Scope | undefined;
 }
 
@@ -20,13 +26,13 @@ const scopes: AsyncLocalStorage<Scope | undefined> | undefined = (() => {
 })();
 
 /** Runs `fn` in the scope of `held`. */
-export async function runWithin<Tx, T>(
+export async function runWithin<Held extends ScopedLock, T>(
   context: Context<unknown>,
-  held: LockHandle<Tx>,
-  fn: (held: LockHandle<Tx>) => T | Promise<T>,
+  held: Held,
+  fn: (held: Held) => T | Promise<T>,
 ): Promise<T> {
   if (scopes === undefined) return fn(held);
-  const scope = { context, held: held as unknown as LockHandle<never>, outer: scopes.getStore() };
+  const scope = { context, held, outer: scopes.getStore() };
   dropReleased(scope);
   return scopes.run(scope, () => fn(held));
 }
@@ -46,10 +52,10 @@ function dropReleased(innermost: Scope): void {
 const isOver = ({ context, held }: Scope): boolean => context !== undefined && held?.isReleased !== false;
 
 /** Runs `fn` in the scope of `held`, and then releases it. */
-export async function runAndRelease<Tx, T>(
+export async function runAndRelease<Held extends ScopedLock, T>(
   context: Context<unknown>,
-  held: LockHandle<Tx>,
-  fn: (held: LockHandle<Tx>) => T | Promise<T>,
+  held: Held,
+  fn: (held: Held) => T | Promise<T>,
 ): Promise<T> {
   try {
     const result = awaitUnderLock(await runWithin(context, held, fn));
@@ -89,13 +95,15 @@ export function allInScope(): readonly object[] {
  * Returns the matching locks in scope that are still held, innermost first. Returns none after `close()`, so that
  * callers get a `closed` error instead.
  */
-export function heldInScope<Tx>(context: Context<unknown>, matches: (name: string) => boolean): LockHandle<Tx>[] {
-  const found: LockHandle<Tx>[] = [];
+export function heldInScope<Held extends ScopedLock>(
+  context: Context<unknown>,
+  matches: (name: string) => boolean,
+): Held[] {
+  const found: Held[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer) {
     const { held } = scope;
     if (held === undefined || scope.context !== context) continue;
-    if (matches(held.name) && held.isHeld && !context.shutdown.closing.aborted)
-      found.push(held as unknown as LockHandle<Tx>);
+    if (matches(held.name) && held.isHeld && !context.shutdown.closing.aborted) found.push(held as Held);
   }
   return found;
 }
