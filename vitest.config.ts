@@ -1,7 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
-import { asBuilt } from './tools/test/as-built.ts';
 import SlowFirst from './tools/test/slow-first.ts';
 import { runsIn, TIERS, type Tier } from './tools/test/tiers.ts';
 
@@ -13,12 +12,13 @@ delete process.env['NODE_EXTRA_CA_CERTS'];
 
 type ProjectOptions = NonNullable<TestProjectInlineConfiguration['test']>;
 
-const FROM_SOURCE = {
-  resolve: { conditions: ['quorate:source'] },
-  ssr: { resolve: { conditions: ['quorate:source'] } },
+// Every process that a test starts would otherwise strip the types of the same files again.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
+
+/** Node.js loads the product's sources itself, which makes them run several times faster than in Vitest's runner. */
+const NATIVE_SOURCES = {
+  server: { deps: { external: [/\/(packages\/[^/]+\/src|tests\/kernels)\/.*(?<!\.test|\.fixture)\.ts$/] } },
 };
-/** Node.js loads the build output natively, which is several times faster than Vitest's module runner. */
-const NATIVE_DIST = { server: { deps: { external: [/\/(packages\/[^/]+|tests)\/dist\//] } } };
 
 /** Unit and long tests are CPU-bound. Integration tests mostly wait, so they get more workers than there are cores. */
 const WORKERS: Record<Tier, number> = { unit: 2, integration: 3, long: 2 };
@@ -32,18 +32,18 @@ function testFilesIn(folder: string): string[] {
 }
 
 /**
- * The npm scripts build first and pass their tiers as the mode, such as `--mode unit` or `--mode unit+integration`. A
- * plain `npx vitest run FILE` finds a file of any tier. Tests inside a package then read its sources.
+ * The npm scripts pass their tiers as the mode, such as `--mode unit` or `--mode unit+integration`. A plain
+ * `npx vitest run FILE` finds a file of any tier.
  */
 export default defineConfig(({ mode }) => {
   const tiers = TIERS.filter((tier) => mode.split('+').includes(tier));
-  const isBuilt = tiers.length > 0;
+  const isAnyTier = tiers.length === 0;
   const slowest = tiers.at(-1) ?? 'unit';
   // The timeout only catches tests that hang. How long a test takes depends on the machine's load.
-  const testTimeout = slowest === 'long' || !isBuilt ? 1_800_000 : 120_000;
+  const testTimeout = slowest === 'long' || isAnyTier ? 1_800_000 : 120_000;
   const files = ['packages', 'tests', 'tools']
     .flatMap(testFilesIn)
-    .filter((path) => !isBuilt || tiers.some((tier) => runsIn(tier, path)));
+    .filter((path) => isAnyTier || tiers.some((tier) => runsIn(tier, path)));
   const maxWorkers = Number(process.env['QUORATE_TEST_WORKERS'] ?? WORKERS[slowest]);
   const project = (name: string, paths: RegExp, isolate: boolean): ProjectOptions => ({
     name,
@@ -54,7 +54,7 @@ export default defineConfig(({ mode }) => {
     testTimeout,
     hookTimeout: 120_000,
     env: { QUORATE_TEST_TIER: slowest },
-    ...NATIVE_DIST,
+    ...NATIVE_SOURCES,
   });
 
   return {
@@ -69,13 +69,8 @@ export default defineConfig(({ mode }) => {
       reporters: ['default', './tools/test/totals-reporter.ts'],
       projects: [
         // Sharing one process between files halves the time of these tests. They must not leave global state behind.
-        {
-          extends: true,
-          ...(isBuilt ? { plugins: [asBuilt] } : FROM_SOURCE),
-          test: project('packages', /^packages\//, false),
-        },
-        { extends: true, plugins: isBuilt ? [asBuilt] : [], test: project('kernels', /^tests\/kernels\//, true) },
-        { extends: true, test: project('system', /^(tests\/(?!kernels\/)|tools\/)/, true) },
+        { extends: true, test: project('packages', /^packages\//, false) },
+        { extends: true, test: project('system', /^(tests|tools)\//, true) },
       ],
     },
   };

@@ -79,8 +79,6 @@ servers() {
 dependencies() {
   node --version
   npm ci --no-audit --no-fund
-  npm run build
-  [ -s packages/cli/dist/main.js ] || fail 'the build did not produce packages/cli/dist/main.js'
 }
 
 # Packs once, for every step that installs the package.

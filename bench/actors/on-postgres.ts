@@ -17,7 +17,7 @@ export const poolOn = (port: number): pg.Pool =>
 export async function startHost(port: number, options: ActorsOptions, count?: number): Promise<[ChildProcess, number]> {
   const args = [String(port), JSON.stringify(options), ...(count === undefined ? [] : [String(count)])];
   const host = killOnExit(
-    fork(fileURLToPath(new URL('host.js', import.meta.url)), args, { execArgv: ['--expose-gc'] }),
+    fork(fileURLToPath(new URL('host.ts', import.meta.url)), args, { execArgv: ['--expose-gc'] }),
   );
   const message = await new Promise<number>((resolve, reject) => {
     host.once('message', resolve).once('exit', (code) => reject(new Error(`a host exited with code ${code}`)));

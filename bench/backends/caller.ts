@@ -16,7 +16,7 @@ const GAP_ROUND_TRIPS = 6;
 /** The duration of the untimed load before each measurement. */
 const WAKE_MS = 10;
 
-const worker = new Remote<WorkerFunctions>(new URL('./worker.js', import.meta.url));
+const worker = new Remote<WorkerFunctions>(new URL('./worker.ts', import.meta.url));
 let system: Required<System>;
 /** The jobs, events and signals that the worker must have handled. */
 let expected = 0;

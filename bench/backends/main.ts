@@ -49,7 +49,7 @@ async function enter(
       print(`Skipping ${name}: it is not installed`);
       continue;
     }
-    const caller = new Remote<CallerFunctions>(new URL('./caller.js', import.meta.url));
+    const caller = new Remote<CallerFunctions>(new URL('./caller.ts', import.meta.url));
     const url = await delayedUrl(site.url, delayMs);
     await caller.ask('open', library, { url, delayMs, directUrl: site.url, features: [feature] });
     entrants.push({ name, site, caller });

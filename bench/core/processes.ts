@@ -5,9 +5,7 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { killOnExit } from '../cleanup.ts';
 
-export const quorateScript: string = fileURLToPath(
-  new URL('../../../packages/quorate/bin/quorate.js', import.meta.url),
-);
+export const quorateScript: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
 export function findProgram(name: string): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter);

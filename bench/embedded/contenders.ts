@@ -50,7 +50,7 @@ function embedded(name: string, copies: number): Contender {
     async open() {
       const ports = await freePorts(OTHERS + 1);
       const seeds = ports.map((port) => `127.0.0.1:${port}`);
-      const program = fileURLToPath(new URL('./peer.js', import.meta.url));
+      const program = fileURLToPath(new URL('./peer.ts', import.meta.url));
       const others = ports.slice(1).map((port) => killOnExit(fork(program, [String(port), ...seeds])));
       await Promise.all(others.map((each) => new Promise((resolve) => each.once('message', resolve))));
       const node = await startNode({ core: false, cluster: 'bench', port: ports[0], seeds });

@@ -5,7 +5,7 @@ import { type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
 
 /** The root of the repository is the package, so a program that runs there imports `quorate` from `dist`. */
-const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
 interface Program {
   readonly name: string;

@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { killOnExit } from '../cleanup.ts';
 import type { Task } from './task.ts';
 
-const CHILD = fileURLToPath(new URL('./child.js', import.meta.url));
+const CHILD = fileURLToPath(new URL('./child.ts', import.meta.url));
 
 /**
  * Runs a task in `child.ts` and returns its result. Rejects if the child fails. The child's stderr is passed through.

@@ -8,7 +8,7 @@ export class Workers {
   readonly #children: readonly ChildProcess[];
 
   constructor(count: number) {
-    const program = new URL('./worker-process.js', import.meta.url);
+    const program = new URL('./worker-process.ts', import.meta.url);
     this.#children = Array.from({ length: count }, () =>
       killOnExit(fork(program, { execArgv: [...process.execArgv, '--expose-gc'] })).once('exit', (code) => {
         if (code !== 0) throw new Error(`a worker process exited with code ${code}`);

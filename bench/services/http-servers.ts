@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { Process, pause } from '../core/processes.ts';
 
-const SCRIPT = fileURLToPath(new URL('./http-process.js', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('./http-process.ts', import.meta.url));
 
 export function nodeServer(kind: 'backend' | 'quorate' | 'fastify', ...ports: number[]): Process {
   return new Process(process.execPath, [SCRIPT, kind, ...ports.map(String)]);

@@ -100,7 +100,7 @@ export function startRedis(count: number, sync: 'always' | 'everysec'): Promise<
 export const redisProgram = (): string | undefined => findProgram('redis-server') ?? findProgram('valkey-server');
 
 export function startQuorate(count: number): Promise<Servers> {
-  const program = fileURLToPath(new URL('./node.js', import.meta.url));
+  const program = fileURLToPath(new URL('./node.ts', import.meta.url));
   const seeds: string[] = [];
   return Servers.start(count, async (directory, port) => {
     const [dataPort] = await freePorts(1);

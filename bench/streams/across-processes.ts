@@ -25,7 +25,7 @@ export class Pair {
   static async start(implementation: Implementation, url: string): Promise<Pair> {
     const producer = await implementation.open(url);
     const args = [String(IMPLEMENTATIONS.indexOf(implementation)), url];
-    const pair = new Pair(producer, killOnExit(fork(new URL('./consumer-process.js', import.meta.url), args)));
+    const pair = new Pair(producer, killOnExit(fork(new URL('./consumer-process.ts', import.meta.url), args)));
     await pair.#deliver(false);
     return pair;
   }

@@ -109,7 +109,7 @@ const onPostgres = (name: string, load: () => Promise<{ postgres: typeof postgre
 });
 
 const fromBaseline = (backend: string) => () =>
-  import(pathToFileURL(join(resolve(BASELINE!), `packages/engines/dist/backends/${backend}/index.js`)).href);
+  import(pathToFileURL(join(resolve(BASELINE!), `dist/subpaths/engines/${backend}.js`)).href);
 
 /** The first of each server is the baseline of the ratios. */
 export const IMPLEMENTATIONS: readonly Implementation[] = [

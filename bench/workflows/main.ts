@@ -36,7 +36,7 @@ const SETTLE_MS: Readonly<Record<string, number>> = { OpenWorkflow: 1100 };
 
 const count = (value: number): string => value.toLocaleString('en-US');
 
-const startProcess = (): Remote<Workloads> => new Remote(new URL('./workloads.js', import.meta.url));
+const startProcess = (): Remote<Workloads> => new Remote(new URL('./workloads.ts', import.meta.url));
 
 interface Entrant {
   readonly name: string;

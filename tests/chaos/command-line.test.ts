@@ -3,8 +3,9 @@ import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, readFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 import { freePorts, isFree } from '../free-ports.ts';
-import { type Ended, quorate as run, script } from './quorate-command.ts';
+import { type Ended, quorate as run } from './quorate-command.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-cli-'));
 const data = join(directory, 'data');
@@ -21,7 +22,7 @@ class Dev {
   readonly child: ChildProcess;
   output = '';
   constructor(basePort: number, ...more: string[]) {
-    this.child = spawn(process.execPath, [script, 'dev', '--data', data, '--base-port', String(basePort), ...more]);
+    this.child = spawn(process.execPath, [COMMAND, 'dev', '--data', data, '--base-port', String(basePort), ...more]);
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
         this.output += chunk.toString();
@@ -81,7 +82,7 @@ describe('keys', () => {
   test('watch prints past and new events until it is interrupted', async () => {
     await on('put', 'watched', '1');
     const child = spawn(process.execPath, [
-      script,
+      COMMAND,
       'watch',
       'watched',
       '--from-revision',
@@ -116,7 +117,17 @@ describe('keys', () => {
   });
   test('lock forwards signals to the program and returns its exit status', async () => {
     const program = 'trap "echo told; exit 9" TERM; echo up; while :; do sleep 0.05; done';
-    const child = spawn(process.execPath, [script, 'lock', 'jobs', '--endpoints', native(), '--', 'sh', '-c', program]);
+    const child = spawn(process.execPath, [
+      COMMAND,
+      'lock',
+      'jobs',
+      '--endpoints',
+      native(),
+      '--',
+      'sh',
+      '-c',
+      program,
+    ]);
     let said = '';
     child.stdout.on('data', (chunk: Buffer) => {
       said += chunk.toString();
@@ -132,18 +143,18 @@ describe('keys', () => {
   });
   test('get prints a binary value unchanged', async () => {
     const bytes = Buffer.from([0x68, 0xff, 0x00, 0xfe]);
-    const writer = spawn(process.execPath, [script, 'put', 'bytes', '-', '--endpoints', native()]);
+    const writer = spawn(process.execPath, [COMMAND, 'put', 'bytes', '-', '--endpoints', native()]);
     writer.stdin.end(bytes);
     await new Promise((resolve) => writer.once('exit', resolve));
-    const reader = spawn(process.execPath, [script, 'get', 'bytes', '--endpoints', native()]);
+    const reader = spawn(process.execPath, [COMMAND, 'get', 'bytes', '--endpoints', native()]);
     const said: Buffer[] = [];
     reader.stdout.on('data', (chunk: Buffer) => said.push(chunk));
     await new Promise((resolve) => reader.once('close', resolve));
     expect(Buffer.concat(said)).toEqual(Buffer.concat([Buffer.from('bytes\t'), bytes, Buffer.from('\n')]));
   });
   test('elect leads until it is interrupted, and observers see the leader', async () => {
-    const leader = spawn(process.execPath, [script, 'elect', 'office', 'me', '--endpoints', native()]);
-    const observer = spawn(process.execPath, [script, 'elect', 'office', '--observe', '--endpoints', native()]);
+    const leader = spawn(process.execPath, [COMMAND, 'elect', 'office', 'me', '--endpoints', native()]);
+    const observer = spawn(process.execPath, [COMMAND, 'elect', 'office', '--observe', '--endpoints', native()]);
     let seen = '';
     observer.stdout.on('data', (chunk: Buffer) => {
       seen += chunk.toString();
@@ -224,7 +235,7 @@ describe('bench', () => {
     expect(await on('get', 'quorate-bench/', '--prefix')).toMatchObject({ status: 1, out: '' });
   });
   test('Ctrl-C stops it early, prints the results so far and deletes its keys', async () => {
-    const child = spawn(process.execPath, [script, 'bench', '--seconds', '600', '--endpoints', native()]);
+    const child = spawn(process.execPath, [COMMAND, 'bench', '--seconds', '600', '--endpoints', native()]);
     let said = '';
     child.stdout.on('data', (chunk: Buffer) => {
       said += chunk.toString();
@@ -275,7 +286,7 @@ describe('usage', () => {
     ['sim', 'core', '--seeds', '2', '--seconds', '1', '--seed', '1'],
     ['status', '--json', '--timeout', '1', '--endpoints', '127.0.0.1:1'],
   ])('%s stops silently when standard output is closed', async (...args) => {
-    const child = spawn(process.execPath, [script, ...args]);
+    const child = spawn(process.execPath, [COMMAND, ...args]);
     child.stdout.destroy();
     let said = '';
     child.stderr.on('data', (chunk: Buffer) => {
@@ -286,7 +297,7 @@ describe('usage', () => {
   });
   test.skipIf(!existsSync('/dev/full'))('reports a failure to write to standard output', async () => {
     const full = openSync('/dev/full', 'w');
-    const child = spawn(process.execPath, [script, '--version'], { stdio: ['ignore', full, 'pipe'] });
+    const child = spawn(process.execPath, [COMMAND, '--version'], { stdio: ['ignore', full, 'pipe'] });
     closeSync(full);
     let said = '';
     child.stderr!.on('data', (chunk: Buffer) => {
@@ -307,7 +318,7 @@ describe('while waiting for an unreachable cluster', () => {
     ['a client', ['watch', 'a', '--endpoints', '127.0.0.1:1', '--timeout', '3600'], 'SIGINT', 130],
     ['a node', ['serve', ...NODE.slice(0, 4), '--join', '127.0.0.1:1', '--port', '7500'], 'SIGTERM', 0],
   ])('%s stops on a signal', async (_who, args, signal, status) => {
-    const child = spawn(process.execPath, ['--import', told, script, ...args]);
+    const child = spawn(process.execPath, ['--import', told, COMMAND, ...args]);
     const ended = new Promise((resolve) => child.once('exit', resolve));
     await new Promise((resolve) => child.stdout.once('data', resolve));
     child.kill(signal);
@@ -361,7 +372,7 @@ describe('quorate dev', () => {
   test('stops its nodes when standard output is closed', async () => {
     const other = await freeBase();
     const unread = spawn(process.execPath, [
-      ...[script, 'dev', '--data', join(directory, 'unread'), '--base-port', String(other)],
+      ...[COMMAND, 'dev', '--data', join(directory, 'unread'), '--base-port', String(other)],
     ]);
     unread.stdout.destroy();
     expect(await new Promise((resolve) => unread.once('exit', resolve))).toBe(0);
@@ -374,7 +385,7 @@ describe('quorate dev', () => {
   });
   test('exits with status 2 and prints the reason if a port is in use', async () => {
     const other = spawn(process.execPath, [
-      script,
+      COMMAND,
       'dev',
       '--data',
       join(directory, 'other'),

@@ -3,9 +3,9 @@ import { connect as dial, type Socket } from 'node:net';
 import { connect } from '@quorate/cluster/client';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, expect, test } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 import { freePorts } from '../free-ports.ts';
 import { ProcessCluster } from './process-cluster.ts';
-import { script } from './quorate-command.ts';
 
 const env = createNodeEnv({ log: { level: 'error' } });
 afterAll(() => env[Symbol.dispose]());
@@ -18,7 +18,7 @@ test.skipIf(process.platform === 'win32')(
     const node = cluster.nodes[0]!;
     // The limit cannot be much lower, because loading the program opens a few hundred files at once.
     const command = 'ulimit -n 400; exec "$0" "$@"';
-    const child = spawn('sh', ['-c', command, process.execPath, script, 'serve', '--config', node.configFile], {
+    const child = spawn('sh', ['-c', command, process.execPath, COMMAND, 'serve', '--config', node.configFile], {
       stdio: 'ignore',
     });
     node.child = child;

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 import { pause } from './kv-workloads.ts';
-import { script } from './quorate-command.ts';
 import { Network } from './shared-data/network.ts';
 
-const DRIVER = fileURLToPath(new URL('../dist/chaos/kv-partition-driver.js', import.meta.url));
+const DRIVER = fileURLToPath(new URL('./kv-partition-driver.ts', import.meta.url));
 const NAMES = ['a', 'b', 'c'];
 
 test.skipIf(Network.unavailableReason !== undefined)(
@@ -43,7 +43,7 @@ test.skipIf(Network.unavailableReason !== undefined)(
         '--initial-cluster',
         founders,
       ];
-      run(name, [script, 'serve', '--insecure', ...flags]).stdout!.resume();
+      run(name, [COMMAND, 'serve', '--insecure', ...flags]).stdout!.resume();
     };
     NAMES.forEach(serve);
     const app = run('app', [DRIVER, NAMES.map((name) => `${hosts.get(name)}:7410`).join()]);

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { NodeStatus } from '@quorate/gateways/http';
+import { COMMAND } from '../../tools/test/command.ts';
 import { freePorts } from '../free-ports.ts';
-import { script } from './quorate-command.ts';
 
 export interface ProcessNode {
   readonly name: string;
@@ -68,7 +68,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /** `command` is the script of another build's command line. */
-  spawn(node: ProcessNode, command: string = script): void {
+  spawn(node: ProcessNode, command: string = COMMAND): void {
     const child = fork(command, ['serve', '--config', node.configFile], {
       execArgv: [],
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

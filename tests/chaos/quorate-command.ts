@@ -1,7 +1,5 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-
-export const script: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
+import { COMMAND } from '../../tools/test/command.ts';
 
 export interface Ended {
   readonly status: number;
@@ -24,7 +22,7 @@ export function quorate(
 ): Promise<Ended> {
   return new Promise((resolve) => {
     const options = { timeout: more.timeoutMs ?? 30_000, cwd: more.cwd, env: { ...process.env, ...more.environment } };
-    const child = execFile(process.execPath, [script, ...args], options, (_error, out, err) => {
+    const child = execFile(process.execPath, [COMMAND, ...args], options, (_error, out, err) => {
       resolve({ status: child.exitCode ?? -1, out, err });
     });
     child.stdin?.end(more.input ?? '');

@@ -9,7 +9,7 @@ import { freePorts } from '../free-ports.ts';
 
 const PROGRAM = `
 import cluster from 'node:cluster';
-import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/dist/index.js', import.meta.url))};
+import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/src/index.ts', import.meta.url))};
 if (cluster.isPrimary) {
   const said = [];
   while (said.length < 2) said.push(await new Promise((resolve) => cluster.fork().once('message', resolve)));

@@ -16,7 +16,7 @@ afterAll(() => {
 
 /** Prints the stored items, then adds items forever and prints each one once it is acknowledged. */
 const PROGRAM = `
-import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/dist/index.js', import.meta.url))};
+import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/src/index.ts', import.meta.url))};
 const [name, port, seeds, dataDir] = process.argv.slice(1);
 const node = await startNode({ core: false, port: Number(port), seeds: seeds.split(','), dataDir });
 const cart = node.store('carts', { type: 'set' });

@@ -19,7 +19,7 @@ const STORES = ['partitioned', 'replicated'] as const;
 
 /** Like a web server, it reports readiness, serves requests, and finishes them before it stops. */
 const APPLICATION = `
-import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/dist/index.js', import.meta.url))};
+import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/src/index.ts', import.meta.url))};
 const { members, ...settings } = JSON.parse(process.argv[2]);
 const node = await startNode({ core: false, cluster: 'quorate', logLevel: 'error', ...settings });
 const stores = {

@@ -69,7 +69,7 @@ describe.each(SQL_BACKENDS)('$name', ({ isInstalled, start }) => {
       const url = await start();
       const deployment = new Deployment(url);
       const hook = `${import.meta.dirname}/programs/deployment/additive-release.mjs`;
-      const later = ['--conditions=quorate:source', '--import', hook];
+      const later = ['--import', hook];
       const first = await deployment.start('first', CHECKOUT);
       await deployment.untilBusy('first');
       const before = await schemaOf(url);

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 
-const MAIN = fileURLToPath(new URL('../../examples/orders/dist/main.js', import.meta.url));
+const MAIN = fileURLToPath(new URL('../../examples/orders/main.ts', import.meta.url));
 const WAIT = { timeout: 90_000, interval: 200 };
 
 async function startInstance(engine: string, lines: string[]) {

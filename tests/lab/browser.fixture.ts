@@ -1,15 +1,14 @@
 /** Opens the lab in Chromium, served by `quorate lab`. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
+import { COMMAND } from '../../tools/test/command.ts';
 import { program } from '../peers/own-server.fixture.ts';
 
 export const path: string | undefined = program('chromium');
 if (path === undefined) console.warn('skipped: chromium is not installed');
-
-export const COMMAND: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
 /** Starts `quorate lab`, and returns the process and its first line of output. */
 export async function startCommand(

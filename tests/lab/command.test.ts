@@ -2,7 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { expect, test } from 'vitest';
-import { COMMAND, interrupt, startCommand } from './browser.fixture.ts';
+import { COMMAND } from '../../tools/test/command.ts';
+import { interrupt, startCommand } from './browser.fixture.ts';
 
 test('quorate lab prints a local URL, serves only the site, and exits on SIGINT', async () => {
   const { command, line } = await startCommand('https://example.org/lab/#seed=7&nodes=3');

@@ -82,7 +82,7 @@ test('npm installs the last commit from a git URL', async () => {
   await app.npmInstall(`git+${pathToFileURL(app.path('repository'))}`);
   await app.expectReadmeExample();
   expect(await app.run('npx', ['--no-install', 'quorate', '--version'])).toMatch(VERSION);
-  expect(existsSync(app.path('node_modules/quorate/packages/lab/dist/site/index.html'))).toBe(true);
+  expect(existsSync(app.path('node_modules/quorate/dist/lab/index.html'))).toBe(true);
 });
 
 test('the workspace packages can be packed and installed separately', async () => {

@@ -25,25 +25,25 @@ describe("import { retry } from 'quorate'", () => {
   test('loads only the cluster’s request builders and errors, and no Node.js bindings', () => {
     const loaded = loadedBy("import { retry } from 'quorate'; await retry(() => 1);");
     expect(of('cluster', loaded).sort()).toEqual([
-      'cluster/dist/client/arguments.js',
-      'cluster/dist/client/keys.js',
-      'cluster/dist/client/operations.js',
-      'cluster/dist/client/requests/index.js',
-      'cluster/dist/protocol/errors.js',
-      'cluster/dist/protocol/lease-id.js',
+      'cluster/src/client/arguments.ts',
+      'cluster/src/client/keys.ts',
+      'cluster/src/client/operations.ts',
+      'cluster/src/client/requests/index.ts',
+      'cluster/src/protocol/errors.ts',
+      'cluster/src/protocol/lease-id.ts',
     ]);
     expect(of('quorate', loaded).sort()).toEqual([
-      'quorate/dist/client/txn.js',
-      'quorate/dist/entry/lazy.js',
-      'quorate/dist/index.js',
+      'quorate/src/client/txn.ts',
+      'quorate/src/entry/lazy.ts',
+      'quorate/src/index.ts',
     ]);
     for (const name of ['gateways', 'sim', 'env']) expect(of(name, loaded), name).toEqual([]);
-    expect(of('in-process', loaded)).toContain('in-process/dist/resilience/retry.js');
+    expect(of('in-process', loaded)).toContain('in-process/src/resilience/retry.ts');
   });
 
   test('loads the client when connect is called', () => {
     const loaded = loadedBy("import { connect } from 'quorate'; await connect('nonsense').catch(() => undefined);");
-    expect(loaded).toContain('cluster/dist/client/client.js');
+    expect(loaded).toContain('cluster/src/client/client.ts');
     expect(of('gateways', loaded)).toEqual([]);
   });
 

@@ -1,19 +1,19 @@
 /** Tests that `quorate etcd` accepts the command lines that start etcd. */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 import { freePorts } from '../free-ports.ts';
 import { program } from './own-server.fixture.ts';
 
 const etcdctl = program('etcdctl');
 if (etcdctl === undefined) console.warn('skipped: etcdctl is not installed');
-const COMMAND = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), 'quorate-etcd-flags-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 

@@ -6,8 +6,9 @@ import { promisify } from 'node:util';
 import { EtcdData } from '@quorate/engines/etcd';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { GrpcClient, LEASE_GRANT } from '../../bench/etcd-client/index.ts';
+import { COMMAND } from '../../tools/test/command.ts';
 import { ProcessCluster } from '../chaos/process-cluster.ts';
-import { quorate, script } from '../chaos/quorate-command.ts';
+import { quorate } from '../chaos/quorate-command.ts';
 import { EtcdProcess } from './etcd-process.fixture.ts';
 import { program } from './own-server.fixture.ts';
 
@@ -120,7 +121,7 @@ describe.skipIf(isMissing)('migrating a live cluster', () => {
     expect(dry.out).toMatch(/^would copy 120 keys \(.*\) with 1 leases: 120 written, 0 deleted; as of revision 2\n$/);
     expect(await contentOf(own)).toEqual([]);
 
-    const child = spawn(process.execPath, [script, ...from, '--follow'], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn(process.execPath, [COMMAND, ...from, '--follow'], { stdio: ['ignore', 'pipe', 'inherit'] });
     const ended = once(child, 'exit');
     let printed = '';
     child.stdout.on('data', (chunk) => {

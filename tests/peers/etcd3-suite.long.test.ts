@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { QUORATE, QuorateEtcd } from './quorate-etcd.fixture.ts';
+import { COMMAND } from '../../tools/test/command.ts';
+import { QuorateEtcd } from './quorate-etcd.fixture.ts';
 
 const archive = fileURLToPath(new URL('../../../shared/data/etcd3-suite.tar.xz', import.meta.url));
 const isInstalled = existsSync(archive);
@@ -66,7 +67,7 @@ describe.skipIf(!isInstalled)('the tests of the npm package etcd3', () => {
 /** Provides TLS certificates at the paths where the suite expects them. */
 async function certificates(suite: string): Promise<{ ca: string; cert: string; key: string }> {
   const made = join(suite, 'made');
-  await run(process.execPath, [QUORATE, 'certs', '--directory', made, 'n=localhost,127.0.0.1']);
+  await run(process.execPath, [COMMAND, 'certs', '--directory', made, 'n=localhost,127.0.0.1']);
   const folder = join(suite, 'src/test/certs');
   const place = (from: string, to: string): string => {
     copyFileSync(join(made, 'n', from), join(folder, to));

@@ -7,12 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { COMMAND } from '../../tools/test/command.ts';
 import { freePorts } from '../free-ports.ts';
 import { program } from './own-server.fixture.ts';
 
 export const KUBE_APISERVER = program('kube-apiserver');
-const QUORATE = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
 export interface ApiResponse {
   readonly status: number;
@@ -39,7 +38,7 @@ export class KubeApiServer {
     writeFileSync(file('tokens.csv'), 'secret,admin,1,system:masters\n');
     const peers = ['--listen-peer-urls', url(peer), '--initial-cluster', `a=${url(peer)}`];
     const clients = ['--listen-client-urls', url(client), '--advertise-client-urls', url(client)];
-    const node = [QUORATE, 'etcd', '--name', 'a', '--data-dir', file('data'), ...peers, ...clients];
+    const node = [COMMAND, 'etcd', '--name', 'a', '--data-dir', file('data'), ...peers, ...clients];
     const flags = Object.entries({
       'etcd-servers': url(client),
       'secure-port': secure,

@@ -6,10 +6,8 @@ import * as https from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { COMMAND } from '../../tools/test/command.ts';
 import { freePorts } from '../free-ports.ts';
-
-export const QUORATE: string = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
 /** Generous timeouts, so that a busy machine does not cause spurious elections. */
 const LONG_TIMEOUTS = ['--heartbeat-interval', '500', '--election-timeout', '5000'];
@@ -62,7 +60,7 @@ export class QuorateEtcd {
       ...LONG_TIMEOUTS,
       ...flags,
     ];
-    return spawn(process.execPath, [QUORATE, 'etcd', ...all], { stdio: ['ignore', 'ignore', 'inherit'] });
+    return spawn(process.execPath, [COMMAND, 'etcd', ...all], { stdio: ['ignore', 'ignore', 'inherit'] });
   }
 
   /** Starts another node with the variables that `etcdctl member add` prints. `url` is its client URL. */
@@ -73,7 +71,7 @@ export class QuorateEtcd {
       ...['--listen-peer-urls', peerUrl, '--listen-client-urls', url, '--advertise-client-urls', url],
     ];
     const env = { ...process.env, ...variables };
-    this.#processes.push(spawn(process.execPath, [QUORATE, 'etcd', ...flags], { env, stdio: 'inherit' }));
+    this.#processes.push(spawn(process.execPath, [COMMAND, 'etcd', ...flags], { env, stdio: 'inherit' }));
   }
 
   /** Waits until all nodes agree on a leader, and returns its index. */

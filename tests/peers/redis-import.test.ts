@@ -1,13 +1,14 @@
 /** Tests `quorate import --from-redis` against a real Redis. */
+
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { startNode } from 'quorate';
 import { expect, test, vi } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 import { freePorts } from '../free-ports.ts';
 import { MemoryCore } from './memory-core.fixture.ts';
 import { OwnServer, program } from './own-server.fixture.ts';
@@ -15,7 +16,6 @@ import { startRedisNodes } from './redis-nodes.fixture.ts';
 
 const redis = program('redis-server');
 if (redis === undefined) console.warn('skipped: redis-server is not installed');
-const quorate = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 
 class OwnRedis extends OwnServer {
   static async start(...flags: readonly string[]): Promise<OwnRedis> {
@@ -44,7 +44,7 @@ test.skipIf(redis === undefined)('copies all keys with their remaining TTL', asy
   const from = `redis://127.0.0.1:${server.port}`;
   const flags = ['import', '--from-redis', from, '--to-redis', `redis://127.0.0.1:${nodes.ports[0]}`];
   const run = async (...more: readonly string[]): Promise<string> =>
-    (await promisify(execFile)(process.execPath, [quorate, ...flags, ...more])).stdout;
+    (await promisify(execFile)(process.execPath, [COMMAND, ...flags, ...more])).stdout;
   expect(await run('--dry-run', '--prefix', 'many:')).toMatch(/^would copy 500 keys/);
   expect(await target.dbsize()).toBe(1);
   expect(await run()).toMatch(/^copied 505 keys \(.*\); skipped as unsupported: 1 of type stream\n$/);
@@ -61,7 +61,7 @@ test.skipIf(redis === undefined)('copies all keys with their remaining TTL', asy
 });
 
 const imported = (from: string, ...flags: readonly string[]): Promise<{ readonly stdout: string }> =>
-  promisify(execFile)(process.execPath, [quorate, 'import', '--from-redis', from, ...flags]);
+  promisify(execFile)(process.execPath, [COMMAND, 'import', '--from-redis', from, ...flags]);
 
 test.skipIf(redis === undefined)('copies large keys in parts, and lists the keys that it skips', async () => {
   using core = new MemoryCore();
@@ -130,7 +130,7 @@ test.skipIf(redis === undefined)(
 
 test.skipIf(redis === undefined)('connects to a TLS node with --tls', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'quorate-import-'));
-  await promisify(execFile)(process.execPath, [quorate, 'certs', 'a=127.0.0.1'], { cwd: folder });
+  await promisify(execFile)(process.execPath, [COMMAND, 'certs', 'a=127.0.0.1'], { cwd: folder });
   const [port, redisPort, dataPort] = (await freePorts(3)) as [number, number, number];
   const node = await startNode({
     ...{ name: 'a', dataDir: join(folder, 'a'), tls: join(folder, 'certs', 'a'), logLevel: 'error' },

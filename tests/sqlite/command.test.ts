@@ -1,13 +1,12 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { openBackend } from '@quorate/engines';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 import { newPath } from './database.fixture.ts';
 
-const BIN = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
-const start = (...args: string[]) => promisify(execFile)(process.execPath, [BIN, ...args]);
+const start = (...args: string[]) => promisify(execFile)(process.execPath, [COMMAND, ...args]);
 const quorate = async (...args: string[]): Promise<string> => (await start(...args)).stdout;
 
 describe('SQLite by URL', () => {
@@ -40,7 +39,7 @@ describe('SQLite by URL', () => {
     const url = `sqlite:${newPath()}`;
     await using shared = await openBackend(url, { onWarning() {} });
     const env = { ...process.env, QUORATE_ENGINE: url, QUORATE_ENDPOINTS: undefined };
-    const { stdout } = await promisify(execFile)(process.execPath, [BIN, 'status'], { env });
+    const { stdout } = await promisify(execFile)(process.execPath, [COMMAND, 'status'], { env });
     expect(stdout).toBe('sqlite: 0 instances with background work, 0 problems\n');
 
     const queue = shared.queue('hooks');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
-const BENCH = fileURLToPath(new URL('../../bench/dist/bench.js', import.meta.url));
+const BENCH = fileURLToPath(new URL('../../bench/bench.ts', import.meta.url));
 
 const childrenOf = (pid: number): number[] =>
   readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean).map(Number);

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 
 function digests(): string[] {
-  const program = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
   const args = ['sim', 'core', '--seeds', '3', '--seed', '7', '--json'];
-  const { runs } = JSON.parse(execFileSync(process.execPath, [program, ...args], { encoding: 'utf8' }));
+  const { runs } = JSON.parse(execFileSync(process.execPath, [COMMAND, ...args], { encoding: 'utf8' }));
   return (runs as { digest: string }[]).map(({ digest }) => digest);
 }
 

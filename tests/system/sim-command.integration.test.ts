@@ -1,14 +1,14 @@
 /** Runs the `quorate sim core` command. Its results must not depend on how the run is executed. */
+
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { formatScenario, runSeed } from '@quorate/scenarios/core';
 import { reignsCutShort } from '@quorate/scenarios/mutants';
 import { afterAll, describe, expect, test } from 'vitest';
+import { COMMAND } from '../../tools/test/command.ts';
 
-const program = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), 'quorate-sim-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
@@ -20,7 +20,7 @@ interface Said {
 
 function sim(...args: readonly string[]): Promise<Said> {
   return new Promise((resolve) => {
-    execFile(process.execPath, [program, 'sim', 'core', ...args], (error, out, err) => {
+    execFile(process.execPath, [COMMAND, 'sim', 'core', ...args], (error, out, err) => {
       resolve({ status: (error?.code as number | undefined) ?? 0, out, err });
     });
   });

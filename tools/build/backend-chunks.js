@@ -8,9 +8,9 @@ import { reachableFrom } from './module-graph.js';
 
 /** @import { ModuleGraph } from './module-graph.js' */
 
-const ENGINES = join(ROOT, 'packages/engines/dist');
+const ENGINES = join(ROOT, 'packages/engines/src');
 const FEATURES = join(ENGINES, 'features');
-const COORDINATOR = join(ENGINES, 'coordinator.js');
+const COORDINATOR = join(ENGINES, 'coordinator.ts');
 
 /** Compiling this much code that a backend does not need takes less time than opening one more file. */
 const SMALL_GROUP_BYTES = 12_000;
@@ -85,7 +85,7 @@ export function backendChunks(graph, entries, root) {
 function layerOf(id, root) {
   if (root.has(id)) return 'base';
   if (id.startsWith(ENGINES)) return 'engines';
-  return id.startsWith(join(ROOT, 'packages/env/dist/node')) ? 'node' : 'kernels';
+  return id.startsWith(join(ROOT, 'packages/env/src/node')) ? 'node' : 'kernels';
 }
 
 /** Returns, for each folder of `features`, the modules that the coordinator needs for it. @param {ModuleGraph} graph */
@@ -156,7 +156,7 @@ function nameGroups(graph, groups, prefix, chunks) {
   for (const group of groups.toSorted((a, b) => bytesOf(graph, b) - bytesOf(graph, a))) {
     const largest = group.reduce((a, b) => (bytesOf(graph, [b]) > bytesOf(graph, [a]) ? b : a));
     let name = prefix + folderOf(largest);
-    while (used.has(name)) name += `-${basename(largest, '.js')}`;
+    while (used.has(name)) name += `-${basename(largest, '.ts')}`;
     used.add(name);
     for (const id of group) chunks.set(id, name);
   }
@@ -168,5 +168,5 @@ const bytesOf = (graph, ids) => ids.reduce((sum, id) => sum + (graph.get(id)?.by
 /** Returns the feature, backend or top-level folder that a module belongs to, such as `queue`. @param {string} id */
 function folderOf(id) {
   const parts = relative(ROOT, id).split(/[\\/]/).slice(3);
-  return basename((['features', 'backends'].includes(parts[0] ?? '') ? parts[1] : parts[0]) ?? '', '.js');
+  return basename((['features', 'backends'].includes(parts[0] ?? '') ? parts[1] : parts[0]) ?? '', '.ts');
 }

@@ -4,7 +4,7 @@ import { rolldown } from 'rolldown';
 import { ROOT } from './entries.js';
 
 /**
- * Bundles a module and everything it imports for a browser, from the build output. Throws if an import cannot be
+ * Bundles a module and everything it imports for a browser. Throws if an import cannot be
  * resolved, which includes all `node:` modules.
  *
  * @param {string} code TypeScript source.
@@ -20,8 +20,6 @@ export async function bundle(code, { minify = false, from = join(ROOT, 'tests') 
     input: entry,
     cwd: from,
     platform: 'browser',
-    // The repository's configuration would lead to the sources.
-    tsconfig: false,
     onLog: (_level, log) => warnings.push(stripVTControlCharacters(log.message)),
     plugins: [
       {

@@ -4,10 +4,14 @@ import { fileURLToPath } from 'node:url';
 
 /** The root of the repository, which is also the root of the `quorate` package. */
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+/** The only directory that the build writes. */
+export const DIST = join(ROOT, 'dist');
+/** The static files of the web pages. */
+export const SITES = { lab: join(DIST, 'lab'), dashboard: join(DIST, 'dashboard') };
 
 /**
- * Returns every subpath of the package, such as `patterns/time`, with its compiled module. The module's path is
- * relative to `packages/quorate/dist` and has no extension.
+ * Returns every subpath of the package, such as `patterns/time`, with its module. The module's path is
+ * relative to `packages/quorate/src` and has no extension.
  *
  * @returns {Record<string, string>}
  */

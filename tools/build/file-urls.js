@@ -9,7 +9,7 @@ const PLACEHOLDER = /__PACKAGE_ROOT__\/([^'"]+)/g;
 /**
  * Keeps `new URL('./file', import.meta.url)` pointing at the right file after its module has moved into a chunk.
  *
- * A compiled script, such as a worker, becomes an entry point of the bundle. Any other file must be shipped at the
+ * A TypeScript program, such as a worker, becomes an entry point of the bundle. Any other file must be shipped at the
  * path that it has in the repository (see `files` in package.json).
  *
  * @returns {Plugin}
@@ -22,7 +22,7 @@ export const fileUrls = () => ({
       return code.replace(FILE_URL, (_match, /** @type {string} */ url) => {
         const target = resolve(dirname(id), url);
         const path = toPosix(relative(ROOT, target)) + (url.endsWith('/') ? '/' : '');
-        if (!/\/dist\/.*\.js$/.test(path)) return `new URL('__PACKAGE_ROOT__/${path}', import.meta.url)`;
+        if (!path.endsWith('.ts')) return `new URL('__PACKAGE_ROOT__/${path}', import.meta.url)`;
         return `new URL(import.meta.ROLLUP_FILE_URL_${this.emitFile({ type: 'chunk', id: target })})`;
       });
     },

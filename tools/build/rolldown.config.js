@@ -1,7 +1,4 @@
-/**
- * The bundles that Quorate ships. All of them are made from the compiler's output in `packages/NAME/dist`, which is
- * the code that the tests run. docs/decisions/0007-one-package.md explains the layout.
- */
+/** The bundles that Quorate ships. docs/decisions/0007-one-package.md explains the layout. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { isAbsolute, join, relative } from 'node:path';
 import { rolldown } from 'rolldown';
@@ -9,20 +6,20 @@ import { dts } from 'rolldown-plugin-dts';
 import { asciiOnly } from './ascii.js';
 import { backendChunks, COORDINATOR_CHUNK, FEATURE_PREFIX } from './backend-chunks.js';
 import { esmDeclarations, stripInternalMembers } from './declarations.js';
-import { ROOT, subpaths } from './entries.js';
+import { DIST, ROOT, subpaths } from './entries.js';
 import { fileUrls } from './file-urls.js';
+import { inlineLua } from './inline-lua.js';
 import { licenseFile } from './licenses.js';
 import { moduleGraph, reachableFrom } from './module-graph.js';
 import { onDemand } from './on-demand.js';
 import { pureInitializers } from './pure-initializers.js';
 import { chunksOf, selfContainedModules } from './self-contained.js';
 
-/** @import { InputOptions, OutputOptions, Plugin } from 'rolldown' */
+/** @import { InputOptions, OutputOptions } from 'rolldown' */
 /** @typedef {InputOptions & { output: (OutputOptions & { dir: string })[] }} Bundle */
 
-const COMPILED = join(ROOT, 'packages/quorate/dist');
-const COMMAND = join(ROOT, 'packages/cli/dist/main.js');
-const DIST = join(ROOT, 'dist');
+const SOURCES = join(ROOT, 'packages/quorate/src');
+const COMMAND = join(ROOT, 'packages/cli/src/main.ts');
 
 /** Packages whose top-level folders have no import cycles. Each folder becomes a chunk that loads independently. */
 const CHUNK_PER_FOLDER = ['patterns', 'env', 'sim', 'cluster'];
@@ -43,12 +40,6 @@ const CHUNK_PER_ENTRY = [
   'dashboard',
   'quorate',
 ];
-
-/**
- * Node.js compiles a chunk of this size, measured before minification, in about the time that it needs to find and open
- * the file. The chunk with the assertions and timers must fit, or no small chunk that imports it can be merged.
- */
-const SMALL_CHUNK_BYTES = 24_000;
 
 const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 
@@ -75,67 +66,21 @@ const isForeignToCommand = (id) =>
 /** Whether a module belongs to the command or to a library. @param {string} id */
 const isOutsideLibrary = (id) => id.startsWith(join(ROOT, 'packages/cli')) || id.includes('node_modules');
 
-/** Maps output names to compiled files. @param {'.js' | '.d.ts'} extension @returns {Record<string, string>} */
-const entryPoints = (extension) => ({
-  index: join(COMPILED, `index${extension}`),
+/** Maps output names to source files. @type {Record<string, string>} */
+const ENTRY_POINTS = {
+  index: join(SOURCES, 'index.ts'),
   ...Object.fromEntries(
-    Object.entries(subpaths()).map(([name, path]) => [`subpaths/${name}`, join(COMPILED, path + extension)]),
+    Object.entries(subpaths()).map(([name, path]) => [`subpaths/${name}`, join(SOURCES, `${path}.ts`)]),
   ),
-});
-
-/** Returns, for each backend, the compiled entry points that an application imports to use it. */
-function backendEntries() {
-  const entries = entryPoints('.js');
-  return readdirSync(join(ROOT, 'packages/engines/src/backends'))
-    .filter((name) => `subpaths/engines/${name}` in entries)
-    .map((name) => [`engines/${name}`, ...(name === 'quorate' ? ['cluster/client'] : [])])
-    .map((names) => names.flatMap((name) => entries[`subpaths/${name}`] ?? []));
-}
-
-/**
- * The `quorate` command of a checkout. It is a bundle, split by subcommand, because loading hundreds of small files
- * takes longer than most subcommands run.
- *
- * @returns {Promise<Bundle>}
- */
-export async function command() {
-  /** @type {InputOptions} */
-  const input = {
-    input: COMMAND,
-    platform: 'node',
-    external: isForeignToCommand,
-    preserveEntrySignatures: 'allow-extension',
-  };
-  const output = { dir: join(COMPILED, 'cli'), comments: false, keepNames: true, chunkFileNames: '[name].js' };
-  const chunks = await chunksOf({ ...input, plugins: [externalSites, fileUrls()] }, output);
-  const small = selfContainedModules(chunks, ({ code }) => code.length < SMALL_CHUNK_BYTES);
-  // `quorate --version` loads only what the entry point imports, so those modules stay apart from the others.
-  const imports = chunks.find(({ name }) => name === 'main')?.imports ?? [];
-  const startup = new Set(chunks.flatMap(({ fileName, moduleIds }) => (imports.includes(fileName) ? moduleIds : [])));
-  const codeSplitting = groupBy((id) => (small.has(id) ? (startup.has(id) ? 'startup' : 'shared') : null));
-  return {
-    ...input,
-    plugins: [externalSites, fileUrls(), licenseFile()],
-    output: [{ ...output, codeSplitting }],
-  };
-}
-
-/**
- * The lab and the dashboard find their static files relative to their own modules, which must therefore stay outside the
- * command's bundle. The manifest of `quorate` maps `#lab` and `#dashboard-site` to them.
- *
- * @type {Plugin}
- */
-const externalSites = {
-  name: 'external-sites',
-  resolveId: {
-    filter: { id: /^@quorate\/lab$|\/site\.js$/ },
-    handler(id, importer = '') {
-      if (id === '@quorate/lab') return { id: '#lab', external: true };
-      return importer.startsWith(join(ROOT, 'packages/dashboard')) ? { id: '#dashboard-site', external: true } : null;
-    },
-  },
 };
+
+/** Returns, for each backend, the entry points that an application imports to use it. */
+function backendEntries() {
+  return readdirSync(join(ROOT, 'packages/engines/src/backends'))
+    .filter((name) => `subpaths/engines/${name}` in ENTRY_POINTS)
+    .map((name) => [`engines/${name}`, ...(name === 'quorate' ? ['cluster/client'] : [])])
+    .map((names) => names.flatMap((name) => ENTRY_POINTS[`subpaths/${name}`] ?? []));
+}
 
 /**
  * The library, as ES modules and as CommonJS. All entry points of one format share their chunks, so each class exists
@@ -145,10 +90,10 @@ const externalSites = {
  */
 export async function library() {
   const entries = {
-    ...entryPoints('.js'),
-    index: join(COMPILED, 'entry/node.js'),
-    bundler: join(COMPILED, 'entry/bundler.js'),
-    browser: join(COMPILED, 'entry/browser.js'),
+    ...ENTRY_POINTS,
+    index: join(SOURCES, 'entry/node.ts'),
+    bundler: join(SOURCES, 'entry/bundler.ts'),
+    browser: join(SOURCES, 'entry/browser.ts'),
   };
   /** @type {InputOptions} */
   const input = { input: entries, platform: 'node', external: isForeign, preserveEntrySignatures: 'allow-extension' };
@@ -159,7 +104,7 @@ export async function library() {
     external: (id, importer = '') => (isOutsideLibrary(importer) ? isForeignToCommand(id) : isForeign(id)),
   };
   const eager = await eagerModules();
-  const graph = await moduleGraph({ ...withCommand, plugins: [fileUrls()] });
+  const graph = await moduleGraph({ ...withCommand, plugins: [inlineLua(), fileUrls()] });
   const ofBackends = backendChunks(graph, backendEntries(), eager);
   // `quorate --version` must not load a large chunk for one function.
   for (const id of reachableFrom(graph, [COMMAND])) if (ofBackends.has(id)) ofBackends.set(id, 'startup');
@@ -174,7 +119,7 @@ export async function library() {
   return [
     {
       ...withCommand,
-      plugins: [fileUrls(), licenseFile()],
+      plugins: [inlineLua(), fileUrls(), licenseFile()],
       output: [
         {
           ...common,
@@ -186,7 +131,7 @@ export async function library() {
     },
     {
       ...input,
-      plugins: [fileUrls()],
+      plugins: [inlineLua(), fileUrls()],
       output: [
         {
           ...common,
@@ -213,7 +158,7 @@ export async function library() {
 export async function declarations() {
   /** @returns {InputOptions} */
   const input = () => ({
-    input: entryPoints('.d.ts'),
+    input: ENTRY_POINTS,
     preserveEntrySignatures: 'allow-extension',
     external: isForeign,
     plugins: [
@@ -245,14 +190,14 @@ const groupBy = (name) => ({ includeDependenciesRecursively: false, groups: [{ d
 /** Returns the modules that `import 'quorate'` evaluates. They share few chunks, to keep that import fast. */
 async function eagerModules() {
   const build = await rolldown({
-    input: join(COMPILED, 'entry/browser.js'),
+    input: join(SOURCES, 'entry/browser.ts'),
     platform: 'node',
     external: isForeign,
   });
   const { output } = await build.generate();
   await build.close();
   const modules = Object.entries(output[0].modules).filter(([, { renderedLength }]) => renderedLength > 0);
-  return new Set(modules.map(([id]) => id).filter((id) => !id.startsWith(join(COMPILED, 'entry'))));
+  return new Set(modules.map(([id]) => id).filter((id) => !id.startsWith(join(SOURCES, 'entry'))));
 }
 
 /** Returns the name of a module's chunk, or null to let Rolldown choose. @param {string} id */
@@ -276,5 +221,5 @@ const nameOf = (id) =>
   relative(join(ROOT, 'packages'), id)
     .replace(/([\\/]index)?\.d\.ts$/, '')
     .split(/[\\/]/)
-    .filter((part) => part !== 'dist')
+    .filter((part) => part !== 'src')
     .join('-');

@@ -1,7 +1,7 @@
 /**
- * Writes the page that shows the source code of the experiments. It needs no script: the URL's fragment selects a file.
+ * The page that shows the source code of the experiments. It needs no script: the URL's fragment selects a file.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 
 const ROOT = new URL('../../', import.meta.url);
 const STYLE = 'section:not(:target){display:none}h1{font:bold 1rem monospace}pre{white-space:pre-wrap}';
@@ -10,11 +10,12 @@ const STYLE = 'section:not(:target){display:none}h1{font:bold 1rem monospace}pre
 const escapeHtml = (text) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 
 /**
- * @param {URL} site The directory of the site.
+ * Returns the files of the page, by name.
+ *
  * @param {string} policy The site's content security policy.
  * @param {Iterable<string>} paths The source files, relative to the root of the repository.
  */
-export function writeCodePage(site, policy, paths) {
+export function codePage(policy, paths) {
   const sections = [...new Set(paths)].map((path) => {
     const code = escapeHtml(readFileSync(new URL(path, ROOT), 'utf8'));
     return `<section id="${path}"><h1>${path}</h1><pre>${code}</pre></section>`;
@@ -33,6 +34,5 @@ export function writeCodePage(site, policy, paths) {
   <body><main>${sections.join('\n')}</main></body>
 </html>
 `;
-  writeFileSync(new URL('code.html', site), page);
-  writeFileSync(new URL('code.css', site), STYLE);
+  return { 'code.html': page, 'code.css': STYLE };
 }

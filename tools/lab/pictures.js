@@ -14,8 +14,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
 import { dashboard } from 'quorate/dashboard';
-import { startLabServer } from '../../packages/cli/dist/commands/sim/lab-server.js';
-import { mutants } from '../../packages/scenarios/dist/mutants/index.js';
+import { startLabServer } from '../../packages/cli/src/commands/sim/lab-server.ts';
+import { mutants } from '../../packages/scenarios/src/mutants/index.ts';
 import { ROOT } from '../build/entries.js';
 import { bundleWorker } from './bundle-worker.js';
 import { sampleShop } from './sample-shop.js';
@@ -98,7 +98,7 @@ async function startSample() {
 /** Runs what `npm start` runs, in a temporary directory. */
 async function startShop() {
   const data = mkdtempSync(join(tmpdir(), 'quorate-picture-'));
-  const flags = ['--app', 'examples/orders/dist/demo.js', '--data', data, '--base-port', String(BASE_PORT)];
+  const flags = ['--app', 'examples/orders/demo.ts', '--data', data, '--base-port', String(BASE_PORT)];
   const dev = spawn(process.execPath, ['packages/quorate/bin/quorate.js', 'dev', ...flags], {
     cwd: ROOT,
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -2,47 +2,21 @@
  * An esbuild plugin that lets the lab's worker disable Raft safety rules. It applies each rule's mutant behind a
  * runtime switch.
  */
-import { readFile } from 'node:fs/promises';
-import { sep } from 'node:path';
+import { RULE_NAMES, SWITCH } from '../../packages/lab/src/link/raft-rules.ts';
+import { mutants } from '../../packages/scenarios/src/mutants/mutants.ts';
+import { mutated } from './mutations.js';
 
-const { mutants } = await import(new URL('../../packages/scenarios/dist/mutants/index.js', import.meta.url).href);
-const { RULE_NAMES, SWITCH } = await import(
-  new URL('../../packages/lab/dist/link/raft-rules.js', import.meta.url).href
-);
-
-/** @typedef {import('../../packages/scenarios/src/mutants/mutant.ts').Mutant} Mutant */
-
-/** @type {readonly Mutant[]} */
-const SWITCHED = mutants.filter((/** @type {Mutant} */ { name }) => RULE_NAMES.includes(name));
+/** @import { Mutant } from '../../packages/scenarios/src/mutants/mutant.ts' */
 
 /** @returns {import('esbuild').Plugin} */
 export function rulesWithSwitches() {
-  return {
-    name: 'rules with switches',
-    setup({ onLoad, onEnd }) {
-      /** @type {Set<string>} */
-      const found = new Set();
-      onLoad({ filter: /\.js$/ }, async ({ path }) => {
-        const here = SWITCHED.filter(({ file }) => path.split(sep).join('/').endsWith(`packages/${file}`));
-        if (here.length === 0) return undefined;
-        let contents = await readFile(path, 'utf8');
-        for (const mutant of here) {
-          const parts = contents.split(mutant.find);
-          if (parts.length === 2) found.add(mutant.name);
-          contents = parts.join(withSwitch(mutant));
-        }
-        return { contents, loader: 'js' };
-      });
-      onEnd(() => {
-        const missing = RULE_NAMES.filter((/** @type {string} */ name) => !found.has(name));
-        return {
-          errors: missing.map((/** @type {string} */ name) => ({
-            text: `the mutant ${name} must match its file exactly once`,
-          })),
-        };
-      });
-    },
-  };
+  return mutated(
+    RULE_NAMES.map((rule) => {
+      const mutant = mutants.find(({ name }) => name === rule);
+      if (mutant === undefined) throw new Error(`no mutant is named after the rule ${rule}`);
+      return { ...mutant, replace: withSwitch(mutant) };
+    }),
+  );
 }
 
 /**

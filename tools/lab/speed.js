@@ -16,7 +16,7 @@ import { chromium } from 'playwright-core';
 
 const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const COMMAND = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
-const SITE = new URL('../../packages/lab/dist/site/', import.meta.url);
+const SITE = new URL('../../dist/lab/', import.meta.url);
 const BASE_PORT = Number(process.argv[3] ?? 17_400);
 const KEYS = 100_000;
 const MESSAGES = 200;

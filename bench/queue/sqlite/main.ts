@@ -39,7 +39,7 @@ class SqliteBench {
   readonly #size: typeof FULL;
   readonly #folder = temporaryDirectory('quorate-bench-sqlite-');
   readonly #children = Array.from({ length: 4 }, () =>
-    killOnExit(fork(new URL('./worker-process.js', import.meta.url))).once('exit', (code) => {
+    killOnExit(fork(new URL('./worker-process.ts', import.meta.url))).once('exit', (code) => {
       if (code !== 0) throw new Error(`a worker process exited with code ${code}`);
     }),
   );

@@ -5,106 +5,12 @@ export {
   type ResilienceErrorCode,
   type ResilienceEvent,
 } from '@quorate/patterns/resilience';
-export {
-  type Counter,
-  counter,
-  type Json,
-  type Shared,
-  type SharedMap,
-  type SharedOptions,
-  type SharedSet,
-  type SharedText,
-  sharedMap,
-  sharedSet,
-  sharedText,
-} from './crdt/index.ts';
-export {
-  type Balance,
-  type BalanceEvent,
-  type BalanceOptions,
-  type BloomFilter,
-  type BloomFilterOptions,
-  balance,
-  bloomFilter,
-  type HashRing,
-  type HashRingOptions,
-  hashRing,
-  type RingNode,
-} from './hashing/index.ts';
-export {
-  type HybridClock,
-  type HybridClockOptions,
-  hybridClock,
-  type IdGenerator,
-  type SnowflakeOptions,
-  snowflake,
-  ulid,
-  uuidv7,
-} from './ids/index.ts';
-export type { Bytes } from './platform/bytes.ts';
-export type { OnEvent } from './platform/events.ts';
-export { ResponseError } from './platform/response-error.ts';
-export type { Runtime, RuntimeOptions } from './platform/runtime.ts';
-export {
-  type AdaptiveLimit,
-  type AdaptiveLimitOptions,
-  type AttemptOptions,
-  adaptiveLimit,
-  type BatchedOptions,
-  type BatchResult,
-  type Breaker,
-  type BreakerOptions,
-  type BulkheadGuard,
-  type BulkheadOptions,
-  batched,
-  bulkhead,
-  type Cached,
-  type CachedEvent,
-  type CachedOptions,
-  type Callable,
-  type CallOptions,
-  type CircuitBreakerOptions,
-  cached,
-  circuitBreaker,
-  type FallbackHandler,
-  type FallbackOptions,
-  fallback,
-  type Guard,
-  type HedgeOptions,
-  hedge,
-  type KeyedMutex,
-  type KeyedMutexOptions,
-  keyedMutex,
-  type RateLimitOptions,
-  type ResilientOptions,
-  RetriesExhaustedError,
-  type RetryOptions,
-  rateLimit,
-  resilient,
-  retry,
-  type SingleFlight,
-  singleFlight,
-  type TimeoutOptions,
-  timeout,
-} from './resilience/index.ts';
-export {
-  type Actor,
-  type ActorHandler,
-  type ActorOptions,
-  actor,
-  type FailureDetector,
-  type FailureDetectorOptions,
-  failureDetector,
-  type Idempotent,
-  type IdempotentOptions,
-  idempotent,
-  type OutboxEvent,
-  type OutboxMessages,
-  type OutboxOptions,
-  type OutboxRelay,
-  outbox,
-  SagaError,
-  type SagaOptions,
-  type SagaStep,
-  saga,
-} from './work/index.ts';
+export * from './crdt/index.ts';
+export * from './hashing/index.ts';
+export * from './ids/index.ts';
+export type * from './platform/bytes.ts';
+export type * from './platform/events.ts';
+export * from './platform/response-error.ts';
+export type * from './platform/runtime.ts';
+export * from './resilience/index.ts';
+export * from './work/index.ts';

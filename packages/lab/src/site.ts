@@ -1,5 +1,5 @@
 /** The directory with the built lab: static files that any web server can serve. */
-export const SITE: URL = new URL('../dist/site/', import.meta.url);
+export const SITE: URL = new URL('../../../dist/lab/', import.meta.url);
 
 /**
  * The site's content security policy, which allows only its own files. Each page repeats it in a meta tag, for servers

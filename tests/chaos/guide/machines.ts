@@ -13,7 +13,7 @@ import { hostname, tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
-import { script } from '../quorate-command.ts';
+import { COMMAND } from '../../../tools/test/command.ts';
 import type { Block } from './pages.ts';
 
 const standIns = fileURLToPath(new URL('stand-ins', import.meta.url));
@@ -88,7 +88,7 @@ export class Machines implements AsyncDisposable {
     const profile = join(here, 'etc/profile.d/quorate.sh');
     const login = existsSync(profile) ? readFileSync(profile, 'utf8') : '';
     const path = [standIns, dirname(process.execPath), process.env['PATH']].join(delimiter);
-    const env = { HOME: here, PATH: path, MACHINE: here, SCRIPT: script, ...this.settings };
+    const env = { HOME: here, PATH: path, MACHINE: here, SCRIPT: COMMAND, ...this.settings };
     // Redirect standard error for the whole shell, because pages show errors from any program in a pipeline.
     const child = spawn('bash', ['-c', `exec 2>&1\n${login}\n${commands}`], { cwd: here, env });
     let said = '';

@@ -13,7 +13,7 @@ const PORT = 7600;
  */
 const PROGRAM = `
 import { createInterface } from 'node:readline';
-import { startNode } from ${JSON.stringify(new URL('../../../packages/quorate/dist/index.js', import.meta.url))};
+import { startNode } from ${JSON.stringify(new URL('../../../packages/quorate/src/index.ts', import.meta.url))};
 const [name, host, pauseMs, ...seeds] = process.argv.slice(1);
 const say = (what) => console.log(JSON.stringify(what));
 const node = await startNode({ core: false, cluster: 'quorate', host, port: ${PORT}, seeds, insecure: true, logLevel: 'error' });

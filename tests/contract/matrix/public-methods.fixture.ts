@@ -1,8 +1,7 @@
-/** Finds the public methods and functions in the built type declarations. */
-import { readFileSync } from 'node:fs';
+/** Finds the public methods and functions. */
 import { join } from 'node:path';
 import { openRepo } from '../../../tools/check/repo.js';
-import type { Node } from '../../../tools/check/types.ts';
+import type { Node, Repo } from '../../../tools/check/types.ts';
 import { membersOf, publicApi } from '../../../tools/docs/api/public-api.js';
 
 export const ROOT = join(import.meta.dirname, '../../..');
@@ -34,8 +33,8 @@ const PREFIXES: readonly (readonly [RegExp, string])[] = [
 
 /** Quorate calls these, and the application or a driver implements them. */
 const CALLED_BY_QUORATE = [
-  /engines\/dist\/ports\/(?!sharing)/,
-  /engines\/dist\/(backends|integrations|runtime)\/.*#(?!RedisCoordinator$)[A-Z]/,
+  /engines\/src\/ports\/(?!sharing)/,
+  /engines\/src\/(backends|integrations|runtime)\/.*#(?!RedisCoordinator$)[A-Z]/,
   /#(Step|WorkflowReference|StreamReference|CellHooks|CellStore|KvStore|KvStoreSnapshot)$/,
 ];
 /** Errors and value types, and a type that only narrows the methods of `Coordinator`. */
@@ -66,11 +65,10 @@ function parametersOf(text: string, node: Node): Parameter[] {
   });
 }
 
-/** @param read Reads a declaration file. */
-export function publicMethods(read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')): PublicMethod[] {
+export function publicMethods(repo: Repo = openRepo(ROOT)): PublicMethod[] {
   const found = new Map<string, PublicMethod>();
   const seen = new Set<string>();
-  for (const { specifier, exported } of publicApi(openRepo(ROOT), read)) {
+  for (const { specifier, exported } of publicApi(repo)) {
     const prefix = PREFIXES.find(([pattern]) => pattern.test(specifier))?.[1];
     if (prefix === undefined) continue;
     for (const item of exported) {

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { openRepo } from '../../../tools/check/repo.js';
 import { FEATURES } from '../features.fixture.ts';
 import { CARRIERS } from '../values.fixture.ts';
 import { type Reference, RULES } from './cells.fixture.ts';
@@ -20,9 +21,10 @@ test('every public method has a row, and every row has a method', () => {
 });
 
 test('a new method without a row is reported', () => {
-  const withMethod = (path: string): string =>
-    read(path).replace(/^export declare class Queue<.*\{$/m, '$&\n  archive(id: string): Promise<void>;');
-  expect(withoutRow(publicMethods(withMethod))).toEqual(['Queue.archive']);
+  const repo = openRepo(ROOT);
+  const text = (path: string): string =>
+    repo.text(path).replace(/^export class Queue<.*\{$/m, '$&\n  archive(id: string): void {}');
+  expect(withoutRow(publicMethods({ ...repo, text }))).toEqual(['Queue.archive']);
 });
 
 function exists(reference: Reference): boolean {

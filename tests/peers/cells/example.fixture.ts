@@ -12,7 +12,8 @@ import { postgres } from '@quorate/engines/postgres';
 import { type CellControl, cellControl } from '@quorate/services/cells';
 import pg from 'pg';
 import { expect } from 'vitest';
-import { type Ended, quorate, script } from '../../chaos/quorate-command.ts';
+import { COMMAND } from '../../../tools/test/command.ts';
+import { type Ended, quorate } from '../../chaos/quorate-command.ts';
 import { PostgresServer, postgresPrograms } from '../engines/postgres-server.fixture.ts';
 
 const APP = fileURLToPath(new URL('../../../examples/cells-postgres/app.mjs', import.meta.url));
@@ -103,7 +104,7 @@ export class Example {
     if (this.#router?.child.kill('SIGKILL')) await once(this.#router.child, 'exit');
     const cells = ['--cells', '--tenant-header', 'x-tenant', '--table-file', join(this.#directory!, 'cells.json')];
     const flags = [...cells, '--hold-timeout', '100', '--listen', '127.0.0.1:0', '--engine', engine];
-    const { child, match } = await this.spawn([script, 'proxy', ...flags], /forwarding (\S+) /);
+    const { child, match } = await this.spawn([COMMAND, 'proxy', ...flags], /forwarding (\S+) /);
     this.#router = { child, url: match };
   }
 

@@ -3,7 +3,8 @@ import type { PostgresClient } from '@quorate/engines/postgres';
 import { postgresCellStore } from '@quorate/services/cells';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { quorate, script } from '../../chaos/quorate-command.ts';
+import { COMMAND } from '../../../tools/test/command.ts';
+import { quorate } from '../../chaos/quorate-command.ts';
 import { Example, otherThan } from './example.fixture.ts';
 import { storeCases } from './stores.fixture.ts';
 
@@ -55,7 +56,7 @@ describe('two cells on PostgreSQL', () => {
   test('Ctrl-C rolls back a move that has paused its tenant', async () => {
     const from = await example.control.locate('acme');
     await example.underLoad('acme', async () => {
-      const { child } = await example.spawn([script, 'cells', 'move', 'acme', otherThan(from)], /catching-up/, 'hang');
+      const { child } = await example.spawn([COMMAND, 'cells', 'move', 'acme', otherThan(from)], /catching-up/, 'hang');
       child.kill('SIGINT');
       expect(await once(child, 'exit')).toEqual([130, null]);
     });

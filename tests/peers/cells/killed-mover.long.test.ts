@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { script } from '../../chaos/quorate-command.ts';
+import { COMMAND } from '../../../tools/test/command.ts';
 import { Example, otherThan } from './example.fixture.ts';
 
 const example = new Example();
@@ -26,7 +26,7 @@ test('a drain whose mover is killed continues when it is run again', async () =>
 });
 
 test('no request fails and no write is lost when the mover is killed at each step', async () => {
-  await example.spawn([script, 'cells', 'resume', '--watch'], /watching/);
+  await example.spawn([COMMAND, 'cells', 'resume', '--watch'], /watching/);
   for (const fault of FAULTS) {
     const from = await example.control.locate('acme');
     await example.underLoad('acme', async () => {

@@ -10,13 +10,13 @@ import type { Coordinator } from 'quorate/engines';
 import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { COMMAND } from '../../../tools/test/command.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
 const OPTIONS = { ttlMs: 1000, shards: 16, timeoutMs: 60_000 };
 const ACTORS = 24;
 const WAIT = { timeout: 60_000, interval: 25 };
-const CLI = fileURLToPath(new URL('../../../packages/quorate/bin/quorate.js', import.meta.url));
 
 const counter = defineActor('counter', { state: () => 0, calls: { add: (self) => ++self.state } });
 
@@ -114,7 +114,8 @@ async function countsExactly(database: Database): Promise<void> {
   await load;
 
   const cli = async (...args: string[]): Promise<string> =>
-    (await promisify(execFile)(process.execPath, [CLI, 'actors', ...args, '--engine', url, '--timeout', '60'])).stdout;
+    (await promisify(execFile)(process.execPath, [COMMAND, 'actors', ...args, '--engine', url, '--timeout', '60']))
+      .stdout;
   expect(await cli()).toMatch(
     /^GROUP +PROCESS +ADDRESS +STATUS +SHARDS[\s\S]*^default +\w+ +127\.0\.0\.1:\d+ +\w+ +\d+ .*counter@1$/m,
   );

@@ -6,8 +6,9 @@ import type { Table, View } from '@quorate/dashboard/internal';
 import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { COMMAND } from '../../../tools/test/command.ts';
 import { quorate } from '../../chaos/quorate-command.ts';
-import { COMMAND, interrupt } from '../../lab/browser.fixture.ts';
+import { interrupt } from '../../lab/browser.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 

@@ -12,7 +12,7 @@ import { PATIENT, redisSentinel } from './replicated-servers.fixture.ts';
 /** It keeps every connection of a pool busy, and prints the line that it had last read before each success. */
 const PROGRAM = `
   import { setTimeout as sleep } from 'node:timers/promises';
-  import { openBackend } from '${new URL('../../../packages/engines/dist/index.js', import.meta.url)}';
+  import { openBackend } from '${new URL('../../../packages/engines/src/index.ts', import.meta.url)}';
   const shared = await openBackend(process.argv[1], { onWarning() {} });
   let phase = 'before';
   process.stdin.on('data', (line) => (phase = String(line)));

@@ -9,7 +9,7 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
 const PROGRAM = `
-  import { openBackend } from '${new URL('../../../packages/engines/dist/index.js', import.meta.url)}';
+  import { openBackend } from '${new URL('../../../packages/engines/src/index.ts', import.meta.url)}';
   const shared = await openBackend(process.argv[1]);
   const queue = shared.queue('doubling');
   queue.work(({ data }) => 2 * data);

@@ -159,7 +159,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
 
   test('rejects with its own error even if it has left a query open', async () => {
     const failed = postgres(pool).once('import', (tx) => {
-      tx.query({ submit() {}, handleError() {} });
+      void tx.query({ submit() {}, handleError() {} });
       throw new Error('bad row');
     });
     await expect(failed).rejects.toThrow('bad row');

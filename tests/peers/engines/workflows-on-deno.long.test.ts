@@ -30,7 +30,6 @@ test.skipIf(deno === undefined)(
       bundle: true,
       format: 'esm',
       platform: 'node',
-      conditions: ['quorate:source'],
     });
     const env = { ...process.env, DENO_DIR: cwd, DENO_NO_UPDATE_CHECK: '1' };
     await promisify(execFile)(process.execPath, ['main.mjs'], { cwd });

@@ -14,8 +14,8 @@ import { quorate } from 'quorate/engines/quorate';
 import { redis } from 'quorate/engines/redis';
 import { services } from 'quorate/services';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { COMMAND } from '../../../tools/test/command.ts';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
-import { script } from '../../chaos/quorate-command.ts';
 import { ConsulServer, consulProgram } from '../engines/consul-server.fixture.ts';
 import { MysqlServer, mysqlPrograms } from '../engines/mysql-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../engines/redis-server.fixture.ts';
@@ -39,7 +39,7 @@ async function exercise(shared: Coordinator<unknown>, flags: string[], restart?:
   const sizes: number[] = [];
   await mesh.watch('orders', { onChange: (all) => sizes.push(all.length) });
 
-  const proxy = spawn(process.execPath, [script, 'proxy', '--service', 'orders', '--listen', '127.0.0.1:0', ...flags]);
+  const proxy = spawn(process.execPath, [COMMAND, 'proxy', '--service', 'orders', '--listen', '127.0.0.1:0', ...flags]);
   onTestFinished(() => void proxy.kill('SIGKILL'));
   const [url] = /http:\S+/.exec(String(await once(proxy.stdout, 'data')))!;
   const answers = (): Promise<string[]> =>

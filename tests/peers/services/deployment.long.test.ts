@@ -10,7 +10,8 @@ import pg from 'pg';
 import { postgres } from 'quorate/engines/postgres';
 import { type Mesh, services } from 'quorate/services';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { quorate, script } from '../../chaos/quorate-command.ts';
+import { COMMAND } from '../../../tools/test/command.ts';
+import { quorate } from '../../chaos/quorate-command.ts';
 import { PostgresServer, postgresPrograms } from '../engines/postgres-server.fixture.ts';
 
 const WAIT = { timeout: 60_000, interval: 100 };
@@ -102,7 +103,7 @@ beforeAll(async () => {
   mesh = services(shared);
   await Promise.all(Array.from({ length: 5 }, startInstance));
   const flags = ['--engine', url, '--service', 'orders', '--listen', '127.0.0.1:0', '--metrics-listen', '127.0.0.1:0'];
-  proxy = spawn(process.execPath, [script, 'proxy', ...flags], { stdio: ['ignore', 'pipe', 'ignore'] });
+  proxy = spawn(process.execPath, [COMMAND, 'proxy', ...flags], { stdio: ['ignore', 'pipe', 'ignore'] });
   children.push(proxy);
   let output = '';
   proxy.stdout!.on('data', (chunk) => (output += chunk));

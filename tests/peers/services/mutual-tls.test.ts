@@ -12,7 +12,7 @@ import { memory } from 'quorate/engines/memory';
 import { type Mesh, services } from 'quorate/services';
 import { cellControl, cellRouter, memoryCellStore } from 'quorate/services/cells';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { script } from '../../chaos/quorate-command.ts';
+import { COMMAND } from '../../../tools/test/command.ts';
 import { certs, HOST, listening, newDirectory, testServices } from './certificates.fixture.ts';
 
 let [directory, cluster] = ['', ''];
@@ -210,7 +210,7 @@ test("quorate certs keeps the services' authority apart from the cluster's", asy
 test('quorate proxy --to needs no registry', async () => {
   const { respond, meshOf } = testServices(directory);
   const flags = ['--listen', `${HOST}:0`, '--to', await listening(createServer(respond)), '--allow', 'billing, web'];
-  const child = spawn(process.execPath, [script, 'proxy', ...flags, '--service-tls', join(directory, 'orders')]);
+  const child = spawn(process.execPath, [COMMAND, 'proxy', ...flags, '--service-tls', join(directory, 'orders')]);
   onTestFinished(() => void child.kill('SIGKILL'));
   const port = Number(/:(\d+) to/.exec(String(await once(child.stdout, 'data')))![1]);
   const web = meshOf('web');

@@ -1,16 +1,12 @@
 /**
  * Deliberate bugs in the transactional key-value store, and the runs that must detect them. Most have occurred in other
- * systems. Each is a text replacement in built code.
+ * systems.
  */
 import type { KvSeedOptions, KvShape } from '@quorate/scenarios/kv';
+import type { Mutation } from '@quorate/scenarios/mutants';
 import { changeOf, runChanged } from './mutant-runner.ts';
 
-export interface KvMutant {
-  readonly name: string;
-  /** Relative to the built `ranges` folder. */
-  readonly file: string;
-  readonly find: string;
-  readonly replace: string;
+export interface KvMutant extends Mutation {
   readonly run: Omit<KvSeedOptions, 'seed'>;
   /** The first seed to try, for bugs that few seeds detect. Default 1. */
   readonly from?: number;
@@ -38,10 +34,9 @@ const CHECKS = ['strict-serializability', 'bank', 'exactly-once', 'replicas-agre
 
 /** Returns the violations of the first seed that finds any. */
 export async function findViolations(mutant: KvMutant, seeds: number = SEEDS): Promise<readonly Found[]> {
-  const { from = 1, run, file } = mutant;
-  const change = changeOf({ ...mutant, file: `cluster/dist/ranges/${file}` });
+  const { from = 1, run } = mutant;
   const numbers = Array.from({ length: seeds }, (_, i) => String(from + i));
-  return (await runChanged(change, PROGRAM, { run, seeds: numbers, checks: CHECKS })) as Found[];
+  return (await runChanged(changeOf(mutant), PROGRAM, { run, seeds: numbers, checks: CHECKS })) as Found[];
 }
 
 const BUSY: Partial<KvShape> = {
@@ -74,70 +69,70 @@ const sums: Partial<KvShape> = { workloads: ['counters', 'events'], keys: 12 };
 export const kvMutants: readonly KvMutant[] = [
   {
     name: 'a retry applies its writes without reading again',
-    file: 'client/range-store.js',
+    file: 'cluster/src/ranges/client/range-store.ts',
     find: "case 'conflict':",
     replace: "case 'conflict': transaction = { ...transaction, reads: [] }; break; case 'never':",
     run: lists,
   },
   {
     name: 'a commit with an unknown outcome is repeated',
-    file: 'client/range-store.js',
+    file: 'cluster/src/ranges/client/range-store.ts',
     find: "if (reply.kind === 'unknown')",
     replace: 'if (false)',
     run: aimed(['kill', 'reset'], sums),
   },
   {
     name: 'a commit with an unknown outcome is reported as failed',
-    file: 'client/range-store.js',
+    file: 'cluster/src/ranges/client/range-store.ts',
     find: "if (reply.kind === 'unknown')",
     replace: "if (reply.kind === 'unknown') throw new KvError('unavailable', 'failed'); else if (false)",
     run: aimed(['kill', 'reset'], sums),
   },
   {
     name: 'the oracle forgets its bound in an election',
-    file: 'directory/directory-leader.js',
+    file: 'cluster/src/ranges/directory/directory-leader.ts',
     find: 'boundMs: machine.boundMs',
     replace: 'boundMs: 0',
     run: aimed(['kill', 'clock'], {}, 6),
   },
   {
     name: 'a deposed oracle issues timestamps',
-    file: 'time/oracle.js',
+    file: 'cluster/src/ranges/time/oracle.ts',
     find: 'await this.#parts.leadership.confirm()',
     replace: 'true',
     run: { ...aimed(['suspend'], { ...cutOff, workloads: ['lists'] }, 6), nodes: 4 },
   },
   {
     name: 'timestamps collide',
-    file: 'time/oracle.js',
+    file: 'cluster/src/ranges/time/oracle.ts',
     find: 'tick.wallMs * TICKS_PER_MS + tick.logical',
     replace: '(tick.wallMs - (tick.wallMs % 20)) * TICKS_PER_MS',
     run: aimed([], { workloads: ['lists', 'counters'] }, 2),
   },
   {
     name: 'commit wait is skipped, so that unsynchronised clocks order the transactions',
-    file: 'time/commit-wait.js',
+    file: 'cluster/src/ranges/time/commit-wait.ts',
     find: 'timestampMs: this.#last / TICKS_PER_MS',
     replace: 'timestampMs: 0',
     run: { ...aimed([], { workloads: ['lists', 'counters'] }, 2), timestamps: 'commit-wait' },
   },
   {
     name: 'a read ignores locks, so that a commit slips below it',
-    file: 'leader/snapshot-reads.js',
+    file: 'cluster/src/ranges/leader/snapshot-reads.ts',
     find: 'lock.lockedAt < at',
     replace: 'false',
     run: lists,
   },
   {
     name: 'a read ignores closed batches',
-    file: 'leader/snapshot-reads.js',
+    file: 'cluster/src/ranges/leader/snapshot-reads.ts',
     find: 'batcher.closedWriters(scans)',
     replace: '[]',
     run: aimed([], { workloads: ['lists', 'bank'] }, 2),
   },
   {
     name: 'a deposed leader serves reads',
-    file: 'leader/snapshot-reads.js',
+    file: 'cluster/src/ranges/leader/snapshot-reads.ts',
     find: 'await leadership.confirm()',
     replace: 'true',
     run: { ...aimed(['suspend'], { ...cutOff, workloads: ['lists'] }, 6), timestamps: 'commit-wait' },
@@ -145,49 +140,49 @@ export const kvMutants: readonly KvMutant[] = [
   },
   {
     name: 'an abort leaves no record',
-    file: 'machine/two-phase-commit.js',
+    file: 'cluster/src/ranges/machine/two-phase-commit.ts',
     find: 'state.outcomes.record(id, undefined, 0);',
     replace: '',
     run: aimed(['pause', 'reset'], sums, 6),
   },
   {
     name: 'a coordinator rolls back a transaction that has committed',
-    file: 'coordinator/coordinator.js',
+    file: 'cluster/src/ranges/coordinator/coordinator.ts',
     find: " && reply.kind !== 'unknown') {",
     replace: ') {',
     run: aimed(['kill', 'partition'], { ...sums, workloads: ['counters'], localCallers: 4, clients: 0 }, 6),
   },
   {
     name: 'a decision is forgotten before the other ranges have applied it',
-    file: 'leader/resolver.js',
+    file: 'cluster/src/ranges/leader/resolver.ts',
     find: "all.every(({ kind }) => kind === 'ok')",
     replace: 'true',
     run: aimed(['kill', 'partition'], { ...sums, workloads: ['counters'] }, 6),
   },
   {
     name: 'read spans are not locked',
-    file: 'machine/lock-table.js',
+    file: 'cluster/src/ranges/machine/lock-table.ts',
     find: ' ?? this.#readers.find(span, ANY)',
     replace: '',
     run: lists,
   },
   {
     name: 'a scan validates only the keys that existed',
-    file: 'machine/validation.js',
-    find: 'chain[chain.length - 1].timestamp > readAt',
-    replace: "chain[chain.length - 1].timestamp > readAt && (read.end === '' || chain[0].timestamp <= readAt)",
+    file: 'cluster/src/ranges/machine/validation.ts',
+    find: 'chain[chain.length - 1]!.timestamp > readAt',
+    replace: "chain[chain.length - 1]!.timestamp > readAt && (read.end === '' || chain[0].timestamp <= readAt)",
     run: lists,
   },
   {
     name: 'a transfer loses the writes made while it copies',
-    file: 'leader/exporter.js',
+    file: 'cluster/src/ranges/leader/exporter.ts',
     find: 'this.#changes.push({ key, version })',
     replace: 'void 0',
     run: resizing,
   },
   {
     name: 'a split ahead of a load assumes that there is nothing to copy',
-    file: 'leader/exporter.js',
+    file: 'cluster/src/ranges/leader/exporter.ts',
     find: 'while (this.#cursor < end)',
     replace: 'while (false)',
     run: aimed([], {
@@ -200,28 +195,28 @@ export const kvMutants: readonly KvMutant[] = [
   },
   {
     name: 'a split drops locks',
-    file: 'machine/transfers.js',
+    file: 'cluster/src/ranges/machine/transfers.ts',
     find: 'state.locks.holderOf(exporting.span) !== undefined',
     replace: 'false',
     run: resizing,
   },
   {
     name: 'the source of a transfer goes on serving its keys',
-    file: 'machine/transfers.js',
+    file: 'cluster/src/ranges/machine/transfers.ts',
     find: 'state.span = cutSpan(state.span, exporting.span);',
     replace: '',
     run: resizing,
   },
   {
     name: 'garbage collection removes the last live version',
-    file: 'machine/version-store.js',
+    file: 'cluster/src/ranges/machine/version-store.ts',
     find: '? old : old - 1',
     replace: '? old : old',
     run: aimed([], { workloads: ['lists', 'bank', 'events'], meanPauseMs: 100, ranges: { retentionMs: 200 } }),
   },
   {
     name: 'the applied index is saved apart from the data',
-    file: 'machine/range-snapshots.js',
+    file: 'cluster/src/ranges/machine/range-snapshots.ts',
     find: 'return versions.flush([space.checkpointChange(',
     replace:
       'return ((changes) => versions.flush([]).then(() => space.engine.write(changes)))([space.checkpointChange(',

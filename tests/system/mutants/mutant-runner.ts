@@ -1,12 +1,11 @@
-/** Runs simulations of the built code in child processes, applying one mutation as the module is loaded. */
+/** Runs simulations in child processes, applying one mutation as the module is loaded. */
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { Mutant, Plan } from '@quorate/scenarios/mutants';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { applyMutation, type Mutation, type Plan } from '@quorate/scenarios/mutants';
 
-/** The repository root, whether this file runs from source or from the build output. */
-const ROOT = rootAbove(fileURLToPath(import.meta.url));
+const ROOT = join(import.meta.dirname, '../../..');
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 /** Last-resort timeout for a hanging child process. The tests have their own, shorter timeouts. */
 const TRIAL_MS_MAX = 600_000;
@@ -31,21 +30,14 @@ export interface Trial {
   readonly findings: readonly Finding[];
 }
 
-const HOOKS = `
-let change;
-export function initialize(data) {
-  change = data;
-}
-export function load(url, context, next) {
-  return url === change.url ? { format: 'module', source: change.source, shortCircuit: true } : next(url, context);
-}
-`;
-
 const PRELUDE = `
 import { readFileSync, writeFileSync } from 'node:fs';
-import { register } from 'node:module';
-const { change, hooks, input } = JSON.parse(readFileSync(0, 'utf8'));
-if (change !== undefined) register('data:text/javascript,' + encodeURIComponent(hooks), { data: change });
+import { registerHooks } from 'node:module';
+const { change, input } = JSON.parse(readFileSync(0, 'utf8'));
+registerHooks({
+  load: (url, context, next) =>
+    url === change?.url ? { format: 'module-typescript', source: change.source, shortCircuit: true } : next(url, context),
+});
 `;
 
 const PROGRAM = `
@@ -63,15 +55,10 @@ for (const plan of plans) {
 console.log(JSON.stringify({ runs }));
 `;
 
-/** Builds the mutated module. Throws unless `find` matches exactly once. */
-export function changeOf({ name, file, find, replace }: Pick<Mutant, 'name' | 'file' | 'find' | 'replace'>): Change {
-  const path = join(ROOT, 'packages', file);
-  if (!existsSync(path)) throw new Error(`${path} does not exist: run npm run build`);
-  const parts = readFileSync(path, 'utf8').split(find);
-  if (parts.length !== 2) {
-    throw new Error(`mutant ${name}: expected exactly one match in ${file} for ${find}, found ${parts.length - 1}`);
-  }
-  return { url: pathToFileURL(path).href, source: parts.join(replace) };
+/** Builds the mutated module. Throws unless each `find` text matches exactly once. */
+export function changeOf(mutation: Mutation): Change {
+  const path = join(ROOT, 'packages', mutation.file);
+  return { url: pathToFileURL(path).href, source: applyMutation(readFileSync(path, 'utf8'), mutation) };
 }
 
 /** Runs the plans in order until one finds a violation. The trace of the last run is written to the file `trace`. */
@@ -85,16 +72,12 @@ export async function simulate(change: Change | undefined, plans: readonly Plan[
   return { seeds: runs.length, findings };
 }
 
-function rootAbove(path: string): string {
-  return existsSync(join(path, 'vitest.config.ts')) ? path : rootAbove(dirname(path));
-}
-
 /**
  * Runs `program` as a module in a child process, in the tests folder and with the change applied. The program receives
  * `input` as a variable and must print one line of JSON.
  */
 export async function runChanged(change: Change | undefined, program: string, input: unknown): Promise<unknown> {
-  return JSON.parse(await run(PRELUDE + program, JSON.stringify({ change, hooks: HOOKS, input })));
+  return JSON.parse(await run(PRELUDE + program, JSON.stringify({ change, input })));
 }
 
 function run(program: string, input: string): Promise<string> {

@@ -31,8 +31,3 @@ describe.concurrent('the simulation finds', { timeout: TEST_MS_MAX }, () => {
     expect((await simulate(undefined, [plans[seeds - 1]!])).findings).toEqual([]);
   });
 });
-
-test('a mutant that does not match exactly once is rejected', () => {
-  const unfit = { ...mutants[0]!, find: 'return', replace: '' };
-  expect(() => changeOf(unfit)).toThrow(/expected exactly one match/);
-});

@@ -1,15 +1,10 @@
-/**
- * Deliberate bugs in the replicated stores, and the runs that must detect them. Each is a text replacement in built
- * code.
- */
+/** Deliberate bugs in the replicated stores, and the runs that must detect them. */
+
+import type { Mutation } from '@quorate/scenarios/mutants';
 import type { StoreSeedOptions } from '@quorate/scenarios/store';
 import { changeOf, runChanged } from './mutant-runner.ts';
 
-export interface StoreMutant {
-  readonly name: string;
-  readonly file: string;
-  readonly find: string;
-  readonly replace: string;
+export interface StoreMutant extends Mutation {
   readonly run: Omit<StoreSeedOptions, 'seed'>;
   /** The first seed to try, for bugs that few seeds detect. Default 1. */
   readonly from?: number;
@@ -49,7 +44,7 @@ const lost = ['counter', 'set', 'register', 'session', 'token'];
 export const storeMutants: readonly StoreMutant[] = [
   {
     name: 'a process reuses its actor id after losing its in-memory state',
-    file: 'cluster/dist/leaderless/host.js',
+    file: 'cluster/src/leaderless/host.ts',
     find: 'this.actor = random.uint32().toString(36) + random.uint32().toString(36);',
     replace: 'this.actor = String(transport.self);',
     run: { ...byAll, onDisk: false, faults: ['partition', 'kill'] },
@@ -57,7 +52,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a process reuses the actor id from its disk, which may have been rolled back',
-    file: 'cluster/dist/leaderless/host.js',
+    file: 'cluster/src/leaderless/host.ts',
     find: 'this.actor = random.uint32().toString(36) + random.uint32().toString(36);',
     replace: 'this.actor = disk === undefined ? String(random.uint32()) : String(transport.self);',
     run: { ...byAll, onDisk: true },
@@ -65,7 +60,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'different Merkle trees are treated as equal',
-    file: 'cluster/dist/leaderless/replication/anti-entropy.js',
+    file: 'cluster/src/leaderless/replication/anti-entropy.ts',
     find: 'if (buckets.length === 0)',
     replace: 'if (buckets.length >= 0)',
     run: { ...byAll, faults: ['partition', 'kill'] },
@@ -73,7 +68,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'different partition root hashes are treated as equal',
-    file: 'cluster/dist/leaderless/partitions/replicas/exchange.js',
+    file: 'cluster/src/leaderless/partitions/replicas/exchange.ts',
     find: 'sameBytes(records.tree.hash(0, 0), root) ?',
     replace: 'root ?',
     run: { ...bySome, faults: ['partition', 'kill'] },
@@ -81,7 +76,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'one of two concurrent values is dropped',
-    file: 'cluster/dist/leaderless/records/records.js',
+    file: 'cluster/src/leaderless/records/records.ts',
     find: 'entry.state = merged;',
     replace: 'entry.state = merged.store?.length > 1 ? { ...merged, store: merged.store.slice(0, 1) } : merged;',
     run: { ...byAll, faults: ['partition'] },
@@ -89,7 +84,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a repair overwrites concurrent values',
-    file: 'cluster/dist/leaderless/records/records.js',
+    file: 'cluster/src/leaderless/records/records.ts',
     find: 'entry.state = merged;',
     replace: 'entry.state = merged.store?.length > 1 ? change : merged;',
     run: { ...bySome, faults: ['partition'] },
@@ -97,7 +92,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'ties between values with equal timestamps are broken inconsistently',
-    file: 'patterns/dist/crdt/dated.js',
+    file: 'patterns/src/crdt/dated.ts',
     find: '(a, b) => b.atMs - a.atMs',
     replace: '(a, b) => b.atMs - a.atMs || (globalThis.turn = ((globalThis.turn ?? 0) + 1) % 3) - 1',
     run: { nodes: 3, seconds: 1, faults: [] },
@@ -105,7 +100,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a removal is forgotten as soon as the value is empty',
-    file: 'cluster/dist/leaderless/records/records.js',
+    file: 'cluster/src/leaderless/records/records.ts',
     find: 'entry.state = merged;',
     replace: 'entry.state = kinds[namespace.kind].isNothing(merged) ? kinds[namespace.kind].crdt.empty : merged;',
     run: { ...byAll, faults: ['partition', 'pause'] },
@@ -113,7 +108,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a deleted key is dropped without a tombstone for its writes',
-    file: 'cluster/dist/leaderless/records/records.js',
+    file: 'cluster/src/leaderless/records/records.ts',
     find: 'contexts.push(context);',
     replace: '',
     run: { ...byAll, faults: ['partition', 'pause'] },
@@ -121,7 +116,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a recreated key is written under an actor id that already has tombstones',
-    file: 'cluster/dist/leaderless/tombstones/tombstones.js',
+    file: 'cluster/src/leaderless/tombstones/tombstones.ts',
     find: '(this.#next++).toString(16)',
     replace: 'this.#next.toString(16)',
     run: { ...byAll, faults: [] },
@@ -129,7 +124,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'hinted data is dropped before its owners have it',
-    file: 'cluster/dist/leaderless/partitions/replicas/hinted-handoff.js',
+    file: 'cluster/src/leaderless/partitions/replicas/hinted-handoff.ts',
     find: 'if (mayDrop && pending.length === 0)',
     replace: 'if (mayDrop)',
     run: { ...bySome, sloppy: true, faults: ['partition', 'pause', 'kill'] },
@@ -138,7 +133,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a node with a disk stops without handing its partitions over',
-    file: 'cluster/dist/leaderless/partitions/lifecycle/decommission.js',
+    file: 'cluster/src/leaderless/partitions/lifecycle/decommission.ts',
     find: 'retention.stopping();',
     replace: 'if (host.shares.isKept) return;',
     run: { nodes: 3, seconds: 1, replicas: 3, onDisk: true, faults: ['rolling-update'] },
@@ -146,7 +141,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a former owner ignores that it has lost ownership',
-    file: 'cluster/dist/leaderless/partitions/placement/ring.js',
+    file: 'cluster/src/leaderless/partitions/placement/ring.ts',
     find: 'if (table === before)',
     replace:
       'if (table === before || (known?.writers.includes(this.#self) && !placement.writers.includes(this.#self)))',
@@ -155,7 +150,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'the core commits a second placement for the same epoch',
-    file: 'cluster/dist/commands/advance.js',
+    file: 'cluster/src/commands/advance.ts',
     find: 'known.epoch < record.epoch',
     replace: 'known.epoch <= record.epoch',
     run: { ...bySome, seconds: 1, core: true, faults: ['partition'] },
@@ -164,7 +159,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write with an unknown outcome is retried',
-    file: 'cluster/dist/leaderless/partitions/quorum/writes.js',
+    file: 'cluster/src/leaderless/partitions/quorum/writes.ts',
     find: "if (answer.kind === 'failed' && answer.outcome !== 'not-applied')",
     replace: 'if (answer === undefined)',
     run: { ...bySome, faults: ['partition', 'pause', 'kill'] },
@@ -173,7 +168,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before another process has it',
-    file: 'cluster/dist/leaderless/replication/batch.js',
+    file: 'cluster/src/leaderless/replication/batch.ts',
     find: 'this.acks >= acks &&',
     replace: 'this.acks >= 0 &&',
     run: { ...byAll, onDisk: false, faults: ['partition', 'kill'] },
@@ -181,7 +176,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before enough replicas have it',
-    file: 'cluster/dist/leaderless/partitions/placement/placement.js',
+    file: 'cluster/src/leaderless/partitions/placement/placement.ts',
     find: 'if (count(this.owners) < this.quorumOf(copies))',
     replace: 'if (count(this.owners) < 1)',
     run: { ...bySome, faults: ['partition', 'kill'] },
@@ -189,7 +184,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before it is on disk',
-    file: 'cluster/dist/leaderless/api/store.js',
+    file: 'cluster/src/leaderless/api/store.ts',
     find: 'waitForDisk ? this.#host.written() : undefined',
     replace: 'undefined',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'blackout'] },
@@ -197,7 +192,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a replica acknowledges a write before it is on disk',
-    file: 'cluster/dist/leaderless/replication/replicator.js',
+    file: 'cluster/src/leaderless/replication/replicator.ts',
     find: 'const written = this.#options.written();',
     replace: 'const written = undefined;',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'ruin'] },
@@ -205,7 +200,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a message that arrives by two routes is delivered twice',
-    file: 'cluster/dist/leaderless/broadcast/reorder-buffer.js',
+    file: 'cluster/src/leaderless/broadcast/reorder-buffer.ts',
     find: 'if (number <= this.#last)',
     replace: 'if (number < 0)',
     run: { nodes: 4, seconds: 40, faults: ['partition', 'pause'] },
@@ -213,7 +208,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a session token covers writes but not removals',
-    file: 'cluster/dist/leaderless/sessions/observed-state.js',
+    file: 'cluster/src/leaderless/sessions/observed-state.ts',
     find: 'enableWinsFlag.merge(seen, this.wanted) !== seen',
     replace: '!seen.context.includes(this.wanted.context)',
     run: { ...byAll, faults: ['partition'] },
@@ -221,7 +216,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'the owner that applies a write does not record it in the session',
-    file: 'cluster/dist/leaderless/partitions/quorum/writes.js',
+    file: 'cluster/src/leaderless/partitions/quorum/writes.ts',
     find: 'settings.sight?.saw(observedStateOf(kind, delta));',
     replace: '',
     run: { ...bySome, faults: ['partition'] },
@@ -229,7 +224,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'the log is truncated beyond the snapshot',
-    file: 'cluster/dist/leaderless/disk/durable-content.js',
+    file: 'cluster/src/leaderless/disk/durable-content.ts',
     find: 'this.#storage.log.release(this.#content.group, mark.index);',
     replace: 'this.#storage.log.release(this.#content.group, this.#journal.lastIndex);',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'crash', 'blackout', 'kill'] },

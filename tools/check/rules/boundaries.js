@@ -1,6 +1,6 @@
 import { builtinModules } from 'node:module';
 import { posix } from 'node:path';
-import { IN_ONE_FILE, isPure, isSource, isTest, MAY_IMPORT, packageOf } from '../layout.js';
+import { IN_ONE_FILE, isPure, isSource, isTest, MAY_IMPORT, packageOf, WITHOUT_DEPENDENCIES } from '../layout.js';
 
 /** @import { ModuleRequest, Repo, Rule } from '../types.ts' */
 
@@ -30,17 +30,15 @@ export const boundaries = {
 function wrongRelative(repo, path, { specifier, isType }) {
   const target = posix.join(posix.dirname(path), specifier);
   const [own, other] = [packageOf(path), packageOf(target)];
-  if (other !== own && (other !== undefined || own !== undefined) && !isNeutral(path, target)) {
+  if (other !== own && (other !== undefined || own !== undefined) && !isTool(path)) {
     return `imports ${target} by a relative path; import other packages by name`;
   }
   if (isType && specifier.endsWith('.d.ts')) return undefined;
-  return repo.has(target) || /(^|\/)dist\//.test(target)
-    ? undefined
-    : `imports ${specifier}, which does not exist; include the file extension`;
+  return repo.has(target) ? undefined : `imports ${specifier}, which does not exist; include the file extension`;
 }
 
-/** Scripts outside the packages may load a package's build output. @param {string} path @param {string} target */
-const isNeutral = (path, target) => packageOf(path) === undefined && /\/(dist|bin)\//.test(target);
+/** Tools may import any file of a package. @param {string} path */
+const isTool = (path) => path.startsWith('tools/');
 
 /**
  * @param {Repo} repo
@@ -82,13 +80,15 @@ function wrongNeighbour(repo, path, name, subpath) {
     const why = file === undefined ? 'its package.json names none' : `there is no packages/${name}/${file}`;
     return `imports ${subpath ?? 'the root'} of ${name}, which that package does not export (${why})`;
   }
-  return wrongDependency(repo, path, name === 'quorate' ? name : `@quorate/${name}`);
+  return path.startsWith('examples/') && name !== 'quorate'
+    ? wrongDependency(repo, path, `@quorate/${name}`)
+    : undefined;
 }
 
 /**
  * Resolves a subpath to its source file as Node.js does: an exact `exports` entry first, then the longest pattern.
  *
- * @param {Readonly<Record<string, { readonly 'quorate:source'?: string }>>} exported
+ * @param {Readonly<Record<string, string | { readonly default: string }>>} exported
  * @param {string | undefined} subpath
  * @returns {string | undefined}
  */
@@ -99,12 +99,15 @@ function sourceOf(exported, subpath) {
   );
   const key = keys.includes(name) ? name : keys.sort((a, b) => b.length - a.length)[0];
   if (key === undefined) return undefined;
-  return exported[key]?.['quorate:source']?.replace('*', name.slice(key.length - 1)).slice('./'.length);
+  const target = exported[key];
+  return (typeof target === 'string' ? target : target?.default)
+    ?.replace('*', name.slice(key.length - 1))
+    .slice('./'.length);
 }
 
 /**
- * A dependency must be declared where it is used. Tests, tools and benchmarks may also use their own or the root's
- * development dependencies. An example may use only `quorate` and what its own package.json declares.
+ * Published code may use only the dependencies of the root manifest. Tests, tools and benchmarks may use its development
+ * dependencies and their own. An example may use only `quorate` and what its own package.json declares.
  *
  * @param {Repo} repo
  * @param {string} path
@@ -118,20 +121,22 @@ function wrongDependency(repo, path, specifier) {
       ? undefined
       : `imports ${name}: an example must run with nothing installed but quorate and what its package.json names`;
   }
-  const folder =
-    packageOf(path) === undefined ? (path.includes('/') ? path.split('/')[0] : '') : `packages/${packageOf(path)}`;
-  const own = repo.json(folder === '' ? 'package.json' : `${folder}/package.json`);
-  const root = repo.json('package.json');
-  const isBrought = Object.keys(IN_ONE_FILE).some((folder) => path.startsWith(folder));
-  const isPublished = packageOf(path) !== undefined && !isTest(path) && !isBrought;
+  const own = packageOf(path);
+  if (own !== undefined && name in (repo.json(`packages/${own}/package.json`)?.['imports'] ?? {})) return undefined;
+  // The tests of the etcd gateway use the client of the benchmarks.
+  if (isTest(path) && name === '@quorate-private/bench') return undefined;
+  const isBundled = Object.keys(IN_ONE_FILE).some((folder) => path.startsWith(folder));
+  const isPublished = own !== undefined && !isTest(path) && !isBundled;
+  if (isPublished && WITHOUT_DEPENDENCIES.includes(own))
+    return `imports ${name}, but ${WITHOUT_DEPENDENCIES.join(', ')} have no dependencies`;
+  const manifest = own === undefined && path.includes('/') ? `${path.split('/')[0]}/package.json` : 'package.json';
+  const json = repo.json(manifest);
   const declared = [
-    own?.['dependencies'],
-    own?.['peerDependencies'],
-    own?.['optionalDependencies'],
-    own?.['imports'],
-    ...(isPublished ? [] : [own?.['devDependencies'], root?.['devDependencies']]),
+    json?.['dependencies'],
+    json?.['peerDependencies'],
+    ...(isPublished ? [] : [json?.['devDependencies'], repo.json('package.json')?.['devDependencies']]),
   ];
-  if (declared.some((names) => names !== undefined && name in names)) return undefined;
-  if (!isPublished && specifier.startsWith('@quorate/') && packageOf(path) !== undefined) return undefined;
-  return `imports ${name}, which ${folder === '' ? '' : `${folder}/`}package.json does not declare`;
+  return declared.some((names) => names !== undefined && name in names)
+    ? undefined
+    : `imports ${name}, which ${manifest} does not declare`;
 }

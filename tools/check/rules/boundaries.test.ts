@@ -2,25 +2,25 @@ import { describe, expect, test } from 'vitest';
 import { repoOf } from '../repo.js';
 import { boundaries } from './boundaries.js';
 
-const folders = { './*': { 'quorate:source': './src/*/index.ts' } };
-const packageJson = (name: string, fields: object = {}): string =>
-  JSON.stringify({ name, exports: { '.': { 'quorate:source': './src/index.ts' }, ...folders }, ...fields });
+const folders = { './*': './src/*/index.ts' };
+const manifest = JSON.stringify({ exports: { '.': './src/index.ts', ...folders } });
 const house = {
-  'package.json': JSON.stringify({ devDependencies: { vitest: '1' } }),
-  'packages/patterns/package.json': packageJson('@quorate/patterns', { exports: folders }),
+  'package.json': JSON.stringify({
+    dependencies: { 'sorted-btree': '2' },
+    devDependencies: { vitest: '1', preact: '11' },
+  }),
+  'packages/patterns/package.json': JSON.stringify({ exports: folders }),
   'packages/patterns/src/base/index.ts': '',
   'packages/patterns/src/base/assert.ts': '',
-  'packages/env/package.json': packageJson('@quorate/env', { dependencies: { '@quorate/patterns': '1' } }),
+  'packages/env/package.json': manifest,
   'packages/env/src/index.ts': '',
-  'packages/sim/package.json': packageJson('@quorate/sim'),
+  'packages/sim/package.json': manifest,
   'packages/sim/src/check/index.ts': '',
-  'packages/cluster/package.json': packageJson('@quorate/cluster', {
-    dependencies: { 'sorted-btree': '2', '@quorate/env': '1' },
-  }),
+  'packages/cluster/package.json': manifest,
   'packages/cluster/src/core/index.ts': '',
-  'packages/lab/package.json': packageJson('@quorate/lab', { devDependencies: { preact: '11' } }),
+  'packages/lab/package.json': manifest,
   'examples/toys/package.json': JSON.stringify({ dependencies: { express: '5' } }),
-  'tests/package.json': JSON.stringify({ dependencies: { '@quorate/sim': '1' } }),
+  'tests/package.json': JSON.stringify({ dependencies: { pg: '8' } }),
 };
 const problems = (path: string, text: string): string[] =>
   boundaries.check(repoOf({ ...house, [path]: text })).map(({ path: at, line, message }) => `${at}:${line} ${message}`);
@@ -48,7 +48,8 @@ describe('allows', () => {
       "import { test } from 'vitest';",
     ],
     ['a dependency that is bundled into a page', 'packages/lab/src/page/a.tsx', "import { render } from 'preact';"],
-    ['dependencies of the tests', 'tests/a.test.ts', "import { x } from '@quorate/sim/check';"],
+    ['dependencies of the tests', 'tests/a.test.ts', "import 'pg'; import '@quorate/sim/check';"],
+    ['any file of a package in a tool', 'tools/a.js', "import '../packages/patterns/src/base/assert.ts';"],
     ['a dependency declared by an example', 'examples/toys/main.mjs', "import 'express';"],
     [
       'import statements inside comments and strings',
@@ -133,27 +134,33 @@ describe('rejects', () => {
       'imports its own package by name',
     ],
     [
-      'an undeclared workspace dependency',
-      'packages/cluster/src/a.ts',
-      "import '@quorate/patterns/base';",
-      'which packages/cluster/package.json does not declare',
+      'a dependency in a package that must have none',
+      'packages/env/src/a.ts',
+      "import 'sorted-btree';",
+      'imports sorted-btree, but patterns, env, in-process, sim have no dependencies',
     ],
     [
       'an undeclared dependency',
-      'packages/env/src/a.ts',
-      "import 'sorted-btree/x';",
-      'imports sorted-btree, which packages/env/package.json does not declare',
+      'packages/cluster/src/a.ts',
+      "import 'lodash/x';",
+      'imports lodash, which package.json does not declare',
     ],
     [
       'a development dependency in published code',
-      'packages/env/src/a.ts',
+      'packages/cluster/src/a.ts',
       "import 'vitest';",
       'imports vitest, which',
     ],
     [
+      'a workspace package in an example',
+      'examples/toys/main.mjs',
+      "import '@quorate/env';",
+      'imports @quorate/env: an example must run',
+    ],
+    [
       'an undeclared dependency of the tests',
       'tests/a.test.ts',
-      "import '@quorate/env';",
+      "import 'lodash';",
       'which tests/package.json does not declare',
     ],
     [

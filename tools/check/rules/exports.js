@@ -6,7 +6,8 @@ import { isPackageCode } from '../layout.js';
 const ENTRY_POINTS = ['packages/quorate/src/by-name/', 'packages/quorate/src/entry/'];
 
 /**
- * Exports must be listed by name, and may use only TypeScript syntax that can be erased.
+ * Exports must have names, and may use only TypeScript syntax that can be erased. Only an index or an entry point may
+ * re-export a whole module. The list of exported names shows when that would make a name public.
  *
  * @type {Rule}
  */
@@ -16,8 +17,9 @@ export const exportsByName = {
     repo.paths.filter(isPackageCode).flatMap((path) => {
       const module = repo.module(path);
       const isIndex = path.endsWith('/index.ts');
+      const mayReexportAll = isIndex || ENTRY_POINTS.some((folder) => path.startsWith(folder));
       return module.program['body'].flatMap((/** @type {Node} */ node) => {
-        if (node.type === 'ExportAllDeclaration' && ENTRY_POINTS.some((folder) => path.startsWith(folder))) return [];
+        if (node.type === 'ExportAllDeclaration' && mayReexportAll) return [];
         const message = wrongStatement(node) ?? (isIndex ? wrongInIndex(node) : undefined);
         return message === undefined ? [] : [{ path, line: module.lineOf(node.start), message }];
       });
@@ -46,7 +48,5 @@ const exportsDefault = (statement) =>
 /** @param {Node} node */
 function wrongInIndex(node) {
   const isReexport = node.type === 'ExportNamedDeclaration' && node['source'] !== null && node['declaration'] == null;
-  return isReexport
-    ? undefined
-    : 'an index.ts only names its exports (export { … } from …); move this into a file of its own';
+  return isReexport ? undefined : 'an index.ts only re-exports; move this into a file of its own';
 }

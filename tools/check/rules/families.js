@@ -28,13 +28,13 @@ export const families = {
 
 /** Checks that every name in a catalogue row is exported. @param {Repo} repo @param {Row} row @returns {Problem[]} */
 function wrongRow(repo, { line, family, exports, ready }) {
-  const missing = (/** @type {string} */ index, /** @type {readonly string[]} */ names) =>
-    names.filter((name) => !new RegExp(`\\b${name}(,| \\})`).test(textOf(repo, index)));
+  const missing = (/** @type {readonly string[]} */ lists, /** @type {readonly string[]} */ names) =>
+    names.filter((name) => !lists.some((list) => new RegExp(`\\b${name}(,| \\})`).test(textOf(repo, list))));
+  // A family's public names are listed in its entry point, unless that re-exports the whole index.
+  const lists = [`packages/quorate/src/by-name/patterns/${family}.ts`, `packages/patterns/src/${family}/index.ts`];
   return [
-    ...missing(`packages/patterns/src/${family}/index.ts`, exports).map(
-      (name) => `quorate/patterns/${family} exports no ${name}`,
-    ),
-    ...missing(ENTRY, ready).map((name) => `quorate exports no ${name}`),
+    ...missing(lists, exports).map((name) => `quorate/patterns/${family} exports no ${name}`),
+    ...missing([ENTRY], ready).map((name) => `quorate exports no ${name}`),
   ].map((message) => ({ path: CATALOGUE, line, message }));
 }
 

@@ -98,7 +98,8 @@ describe('ports', () => {
 
 describe('exports', () => {
   const good = {
-    [`${src}/index.ts`]: "export { a, type B } from './a.ts';\nexport type { C } from './a.ts';",
+    [`${src}/index.ts`]:
+      "export { a, type B } from './a.ts';\nexport type { C } from './a.ts';\nexport * from './b.ts';",
     [`${src}/a.ts`]: 'declare global { interface AbortSignal {} } export const a = 1;',
   };
   test.each([
@@ -110,13 +111,8 @@ describe('exports', () => {
     ['an enum', 'a.ts', 'export enum A { B }', 'enum A'],
     ['an unexported const enum', 'a.ts', 'const enum A { B }', 'enum A'],
     ['a namespace', 'a.ts', 'export namespace A { export const b = 1; }', 'namespace A'],
-    ['code in an index', 'index.ts', 'export const a = 1;', 'an index.ts only names its exports'],
-    [
-      'an import in an index',
-      'b/index.ts',
-      "import { a } from './a.ts'; export { a };",
-      'an index.ts only names its exports',
-    ],
+    ['code in an index', 'index.ts', 'export const a = 1;', 'an index.ts only re-exports'],
+    ['an import in an index', 'b/index.ts', "import { a } from './a.ts'; export { a };", 'an index.ts only re-exports'],
   ])('reports %s', (_name, file, text, message) => {
     const found = problems(exportsByName, { [`${src}/${file}`]: text });
     expect(found[0]).toContain(`${src}/${file}:1 `);
@@ -256,55 +252,24 @@ describe('names', () => {
 });
 
 describe('packages', () => {
-  const json = (dependencies: object, version = '1.0.0') => JSON.stringify({ version, dependencies });
-  const good = {
-    'packages/patterns/package.json': json({}),
-    'packages/env/package.json': json({ '@quorate/patterns': '1.0.0' }),
-    'packages/cluster/package.json': json({ '@quorate/env': '1.0.0', 'sorted-btree': '^2.1.0' }),
-  };
+  const json = (fields: object = {}) => JSON.stringify({ private: true, ...fields });
+  const manifest = 'packages/env/package.json';
+  const good = { [manifest]: json(), 'packages/env/README.md': '# Env' };
   test.each([
     [
-      'a dependency of a package that must have none',
-      { 'packages/env/package.json': json({ lodash: '4' }) },
-      'depends on lodash; patterns, env, in-process, sim have no',
+      'a dependency',
+      { [manifest]: json({ devDependencies: { lodash: '4' } }) },
+      'has "devDependencies", which belongs',
     ],
+    ['a version', { [manifest]: json({ version: '1.0.0' }) }, 'has "version", which belongs'],
+    ['a package that could be published', { [manifest]: '{}' }, 'must be "private"'],
+    ['a package without a README', { 'packages/sim/package.json': json() }, 'has no README.md'],
     [
-      'a workspace dependency not permitted by the import table',
-      { 'packages/env/package.json': json({ '@quorate/sim': '1.0.0' }) },
-      'depends on @quorate/sim, which env may not import',
+      'a package missing from the import table',
+      { 'packages/fresh/package.json': json(), 'packages/fresh/README.md': '# Fresh' },
+      'not in the table',
     ],
-    [
-      'a workspace dependency with a version range',
-      { 'packages/env/package.json': json({ '@quorate/patterns': '^1.0.0' }) },
-      'expected exactly 1.0.0',
-    ],
-    ['another version', { 'packages/env/package.json': json({}, '1.0.1') }, 'all packages have one version'],
-    ['a package missing from the import table', { 'packages/fresh/package.json': json({}) }, 'not in the table'],
   ])('reports %s', (_name, bad, message) => shows(packages, { ...good, ...bad }, message, good));
-  test('requires the metadata for publishing a package on its own', () => {
-    const folder = 'packages/patterns/';
-    const files = ['dist', '!**/*.test.ts', '!**/*.fixture.ts', '!**/testdata'];
-    const whole = { version: '1.0.0', keywords: ['raft'], engines: { node: '>=20' }, files };
-    const pages = { LICENSE: 'free', [`${folder}LICENSE`]: 'free', [`${folder}README.md`]: '# Patterns' };
-    expect(problems(packages, { ...pages, [`${folder}package.json`]: JSON.stringify(whole) })).toEqual([]);
-    expect(problems(packages, { LICENSE: 'free', [`${folder}package.json`]: json({}) })).toEqual([
-      `${folder}LICENSE:0 must be a copy of the root LICENSE`,
-      `${folder}README.md:0 missing: describe the package and how to use it`,
-      `${folder}package.json:0 has no "keywords"`,
-      `${folder}package.json:0 has no "engines.node"`,
-      `${folder}package.json:0 "files" lacks !**/*.test.ts, !**/*.fixture.ts, !**/testdata`,
-    ]);
-  });
-  test('the root manifest depends on the libraries of the workspace packages, and on no workspace package', () => {
-    const dependencies = { '@quorate/patterns': '1.0.0', commander: '^14' };
-    const rootWith = (rootDependencies: object): Record<string, string> => ({
-      'packages/quorate/package.json': JSON.stringify({ version: '1.0.0', dependencies }),
-      'package.json': JSON.stringify({ version: '1.0.0', dependencies: rootDependencies }),
-    });
-    expect(problems(packages, rootWith({ commander: '^14' }))).toEqual([]);
-    for (const wrong of [{}, dependencies])
-      expect(problems(packages, rootWith(wrong))).toEqual([expect.stringContaining('"dependencies" must match')]);
-  });
   test('reports a lock file that lacks platform packages, and can complete it', () => {
     const optionalDependencies = {
       '@x/cli-linux-x64-musl': '1.2.0',

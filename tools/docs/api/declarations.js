@@ -1,3 +1,4 @@
+import { isolatedDeclarationSync } from 'rolldown/experimental';
 import { parseModule } from '../../check/module.js';
 import { walk } from '../../check/walk.js';
 
@@ -10,8 +11,8 @@ import { walk } from '../../check/walk.js';
  */
 
 /**
- * The names that a declaration file declares, imports and exports. A name has several nodes if it is overloaded, or is
- * both a type and a value.
+ * The names that a module declares, imports and exports. `text` is the module as a declaration file. A name has several
+ * nodes if it is overloaded, or is both a type and a value. `exportsAllOf` lists the specifiers of `export *`.
  *
  * @typedef {{
  *   readonly text: string,
@@ -19,16 +20,19 @@ import { walk } from '../../check/walk.js';
  *   readonly declared: ReadonlyMap<string, readonly Node[]>,
  *   readonly imported: ReadonlyMap<string, Origin>,
  *   readonly exported: ReadonlyMap<string, Origin | string>,
+ *   readonly exportsAllOf: readonly string[],
  * }} Declarations
  */
 
 /**
  * @param {string} path
- * @param {string} text
+ * @param {string} source The module's TypeScript source.
  * @returns {Declarations}
  */
-export function readDeclarations(path, text) {
-  const { program, comments } = parseModule(path, text);
+export function readDeclarations(path, source) {
+  const { code: text, errors } = isolatedDeclarationSync(path, source);
+  if (errors.length > 0) throw new Error(`cannot derive the declarations of ${path}: ${errors[0]?.message}`);
+  const { program, comments } = parseModule(path.replace(/\.ts$/, '.d.ts'), text);
   /** @type {Map<string, Node[]>} */
   const declared = new Map();
   /** @type {Map<string, Origin>} */
@@ -51,7 +55,10 @@ export function readDeclarations(path, text) {
       }
     }
   }
-  return { text, comments, declared, imported, exported };
+  const exportsAllOf = program['body'].flatMap((/** @type {Node} */ each) =>
+    each.type === 'ExportAllDeclaration' && each['exported'] === null ? each['source'].value : [],
+  );
+  return { text, comments, declared, imported, exported, exportsAllOf };
 }
 
 /** @param {Node} declaration @returns {string[]} */
@@ -134,7 +141,7 @@ function sliceOf({ text, comments }, node) {
   /** @type {{ readonly start: number, readonly end: number }[]} */
   const cuts = comments.filter(({ start, end }) => start >= node.start && end <= node.end);
   walk(node, (each) => {
-    if (isPrivate(each)) cuts.push(each);
+    if (isPrivate(each) && each.end <= node.end) cuts.push(each);
     return !isPrivate(each);
   });
   let at = node.start;
@@ -143,8 +150,12 @@ function sliceOf({ text, comments }, node) {
     kept += text.slice(at, start);
     at = end;
   }
-  return kept + text.slice(at, node.end);
+  return withTypeParametersInline(kept + text.slice(at, node.end));
 }
+
+/** Oxc prints each type parameter on a line of its own. @param {string} text */
+const withTypeParametersInline = (text) =>
+  text.replace(/<\n(\t*)\t(.*?)\n\1>/gs, (_, _indent, parameters) => `<${parameters.trim().replace(/\s+/g, ' ')}>`);
 
 /** @param {string} text */
 const onOneLine = (text) =>
@@ -160,6 +171,6 @@ const tidied = (text) =>
   text
     .replace(/^declare /, '')
     .split('\n')
-    .map((line) => line.trimEnd().replace(/^ +/, (spaces) => ' '.repeat(spaces.length / 2)))
+    .map((line) => line.trimEnd().replaceAll('\t', '  '))
     .filter((line) => line.trim() !== '')
     .join('\n');

@@ -1,6 +1,4 @@
-/** Checks the doc comments in the built declarations, which are what editors and the API reference show. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** Checks the doc comments of the exports, which are what editors and the API reference show. */
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { openRepo } from '../../check/repo.js';
@@ -8,7 +6,7 @@ import { docOf } from './doc-comments.js';
 import { type Item, membersOf, publicApi } from './public-api.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const api = publicApi(openRepo(root), (path) => readFileSync(join(root, path), 'utf8'));
+const api = publicApi(openRepo(root));
 
 const exportsOf = (specifier: string): readonly Item[] =>
   api.find((subpath) => subpath.specifier === specifier)?.exported ?? expect.fail(`${specifier} does not exist`);

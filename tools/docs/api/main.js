@@ -1,8 +1,8 @@
 /**
- * `npm run api` writes the list of exported names, from the compiled declarations. With `--check` it only prints the
- * differences, and exits with status 1 if there are any.
+ * `npm run api` writes the list of exported names. With `--check` it only prints the differences, and
+ * exits with status 1 if there are any.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../../build/entries.js';
@@ -11,10 +11,10 @@ import { differenceOf, LIST, listOf } from './exported-names.js';
 import { publicApi } from './public-api.js';
 
 const { values } = parseArgs({ options: { check: { type: 'boolean' } } });
-const read = (/** @type {string} */ path) => readFileSync(join(ROOT, path), 'utf8');
-const api = publicApi(openRepo(ROOT), read);
+const repo = openRepo(ROOT);
+const api = publicApi(repo);
 const list = listOf(api);
-const changes = differenceOf(read(LIST), list);
+const changes = differenceOf(repo.text(LIST), list);
 for (const line of changes) process.stdout.write(`${line}\n`);
 
 if (!values.check) {

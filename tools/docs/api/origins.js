@@ -1,74 +1,110 @@
-/** Follows names through the declaration files of one package. */
-import { posix } from 'node:path';
+/** Follows names through imports and re-exports to their declarations. */
+import { realpathSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, posix, relative, sep } from 'node:path';
 import { readDeclarations } from './declarations.js';
 
-/** @import { Declarations } from './declarations.js' */
+/** @import { Repo } from '../../check/types.ts' */
+/** @import { Declarations, Origin } from './declarations.js' */
 
 /** @typedef {{ readonly path: string, readonly name: string }} Location A declaration's file and its name there. */
 
-/**
- * Returns a function that parses each declaration file once.
- *
- * @param {(path: string) => string} read
- * @returns {(path: string) => Declarations}
- */
-export function declarationFiles(read) {
-  /** @type {Map<string, Declarations>} */
-  const files = new Map();
-  return (path) => {
-    const known = files.get(path) ?? readDeclarations(path, read(path));
-    files.set(path, known);
-    return known;
-  };
-}
+/** @typedef {(specifier: string) => string} PackageResolver Maps `@quorate/x/y` to its path in the repository. */
 
 /** @param {Location} place */
 export const keyOf = ({ path, name }) => `${path}#${name}`;
 
 /**
- * Follows an export to the file that declares it, or out of the package.
+ * Resolves specifiers as Node.js does, through the `exports` of the workspace packages.
  *
- * @param {(path: string) => Declarations} file
- * @param {string} path
- * @param {string} name
- * @returns {Location | { readonly specifier: string, readonly name: string }}
+ * @param {Repo} repo
+ * @returns {PackageResolver}
  */
-export function resolve(file, path, name) {
-  const origin = file(path).exported.get(name);
-  if (origin === undefined) throw new Error(`${path} exports no ${name}; run npm run build`);
-  if (typeof origin !== 'string') return follow(file, path, origin.from, origin.name);
-  if (file(path).declared.has(origin)) return { path, name: origin };
-  const imported = file(path).imported.get(origin);
-  if (imported === undefined) throw new Error(`${path} exports ${origin}, which it neither declares nor imports`);
-  return follow(file, path, imported.from, imported.name);
+export function workspaceResolver(repo) {
+  const root = realpathSync(repo.root);
+  const require = createRequire(join(root, 'package.json'));
+  return (specifier) => relative(root, require.resolve(specifier)).replaceAll(sep, '/');
 }
 
-/**
- * @param {(path: string) => Declarations} file
- * @param {string} path
- * @param {string} from
- * @param {string} name
- * @returns {ReturnType<typeof resolve>}
- */
-function follow(file, path, from, name) {
-  if (!from.startsWith('.')) return { specifier: from, name };
-  return resolve(file, posix.join(posix.dirname(path), from.replace(/\.[jt]s$/, '.d.ts')), name);
-}
+/** The modules of a repository. Each is parsed once, on first use. */
+export class Modules {
+  #repo;
+  #resolvePackage;
+  /** @type {Map<string, Declarations>} */
+  #declarations = new Map();
+  /** @type {Map<string, Map<string, Origin | string>>} */
+  #exports = new Map();
 
-/**
- * Follows a name that a file uses to its declaration, or out of the package. Returns undefined for globals and type
- * parameters.
- *
- * @param {(path: string) => Declarations} file
- * @param {string} path
- * @param {string} name
- * @returns {ReturnType<typeof resolve> | undefined}
- */
-export function originOf(file, path, name) {
-  const [first = '', member = ''] = name.split('.');
-  const { declared, imported } = file(path);
-  if (declared.has(first)) return { path, name: first };
-  const origin = imported.get(first);
-  if (origin === undefined) return undefined;
-  return follow(file, path, origin.from, origin.name === '*' ? member : origin.name);
+  /** @param {Repo} repo @param {PackageResolver} resolvePackage */
+  constructor(repo, resolvePackage) {
+    this.#repo = repo;
+    this.#resolvePackage = resolvePackage;
+  }
+
+  /** @param {string} path */
+  declarationsOf(path) {
+    return this.#declarations.getOrInsertComputed(path, () => readDeclarations(path, this.#repo.text(path)));
+  }
+
+  /**
+   * Returns the exports of a module, including those that come through `export *`.
+   *
+   * @param {string} path
+   * @returns {ReadonlyMap<string, Origin | string>}
+   */
+  exportsOf(path) {
+    return this.#exports.getOrInsertComputed(path, () => {
+      const { exported, exportsAllOf } = this.declarationsOf(path);
+      /** @type {Map<string, Origin | string>} */
+      const all = new Map(exported);
+      for (const from of exportsAllOf) {
+        const target = this.#pathOf(path, from);
+        if (target === undefined) throw new Error(`${path} re-exports ${from}, which is outside the repository`);
+        for (const name of this.exportsOf(target).keys()) all.getOrInsert(name, { from, name });
+      }
+      return all;
+    });
+  }
+
+  /**
+   * Follows an export to its declaration. Returns undefined if that is outside the repository.
+   *
+   * @param {string} path
+   * @param {string} name
+   * @returns {Location | undefined}
+   */
+  locateExport(path, name) {
+    const origin = this.exportsOf(path).get(name);
+    if (origin === undefined) throw new Error(`${path} exports no ${name}`);
+    return typeof origin === 'string' ? this.locateUse(path, origin) : this.#follow(path, origin);
+  }
+
+  /**
+   * Follows a name that a module uses to its declaration. Returns undefined for globals, type parameters and names
+   * from outside the repository.
+   *
+   * @param {string} path
+   * @param {string} name
+   * @returns {Location | undefined}
+   */
+  locateUse(path, name) {
+    const [first = '', member = ''] = name.split('.');
+    const { declared, imported } = this.declarationsOf(path);
+    if (declared.has(first)) return { path, name: first };
+    const origin = imported.get(first);
+    if (origin === undefined) return undefined;
+    return this.#follow(path, origin.name === '*' ? { from: origin.from, name: member } : origin);
+  }
+
+  /** @param {string} path @param {Origin} origin */
+  #follow(path, { from, name }) {
+    const target = this.#pathOf(path, from);
+    return target === undefined ? undefined : this.locateExport(target, name);
+  }
+
+  /** @param {string} importer @param {string} specifier */
+  #pathOf(importer, specifier) {
+    if (specifier.startsWith('.')) return posix.join(posix.dirname(importer), specifier);
+    return specifier.startsWith('@quorate/') ? this.#resolvePackage(specifier) : undefined;
+  }
 }

@@ -1,12 +1,11 @@
-/** Locates the declaration behind each export in the build output, following re-exports across packages. */
-import { subpathOf } from '../../check/layout.js';
+/** Locates the declaration behind each export, following re-exports across packages. */
 import { isPrivate, namesUsed } from './declarations.js';
 import { docOf } from './doc-comments.js';
-import { declarationFiles, keyOf, originOf, resolve } from './origins.js';
+import { keyOf, Modules, workspaceResolver } from './origins.js';
 
 /** @import { Node, Repo } from '../../check/types.ts' */
 /** @import { Declarations } from './declarations.js' */
-/** @import { Location } from './origins.js' */
+/** @import { Location, PackageResolver } from './origins.js' */
 
 /**
  * A named declaration. It has several nodes if it is overloaded, or is both a type and a value. `key` identifies the
@@ -30,25 +29,15 @@ import { declarationFiles, keyOf, originOf, resolve } from './origins.js';
  * Returns the exports of every subpath. The specifiers are those that users import, such as `quorate/engines`.
  *
  * @param {Repo} repo
- * @param {(path: string) => string} read Reads a declaration file from the build output.
+ * @param {PackageResolver} [resolvePackage]
  * @returns {Subpath[]}
  */
-export function publicApi(repo, read) {
-  const file = declarationFiles(read);
-  const typesOf = workspaceIndexes(repo);
-
-  /** @param {ReturnType<typeof originOf>} origin @returns {Location | undefined} Undefined outside the repository. */
-  const locate = (origin) => {
-    if (origin === undefined || !('specifier' in origin)) return origin;
-    const types = typesOf.get(origin.specifier);
-    return types === undefined ? undefined : locate(resolve(file, types, origin.name));
-  };
+export function publicApi(repo, resolvePackage = workspaceResolver(repo)) {
+  const modules = new Modules(repo, resolvePackage);
   const subpaths = entryPoints(repo).map(({ specifier, source, page }) => {
-    const [, whole] = /^export \* from '(.+)';$/m.exec(repo.text(source)) ?? [];
-    const types = typesOf.get(whole ?? '') ?? declarationFile(source);
-    const places = [...file(types).exported.keys()].map((name) => {
-      const place = locate(resolve(file, types, name));
-      if (place === undefined) throw new Error(`${types} re-exports ${name} from a module outside the repository`);
+    const places = [...modules.exportsOf(source).keys()].map((name) => {
+      const place = modules.locateExport(source, name);
+      if (place === undefined) throw new Error(`${source} re-exports ${name} from a module outside the repository`);
       return { name, place };
     });
     return { specifier, page, places };
@@ -57,7 +46,7 @@ export function publicApi(repo, read) {
 
   /** @param {string} name @param {Location} place @returns {Item} */
   const item = (name, place) => {
-    const declarations = file(place.path);
+    const declarations = modules.declarationsOf(place.path);
     const nodes = declarations.declared.get(place.name) ?? [];
     const isExported = exportedKeys.has(keyOf(place));
     // A class that cannot be imported cannot be constructed either.
@@ -68,7 +57,7 @@ export function publicApi(repo, read) {
     const mentions = () =>
       nodes
         .flatMap((node) => [...namesUsed(node, hides)])
-        .flatMap((used) => locate(originOf(file, place.path, used)) ?? [])
+        .flatMap((used) => modules.locateUse(place.path, used) ?? [])
         .map((found) => item(found.name, found));
     return { name, key: keyOf(place), file: declarations, nodes, isExported, hides, mentions };
   };
@@ -80,9 +69,6 @@ export function publicApi(repo, read) {
   }));
 }
 
-/** @param {string} source */
-const declarationFile = (source) => source.replace('/src/', '/dist/').replace(/\.ts$/, '.d.ts');
-
 /** Returns the entry points of the published package, each with its page on the site. @param {Repo} repo */
 function entryPoints(repo) {
   return repo.paths.flatMap((source) => {
@@ -92,17 +78,6 @@ function entryPoints(repo) {
     const specifier = subpath === undefined ? 'quorate' : `quorate/${subpath}`;
     return { specifier, source, page: `docs/api/${subpath ?? 'quorate'}.md` };
   });
-}
-
-/** Maps a specifier such as `@quorate/patterns/time` to its declaration file. @param {Repo} repo */
-function workspaceIndexes(repo) {
-  /** @type {Map<string, string>} */
-  const indexes = new Map();
-  for (const source of repo.paths) {
-    const { name, subpath } = subpathOf(source) ?? {};
-    if (name !== undefined) indexes.set(['@quorate', name, subpath].filter(Boolean).join('/'), declarationFile(source));
-  }
-  return indexes;
 }
 
 /**

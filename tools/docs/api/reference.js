@@ -8,6 +8,7 @@ import { membersOf, publicApi } from './public-api.js';
 
 /** @import { Node, Repo } from '../../check/types.ts' */
 /** @import { Declarations } from './declarations.js' */
+/** @import { PackageResolver } from './origins.js' */
 /** @import { Item, Subpath } from './public-api.js' */
 
 /** @typedef {[heading: string, items: Item[]]} Group */
@@ -19,11 +20,11 @@ const SEARCHABLE = ['quorate', 'quorate/engines', 'quorate/cluster/client'];
  * Returns each page's Markdown by its path in the repository.
  *
  * @param {Repo} repo
- * @param {(path: string) => string} read Reads a declaration file from the build output.
+ * @param {PackageResolver} [resolvePackage]
  * @returns {Map<string, string>}
  */
-export function referencePages(repo, read) {
-  const pages = publicApi(repo, read).map((subpath) => {
+export function referencePages(repo, resolvePackage) {
+  const pages = publicApi(repo, resolvePackage).map((subpath) => {
     const groups = groupsOf(subpath.exported.filter(isShown));
     return { ...subpath, groups, anchors: anchorsOf(groups.flatMap(([, items]) => items)) };
   });
@@ -129,17 +130,19 @@ function sectionOf(item, linkTo) {
 function declarationMarkdown(item, node) {
   const { file } = item;
   const { body, members = [] } = membersOf(item, node) ?? {};
-  const head = body === undefined ? textOf(file, node) : `${file.text.slice(node.start, body.start)}{ … }`;
+  const textBefore = (/** @type {Node} */ { start }) => textOf(file, { ...node, end: start });
+  const head = body === undefined ? textOf(file, node) : `${textBefore(body)} { … }`;
   const listed = members.map((member) => {
     const signature = textOf(file, member)
       .replace(/\s+/g, ' ')
+      .replace(/^((?:protected |static )*)override /, '$1')
       .replace(/^readonly |( \| undefined)?;$/g, (match) =>
         match.includes('|') && !member['optional'] ? ' | undefined' : '',
       );
     return listItem(signature, withNestedDocs(file, member));
   });
   const description = body === undefined ? withNestedDocs(file, node) : docOf(file, node).markdown;
-  return [`\`\`\`ts\n${head.replace(/^declare /, '')}\n\`\`\``, description, ...listed];
+  return [`\`\`\`ts\n${head}\n\`\`\``, description, ...listed];
 }
 
 /**

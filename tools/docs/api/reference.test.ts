@@ -1,38 +1,39 @@
 import { expect, test } from 'vitest';
-import type { Repo } from '../../check/types.ts';
+import { repoOf } from '../../check/repo.js';
 import { referencePages } from './reference.js';
 
-const DECLARATIONS: Record<string, string> = {
-  'packages/engines/dist/index.d.ts': "export { Lock } from './lock.ts';",
-  'packages/engines/dist/backends/memory/index.d.ts': `
-import type { Lock } from '../../lock.ts';
-export declare function memory(
-    /** The lock's name. */
-    name: string): Lock;`,
-  'packages/engines/dist/lock.d.ts': `
+const repo = repoOf({
+  'packages/engines/src/index.ts': "export * from './lock.ts';\nexport type * from './options.ts';",
+  'packages/engines/src/memory.ts': `
+import type { Lock } from '@quorate/engines';
+export function memory(
+  /** The lock's name. */
+  name: string,
+): Lock {}`,
+  'packages/engines/src/options.ts': 'export interface Options {}',
+  'packages/engines/src/lock.ts': `
 interface Wiring {}
 interface QueueParts {}
-declare class Queue {
-    constructor(parts: QueueParts);
+class Queue {
+  constructor(parts: QueueParts) {}
 }
-export declare class Lock {
-    readonly queue: Queue;
-    /** @internal */
-    constructor(wiring: Wiring);
+export class Lock {
+  readonly queue: Queue;
+  /** @internal */
+  constructor(wiring: Wiring) {}
 }`,
-};
-const SOURCES: Record<string, string> = {
-  'packages/engines/src/index.ts': '',
-  'packages/engines/src/backends/memory/index.ts': '',
   'packages/quorate/src/by-name/engines.ts': "export * from '@quorate/engines';",
-  'packages/quorate/src/by-name/engines/memory.ts': "export * from '@quorate/engines/memory';",
+  'packages/quorate/src/by-name/engines/memory.ts': "export { memory } from '@quorate/engines/memory';",
+});
+const PACKAGES: Record<string, string> = {
+  '@quorate/engines': 'packages/engines/src/index.ts',
+  '@quorate/engines/memory': 'packages/engines/src/memory.ts',
 };
-const repo = { paths: Object.keys(SOURCES), text: (path: string) => SOURCES[path] } as unknown as Repo;
-const pages = referencePages(repo, (path) => DECLARATIONS[path]!);
+const pages = referencePages(repo, (specifier) => PACKAGES[specifier]!);
 const sectionsOf = (page: string) => pages.get(page)!.match(/(?<=^### ).+/gm);
 
 test('omits types that only an internal member or the constructor of an unexported class mentions', () => {
-  expect(sectionsOf('docs/api/engines.md')).toEqual(['Lock', 'Queue']);
+  expect(sectionsOf('docs/api/engines.md')).toEqual(['Lock', 'Options', 'Queue']);
   expect(pages.get('docs/api/engines.md')).not.toContain('constructor');
 });
 

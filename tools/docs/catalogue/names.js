@@ -15,6 +15,7 @@ import { childrenOf } from '../../check/walk.js';
  * @property {ReadonlyMap<string, ImportRef>} imports Imports by local name.
  * @property {ReadonlyMap<string, ImportRef | string>} exports Each export's local name, or its source if it is
  * re-exported.
+ * @property {readonly string[]} reexported The specifiers of the modules that it re-exports as a whole.
  * @property {ReadonlyMap<string, ReadonlySet<string>>} needs The names that each declaration references. The key `''`
  * holds those of top-level statements that declare nothing.
  */
@@ -25,13 +26,14 @@ export function namesOf({ program }) {
   const imports = new Map();
   /** @type {Map<string, ImportRef | string>} */
   const exports = new Map();
+  /** @type {string[]} */
+  const reexported = [];
   /** @type {Map<string, Set<string>>} */
   const needs = new Map([['', new Set()]]);
   for (const statement of /** @type {readonly Node[]} */ (program['body'])) {
     if (statement['importKind'] === 'type' || statement['exportKind'] === 'type') continue;
     if (statement.type === 'ImportDeclaration') addImports(imports, statement);
-    else if (statement.type === 'ExportAllDeclaration')
-      exports.set('*', { specifier: statement['source'].value, imported: '*' });
+    else if (statement.type === 'ExportAllDeclaration') reexported.push(statement['source'].value);
     else if (statement.type === 'ExportNamedDeclaration' && statement['declaration'] === null)
       addExports(exports, statement);
     else {
@@ -43,7 +45,7 @@ export function namesOf({ program }) {
       if (declaration !== statement) for (const name of declared) exports.set(name, name);
     }
   }
-  return { imports, exports, needs };
+  return { imports, exports, reexported, needs };
 }
 
 /** @param {Map<string, ImportRef>} imports @param {Node} statement */

@@ -124,12 +124,17 @@ class Patterns {
   /** @param {string} path @param {ImportRef | string} what @returns {string[]} */
   #follow(path, what) {
     if (typeof what === 'string') return [`${path}#${what}`];
-    const family = /^@quorate\/patterns\/(.+)$/.exec(what.specifier)?.[1];
-    const target =
-      family === undefined ? posix.join(posix.dirname(path), what.specifier) : `${PATTERNS}${family}/index.ts`;
-    if (!target.startsWith(PATTERNS) || !this.#repo.has(target)) return [];
+    const target = this.#targetOf(path, what.specifier);
+    if (target === undefined) return [];
     const names = what.imported === '*' ? [...this.#namesIn(target).exports.keys()] : [what.imported];
     return names.flatMap((name) => this.#declared(target, name));
+  }
+
+  /** Returns the module of the patterns package that a specifier names. @param {string} path @param {string} specifier */
+  #targetOf(path, specifier) {
+    const family = /^@quorate\/patterns\/(.+)$/.exec(specifier)?.[1];
+    const target = family === undefined ? posix.join(posix.dirname(path), specifier) : `${PATTERNS}${family}/index.ts`;
+    return target.startsWith(PATTERNS) && this.#repo.has(target) ? target : undefined;
   }
 
   /** @param {string} path @param {string} name */
@@ -140,11 +145,18 @@ class Patterns {
     return this.#follow(path, typeof what === 'string' ? (imports.get(what) ?? what) : what);
   }
 
-  /** @param {string} path */
+  /** @param {string} path @returns {Names} */
   #namesIn(path) {
     let names = this.#names.get(path);
     if (names === undefined) {
       names = namesOf(this.#repo.module(path));
+      const exports = new Map(names.exports);
+      for (const specifier of names.reexported) {
+        const target = this.#targetOf(path, specifier);
+        if (target === undefined) continue;
+        for (const imported of this.#namesIn(target).exports.keys()) exports.set(imported, { specifier, imported });
+      }
+      names = { ...names, exports };
       this.#names.set(path, names);
     }
     return names;

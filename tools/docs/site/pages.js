@@ -17,7 +17,7 @@ const CLI_PAGE = 'docs/reference/cli.md';
  * @returns {Promise<Map<string, string | Uint8Array>>}
  */
 export async function siteFiles(repo) {
-  const generated = referencePages(repo, (path) => readFileSync(join(repo.root, path), 'utf8'));
+  const generated = referencePages(repo);
   const links = [...generated].map(
     ([page, text]) => `- [${/^# (.+)/m.exec(text)?.[1]}](../${page.slice('docs/'.length)})`,
   );

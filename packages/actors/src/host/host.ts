@@ -214,6 +214,10 @@ export class Host {
         return effect.message.respond(
           (effect.why === 'not-activated' && this.#loadFailure) || retryLater(WHY[effect.why]),
         );
+      case 'confirmed':
+      case 'excluded':
+        // Only a directory needs these. Here, the leases of the shards decide who owns them.
+        return;
     }
   }
 

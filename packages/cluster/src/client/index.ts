@@ -31,34 +31,19 @@ export type {
   UserInfo,
   UserSubject,
 } from '../protocol/users.ts';
-export type { ClusterAdministration } from './administration.ts';
-export { Client, connect } from './client.ts';
-export type { ReadOptions, ScanOptions } from './key-calls.ts';
-export { type Bytes, type Keys, prefixEnd, toBytes, toText } from './keys.ts';
-export type { Lease } from './lease.ts';
-export {
-  absent,
-  type Comparison,
-  createRevision,
-  type DeleteOptions,
-  get,
-  modRevision,
-  type PutOptions,
-  present,
-  put,
-  type RangeOptions,
-  remove,
-  type Transaction,
-  value,
-  version,
-} from './operations.ts';
-export type { ClientEnv, ClientOptions } from './options.ts';
-export type { Barrier } from './recipes/barrier.ts';
-export type { DoubleBarrier, EnterOptions, Participation } from './recipes/double-barrier.ts';
-export { type Election, type Leader, type Leadership, stillLeads } from './recipes/election.ts';
-export type { AcquireOptions, Holding } from './recipes/holding.ts';
-export type { Lock } from './recipes/lock.ts';
-export type { Permit, Semaphore } from './recipes/semaphore.ts';
-export type { Sequence } from './recipes/sequence.ts';
-export type { Settings, SettingsOptions } from './recipes/settings.ts';
-export type { WatchBatch, Watcher, WatchOptions } from './watcher.ts';
+export type * from './administration.ts';
+export * from './client.ts';
+export type * from './key-calls.ts';
+export * from './keys.ts';
+export type * from './lease.ts';
+export * from './operations.ts';
+export type * from './options.ts';
+export type * from './recipes/barrier.ts';
+export type * from './recipes/double-barrier.ts';
+export * from './recipes/election.ts';
+export type * from './recipes/holding.ts';
+export type * from './recipes/lock.ts';
+export type * from './recipes/semaphore.ts';
+export type * from './recipes/sequence.ts';
+export type * from './recipes/settings.ts';
+export type * from './watcher.ts';

@@ -1,21 +1,15 @@
-export { CertificateError } from './certificate-errors.ts';
-export {
-  type ClockPair,
-  parseChronyTracking,
-  parseClockBound,
-  readClockBoundFile,
-  readClockPair,
-} from './clock-bound-file.ts';
-export { Credentials, type CredentialsOwner, type TlsOptions, type TlsVersion } from './credentials.ts';
-export type { Pem, PemSources } from './credentials-files.ts';
-export { type Caller, hasDescriptorFor } from './descriptors.ts';
-export { MD5, SHA1, SHA256 } from './digests.ts';
-export { parseExactJson } from './exact-json.ts';
-export type { LogFormat, LogLevel, NodeLogOptions } from './log.ts';
-export { sharedLookup } from './names.ts';
-export { createNodeEnv, type NodeEnv, type NodeEnvOptions, withNodeIo } from './node-env.ts';
-export { createNodeRuntime, isNodeRuntime, type NodeRuntime } from './runtime.ts';
-export { dialSecurely } from './secure-dial.ts';
-export { callerOf, SecurePort, type SecurePortOptions, secureServer } from './secure-port.ts';
-export { makeSharedKey, SharedKeyError, type SharedKeyOptions, SharedKeys } from './shared-keys.ts';
-export { checkDecoded, decodeText, TextEncodingError } from './text-encoding.ts';
+export * from './certificate-errors.ts';
+export * from './clock-bound-file.ts';
+export * from './credentials.ts';
+export type * from './credentials-files.ts';
+export * from './descriptors.ts';
+export * from './digests.ts';
+export * from './exact-json.ts';
+export type * from './log.ts';
+export * from './names.ts';
+export * from './node-env.ts';
+export * from './runtime.ts';
+export * from './secure-dial.ts';
+export * from './secure-port.ts';
+export * from './shared-keys.ts';
+export * from './text-encoding.ts';

@@ -1,18 +1,15 @@
-/**
- * The deliberate bugs that the simulation must find. Each `find` text is matched against a built file in `dist`, and
- * similar code is in the corresponding file in `src`.
- */
+/** The deliberate bugs that the simulation must find. */
 
 import type { Mutant } from './mutant.ts';
 import * as plans from './plans.ts';
 
-const RULES = 'patterns/dist/consensus/raft/rules.js';
+const RULES = 'patterns/src/consensus/raft/rules.ts';
 
 export const mutants: readonly Mutant[] = [
   {
     name: 'vote-twice',
     story: 'A node forgets its vote when it restarts, and votes again in the same term (Raft, section 5.2).',
-    file: 'patterns/dist/consensus/raft/raft-state.js',
+    file: 'patterns/src/consensus/raft/raft-state.ts',
     find: 'this.vote = restart.state.vote;',
     replace: 'this.vote = undefined;',
     plan: plans.voterForgets,
@@ -23,10 +20,8 @@ export const mutants: readonly Mutant[] = [
     name: 'commit-old-term',
     story: 'A leader commits an entry from an earlier term by counting replicas (Raft, section 5.4.2, figure 8).',
     file: RULES,
-    find: `mayCommit(entryTerm, currentTerm) {
-        return entryTerm === currentTerm;`,
-    replace: `mayCommit(entryTerm, currentTerm) {
-        return entryTerm !== undefined;`,
+    find: 'return entryTerm === currentTerm;',
+    replace: 'return entryTerm !== undefined;',
     plan: plans.reignsCutShort,
     seed: '2',
     checks: ['commit-is-safe', 'leader-completeness', 'state-machine-safety', 'committed-stays'],
@@ -54,7 +49,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'lost-session',
     story: 'Snapshots omit the session table, so a node that installs one cannot deduplicate retries.',
-    file: 'cluster/dist/core/machine/snapshot-writer.js',
+    file: 'cluster/src/core/machine/snapshot-writer.ts',
     find: 'yield* section(block, Section.sessions, frozen.sessions, writeSession);',
     replace: '',
     plan: plans.lostAnswers,
@@ -64,7 +59,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'truncate-committed',
     story: 'A follower truncates its log after an append request even without a conflict (Raft, section 5.3, step 3).',
-    file: 'patterns/dist/consensus/raft/following.js',
+    file: 'patterns/src/consensus/raft/following.ts',
     find: 'if (rules.conflicts(log.termAt(entry.index), entry.term)) {',
     replace: 'if (rules !== undefined) {',
     plan: plans.brokenPipelines,
@@ -84,7 +79,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'watch-skips-compacted',
     story: 'A watcher silently skips compacted history (etcd, API guarantees: reliable).',
-    file: 'patterns/dist/leases/state-watch.js',
+    file: 'patterns/src/leases/state-watch.ts',
     find: "this.#cancel(watcher, 'compacted');",
     replace: 'watcher.next = this.#source.compactRevision;',
     plan: plans.drawn(['reset', 'partition']),
@@ -94,7 +89,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'lease-expires-on-two-leaders',
     story: 'A new leader expires leases before the TTL that its predecessor promised to their holders.',
-    file: 'cluster/dist/core/service/leader-leases.js',
+    file: 'cluster/src/core/service/leader-leases.ts',
     find: '({ id, ttlMs: ttlSeconds * 1000 }));',
     replace: '({ id, ttlMs: 0 }));',
     plan: plans.drawn(['kill', 'partition']),
@@ -104,7 +99,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'joint-quorum-as-one',
     story: 'During a membership change, a majority of the new configuration alone commits entries (Raft, section 6).',
-    file: 'patterns/dist/quorum/joint.js',
+    file: 'patterns/src/quorum/joint.ts',
     find: 'return Math.min(committedIndex(voters, valueOf), committedIndex(outgoing, valueOf));',
     replace: 'return committedIndex(voters, valueOf);',
     plan: plans.membersComeAndGo,
@@ -114,7 +109,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'log-writes-over-values',
     story: 'The log overwrites the buffers of discarded entries, although stored values still use them.',
-    file: 'patterns/dist/consensus/raft/log.js',
+    file: 'patterns/src/consensus/raft/log.ts',
     find: 'this.#entries = this.#entries.slice(base - this.#base);',
     replace: 'for (const { data } of this.#entries.splice(0, base - this.#base)) data?.fill(0);',
     plan: plans.largeValuesOutliveTheirEntries,
@@ -124,7 +119,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'snapshot-blocks-share-a-buffer',
     story: 'All snapshot blocks that span two chunks are assembled in one buffer, which stored values still use.',
-    file: 'cluster/dist/core/machine/snapshot-reader.js',
+    file: 'cluster/src/core/machine/snapshot-reader.ts',
     find: 'const bytes = new Uint8Array(length);',
     // The buffer is only as large as the largest block so far. With a larger one, the bug would be hidden, because
     // values are copied out of a buffer that is less than half used.
@@ -157,7 +152,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'damaged-log-votes',
     story: 'A node votes although its disk has lost entries that it acknowledged.',
-    file: 'patterns/dist/consensus/raft/repair.js',
+    file: 'patterns/src/consensus/raft/repair.ts',
     find: 'return this.#raft.rules.takesPart(this.damaged);',
     replace: 'return true;',
     plan: plans.damagedVoter,
@@ -167,7 +162,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'older-copy-goes-on',
     story: 'A node whose disk was rolled back to an older copy continues as if no data were missing.',
-    file: 'patterns/dist/consensus/raft/raft-state.js',
+    file: 'patterns/src/consensus/raft/raft-state.ts',
     find: 'throw new LostDataError(index, this.log.lastIndex);',
     replace: 'return;',
     plan: plans.olderCopies,
@@ -177,7 +172,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'clock-sleeps-too',
     story: "A node's clock stops while its machine is suspended, so a leader resumes with its old lease.",
-    file: 'sim/dist/clock/process-clock.js',
+    file: 'sim/src/clock/process-clock.ts',
     find: 'this.#clock.awakeMs() + this.#clock.sleptMs()',
     replace: 'this.#clock.awakeMs()',
     plan: plans.leaderSleeps,
@@ -187,7 +182,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'lease-until-its-timer',
     story: 'A client trusts its lease until a timer fires, but timers fire late after a suspend.',
-    file: 'cluster/dist/client/lease.js',
+    file: 'cluster/src/client/lease.ts',
     find: 'return this.remainingMs > 0;',
     replace: 'return !this.signal.aborted;',
     plan: plans.holdersSleep,
@@ -197,22 +192,17 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'permitted-when-asked',
     story: 'Read permission is checked when the request arrives, not when the read executes.',
-    file: 'cluster/dist/core/server/served-client.js',
-    find: `#range(id, request) {
-        const job = {
-            id,
-            ready: (error) => {
-                if (!this.#unconfirmed.delete(job) || this.#closed)
-                    return;`,
-    replace: `#range(id, request) {
-        const permitted = this.#core.access.toReading(request) === undefined;
-        const job = {
-            id,
-            ready: (error) => {
-                if (!this.#unconfirmed.delete(job) || this.#closed)
-                    return;
-                if (error === undefined && permitted)
-                    return this.#found(id, Reply.of(this.#backend.readNow(request)));`,
+    file: 'cluster/src/core/server/served-client.ts',
+    find: 'if (error === undefined) this.#ranged(id, request);',
+    replace: `if (error === undefined && permitted) return this.#found(id, Reply.of(this.#backend.readNow(request)));
+        if (error === undefined) this.#ranged(id, request);`,
+    also: [
+      {
+        find: '#range(id: number, request: RangeRequest): void {',
+        replace: `#range(id: number, request: RangeRequest): void {
+    const permitted = this.#core.access.toReading(request) === undefined;`,
+      },
+    ],
     plan: plans.rightsComeAndGo,
     seed: '30',
     checks: ['permissions'],
@@ -220,7 +210,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'permissions-merged-once',
     story: "A user's combined permissions are cached and not recomputed when the roles change.",
-    file: 'cluster/dist/core/machine/replicated-users.js',
+    file: 'cluster/src/core/machine/replicated-users.ts',
     find: 'this.#allowed.clear();',
     replace: '',
     plan: plans.rightsComeAndGo,
@@ -230,7 +220,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'watch-outlives-its-right',
     story: 'A watch continues after its user has lost permission to read the watched keys.',
-    file: 'cluster/dist/core/users/checked-watch.js',
+    file: 'cluster/src/core/users/checked-watch.ts',
     find: 'const rejection = this.#rejection();',
     replace: 'const rejection = undefined;',
     plan: plans.rightsComeAndGo,
@@ -240,7 +230,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'nested-transaction-unseen',
     story: 'Permission checks ignore operations in nested transactions.',
-    file: 'cluster/dist/core/machine/permission-checks.js',
+    file: 'cluster/src/core/machine/permission-checks.ts',
     find: 'return mayTransact(state, caller, operation);',
     replace: 'return true;',
     plan: plans.rightsComeAndGo,
@@ -250,7 +240,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'login-outlives-its-password',
     story: 'A logged-in client is still served after its password has been changed.',
-    file: 'cluster/dist/core/machine/replicated-users.js',
+    file: 'cluster/src/core/machine/replicated-users.ts',
     find: 'return this.#users.get(name)?.generation !== generation;',
     replace: 'return !this.#users.has(name);',
     plan: plans.rightsComeAndGo,

@@ -1,6 +1,6 @@
 /**
  * A scenario that uses everything: connections, datagrams, files, promises, timers, pauses, kills, crashes and faults.
- * `node --conditions=quorate:source determinism.fixture.ts <seed>` prints its digest, for comparison between hosts.
+ * `node determinism.fixture.ts <seed>` prints its digest, for comparison between hosts.
  */
 import type { Connection, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';

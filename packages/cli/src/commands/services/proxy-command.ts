@@ -165,7 +165,7 @@ function listenerOptionsOf({ listen, responseTimeout, closeTimeout, headersMaxBy
 const serviceTlsOf = ({ serviceTls: directory }: ProxyFlags) => (directory === undefined ? undefined : { directory });
 
 function disconnect(engine: OpenEngine): void {
-  void Promise.allSettled([engine.shared.close().finally(() => engine.close())]);
+  void Promise.allSettled([engine.shared.close()]).then(() => Promise.allSettled([engine.close()]));
   // A client may wait forever to disconnect from an unresponsive server.
   setTimeout(() => process.exit(), EXIT_MS).unref();
 }

@@ -22,7 +22,7 @@ const AHEAD = 4;
  * compared with the default of at most 16 MiB.
  */
 const HEAP = ['--min-semi-space-size=32', '--max-semi-space-size=64'];
-const WORKER = fileURLToPath(new URL('./seed-worker.js', import.meta.url));
+const WORKER = fileURLToPath(new URL('./seed-worker.ts', import.meta.url));
 
 /** Yields the results in the order of `runs`, regardless of completion order. Kills the workers when iteration ends. */
 export async function* runSeeds(runs: Iterable<SeedOptions>, jobs: number): AsyncGenerator<Ran, void> {

@@ -1,1 +1,1 @@
-export { ConsulBackend, type ConsulOptions, consul } from './consul.ts';
+export * from './consul.ts';

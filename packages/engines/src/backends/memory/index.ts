@@ -1,2 +1,2 @@
-export { memory } from './memory.ts';
-export { MemoryBackend } from './memory-engine.ts';
+export * from './memory.ts';
+export * from './memory-engine.ts';

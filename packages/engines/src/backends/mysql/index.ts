@@ -1,2 +1,2 @@
-export type { MysqlCallbackClient, MysqlClient, MysqlPool, MysqlPromiseClient } from './client.ts';
-export { MysqlBackend, type MysqlOptions, mysql } from './mysql.ts';
+export type * from './client.ts';
+export * from './mysql.ts';

@@ -1,2 +1,2 @@
-export type { SqliteDatabase, SqliteStatement } from './driver/connection.ts';
-export { SqliteBackend, type SqliteOptions, sqlite } from './sqlite.ts';
+export type * from './driver/connection.ts';
+export * from './sqlite.ts';

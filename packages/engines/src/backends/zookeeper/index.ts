@@ -1,1 +1,1 @@
-export { ZooKeeperBackend, type ZooKeeperOptions, zookeeper } from './zookeeper.ts';
+export * from './zookeeper.ts';

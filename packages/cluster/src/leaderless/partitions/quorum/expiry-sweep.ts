@@ -35,13 +35,14 @@ export class ExpirySweep implements Disposable {
   }
 
   #schedule(): Disposable {
-    const { env, holdings } = this.#options;
-    return after(env, TICK_MS, async () => {
-      this.#round = (this.#round + 1) % ROUNDS;
-      for (const holding of [...holdings])
-        if (holding.place.partition % ROUNDS === this.#round && !this.#isClosed) await this.#sweep(holding);
-      if (!this.#isClosed) this.#timer = this.#schedule();
-    });
+    return after(this.#options.env, TICK_MS, () => void this.#sweepRound());
+  }
+
+  async #sweepRound(): Promise<void> {
+    this.#round = (this.#round + 1) % ROUNDS;
+    for (const holding of [...this.#options.holdings])
+      if (holding.place.partition % ROUNDS === this.#round && !this.#isClosed) await this.#sweep(holding);
+    if (!this.#isClosed) this.#timer = this.#schedule();
   }
 
   async #sweep(holding: Holding): Promise<void> {
