@@ -1,6 +1,6 @@
 /** One claimed job in a worker: runs the handler, and decides how the claim ends. */
 
-import { Instant, type OwnContext, reasonOf } from '@quorate/patterns/base';
+import { type Instant, type OwnContext, reasonOf } from '@quorate/patterns/base';
 import type {
   ClaimedQueueJob,
   QueueClaim,
@@ -8,7 +8,6 @@ import type {
   QueueSettlement,
   QueueStore,
 } from '../../ports/queue-store.ts';
-import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, truncate } from '../../runtime/errors/engine-error.ts';
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
@@ -16,21 +15,25 @@ import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import type { Caller } from '../../runtime/handlers/caller.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { guardedDelay } from '../../runtime/handlers/listeners.ts';
-import { awaitOutcome, checkOutcome } from '../../runtime/handlers/outcome.ts';
+import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import type { StoredWork } from '../../runtime/handlers/work-hooks.ts';
-import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
-import { callSynchronously, syncStoresOf } from '../../runtime/sync-stores.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
-import { checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
+import { clampDuration } from '../../runtime/validation/arguments.ts';
 import { awaitCodec } from '../../runtime/values/await-codec.ts';
 import { visibleKeyOf } from '../queue-jobs/debounce-keys.ts';
 import type { QueueDelay } from '../queue-jobs/job-options.ts';
 import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
-import { type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
-import { noTransactions } from '../queue-jobs/store.ts';
+import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
 import { JobHistory } from './history.ts';
 import type { QueueBatchHandler, QueueHandler } from './job.ts';
+import {
+  checkCommitted,
+  completeSynchronously,
+  completeWithin,
+  type PinPolicy,
+  pinClaim,
+  runTransaction,
+} from './job-transaction.ts';
 import { type JobOwner, jobViewOf } from './job-view.ts';
 import type { WorkSettings } from './options.ts';
 import type { RateLimits } from './rate-limits.ts';
@@ -40,7 +43,6 @@ const RUN = new Operation('queue.run');
 
 const PROGRESS_MAX_BYTES = 16_384;
 const ERROR_MAX_LENGTH = 2000;
-const CALLBACK = 'the callback of job.transaction()';
 
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 
@@ -85,11 +87,7 @@ export interface WorkerConfig<Tx> {
 export interface WorkerState {
   readonly rateLimits: RateLimits;
   readonly stats: { started(attempt: Pick<Attempt<never>, 'job' | 'since' | 'receivedAt'>): void } | undefined;
-  /**
-   * When claims are pinned. At first the store decides for `job.transaction()`. After a conflict, the transactions are
-   * known to have a snapshot. If it was a handler's own transaction, the claim is pinned before the handler starts.
-   */
-  pins: 'if-needed' | 'transactions' | 'handlers';
+  pins: PinPolicy;
 }
 
 /** Why a handler was asked to stop. */
@@ -99,6 +97,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   readonly feature = 'queue';
   readonly job: ClaimedQueueJob;
   readonly claimId: string;
+  readonly config: WorkerConfig<Tx>;
+  readonly shared: WorkerState;
   /** When the request that granted the claim was sent. */
   readonly claimedAt: Instant;
   /** When its response arrived. */
@@ -124,8 +124,6 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   renewal: Promise<void> | undefined;
   /** A claim is not renewed while it is being pinned. Afterwards, reports wait for its settlement. */
   pin: 'none' | 'pinning' | 'pinned' = 'none';
-  readonly #config: WorkerConfig<Tx>;
-  readonly #shared: WorkerState;
   readonly #options: StoredOptions;
   #hasStarted = false;
   /** Set once `job.transaction()` has committed. */
@@ -142,8 +140,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     claimId: string,
     claimedAt: Instant,
   ) {
-    this.#config = config;
-    this.#shared = shared;
+    this.config = config;
+    this.shared = shared;
     this.job = job;
     this.claimId = claimId;
     this.claimedAt = claimedAt;
@@ -158,7 +156,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   /** The id by which the application knows the job. */
   get id(): string {
-    return this.#options.id ?? this.#config.settings.identify?.(this.job).id ?? this.job.id;
+    return this.#options.id ?? this.config.settings.identify?.(this.job).id ?? this.job.id;
   }
 
   get caller(): Caller {
@@ -166,7 +164,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   describe(): StoredWork {
-    const { name, settings } = this.#config;
+    const { name, settings } = this.config;
     const [{ attempt }, { context }] = [this.job, this.#options];
     if (settings.identify !== undefined) return { ...settings.identify(this.job), attempt, context };
     return { kind: 'queue', name, id: this.id, attempt, context };
@@ -178,11 +176,11 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   get name(): string {
-    return this.#config.name;
+    return this.config.name;
   }
 
   get asyncContext(): OwnContext {
-    return this.#config.asyncContext;
+    return this.config.asyncContext;
   }
 
   get isAtLeastOnce(): boolean {
@@ -209,11 +207,11 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   settlement(outcome: QueueOutcome): QueueSettlement {
     const settlement: QueueSettlement = Object.assign(this.claim, outcome);
     if (settlement.kind === 'complete') {
-      const { keepMs, onCompleted } = this.#config.settings;
+      const { keepMs, onCompleted } = this.config.settings;
       // If the response is lost, the hook has to read whether the job was completed.
       return keepMs === 0 && onCompleted === undefined ? Object.assign(settlement, { isDiscarded: true }) : settlement;
     }
-    if (settlement.kind === 'fail' && this.#config.settings.holdsKeys) return { ...settlement, keepsSlot: true };
+    if (settlement.kind === 'fail' && this.config.settings.holdsKeys) return { ...settlement, keepsSlot: true };
     const { dedupeKey } = this.#options;
     const hasNeverStarted = !this.#hasStarted && this.job.attempt === 1 && this.#options.errors === undefined;
     return settlement.kind === 'release' && dedupeKey !== undefined && hasNeverStarted
@@ -222,7 +220,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   get runMaxMs(): number {
-    return this.#options.runMaxMs ?? this.#config.settings.runMaxMs;
+    return this.#options.runMaxMs ?? this.config.settings.runMaxMs;
   }
 
   get signal(): AbortSignal {
@@ -244,12 +242,12 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   /** Adds the time from when the job was due until its start to the statistics. */
   recordWait(): void {
-    this.#shared.stats?.started(this);
+    this.shared.stats?.started(this);
   }
 
   /** Like `run`, but without retries. */
   async runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
-    const { context, name } = this.#config;
+    const { context, name } = this.config;
     const { key, attempt } = this.job;
     return context.handlers.run(this, () => {
       if (this.#interruption !== undefined) return RELEASE;
@@ -261,21 +259,21 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   /** Never rejects. Resolves with undefined if the claim should be left to expire, which counts as a crash. */
   async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
-    const { context, resultSchema } = this.#config;
-    const { rateLimits, pins } = this.#shared;
+    const { context, resultSchema } = this.config;
+    const { rateLimits, pins } = this.shared;
     if (rateLimits.appliesTo(this.key)) {
       const delayMs = await rateLimits.refusal(this.key);
       if (delayMs !== undefined) return { kind: 'release', delayMs };
     }
     this.recordWait();
     try {
-      if (pins === 'handlers') await this.#pin();
+      if (pins === 'handlers') await pinClaim(this);
       const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
-      if (this.mayBeCompleted && !this.#isCommitted && this.#postponement === undefined) await this.#checkCommitted();
+      if (this.mayBeCompleted && !this.#isCommitted && this.#postponement === undefined) await checkCommitted(this);
       if (this.#postponement !== undefined) return this.#postponement;
       const output =
         resultSchema && !this.mayBeCompleted ? await validated(resultSchema, result, 'the result') : result;
-      const text = awaitCodec(context, () => this.#resultText(output));
+      const text = awaitCodec(context, () => this.resultText(output));
       if (!(text instanceof Promise)) return { kind: 'complete', result: text };
       return { kind: 'complete', result: await text.catch((error) => context.values.encodeRefusal(error)) };
     } catch (error) {
@@ -285,22 +283,6 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     }
   }
 
-  /**
-   * Fails the attempt unless the transaction that completed the job has committed. If it commits later, the store
-   * rejects the failure, because the claim has ended.
-   */
-  async #checkCommitted(): Promise<void> {
-    const { context, name, store } = this.#config;
-    const [stored] = await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, () =>
-      store.get(name, [this.job.id], 0),
-    ).catch((cause: unknown) => {
-      // The error of the read may be permanent, which must not make a dead letter of the job.
-      throw new Error(`could not check whether the job's transaction has committed: ${reasonOf(cause)}`, { cause });
-    });
-    if (stored === undefined || stored.state === 'completed') return;
-    throw new Error('the handler returned, but the transaction that completes the job has not been committed');
-  }
-
   /** Whether the attempt was interrupted through no fault of its own or of the worker. */
   get #wasAskedToStop(): boolean {
     return this.#interruption?.kind === 'shutdown' || this.#interruption?.kind === 'cancelled';
@@ -308,7 +290,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   /** Decides between a retry and a dead letter. */
   failure(error: unknown): QueueOutcome {
-    const { context, name, settings } = this.#config;
+    const { context, name, settings } = this.config;
     this.#record(error);
     const failures = this.job.attempt - this.job.crashes;
     const text = truncate(reasonOf(error), ERROR_MAX_LENGTH);
@@ -325,7 +307,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   /** The dead letter of a job that has been found to crash its workers. */
   crashFailure(): QueueOutcome {
     const text = `its worker crashed or stalled ${this.job.crashes} times`;
-    if (this.#config.handler.kind !== 'outcome')
+    if (this.config.handler.kind !== 'outcome')
       this.#record(new EngineError('refused', text, { reason: 'job-failed' }));
     this.history.isolation = undefined;
     return this.#deadLetter(text);
@@ -333,17 +315,17 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
 
   #record(error: unknown): void {
     this.error = error;
-    this.history.fail(this.job.attempt, this.#config.context.env.clock.wall(), errorDetailsOf(error));
+    this.history.fail(this.job.attempt, this.config.context.env.clock.wall(), errorDetailsOf(error));
   }
 
   #deadLetter(error: string, thrown?: unknown): QueueOutcome {
-    const { context, name } = this.#config;
+    const { context, name } = this.config;
     context.warnings.emit('QUORATE_QUEUE', `job ${this.id} of queue ${name} is being dead-lettered: ${error}`, thrown);
     return { kind: 'fail', error: context.values.encodeText(error) };
   }
 
   #retryDelayMs(failures: number, error: unknown): number {
-    const { context, name, settings } = this.#config;
+    const { context, name, settings } = this.config;
     const { retryDelayMs, defaultDelayMs } = settings;
     return guardedDelay(
       context.warnings,
@@ -355,10 +337,10 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   #callHandler(handler: QueueHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<unknown> {
-    const { context, name, schema, isOwnHandler } = this.#config;
+    const { context, name, schema, isOwnHandler } = this.config;
     const { attempt, data } = this.job;
     const { id, key } = this;
-    const isInBatch = this.#config.handler.kind === 'batch';
+    const isInBatch = this.config.handler.kind === 'batch';
     const callOnce = async (): Promise<unknown> => {
       const decoded = context.values.decode(data);
       // A context that cannot be decoded must fail only its own job, and not the whole batch.
@@ -366,7 +348,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
       const payload = schema === undefined ? decoded : await validated(schema, decoded, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
       this.#hasStarted = true;
-      return awaitOutcome(this.#config.context.env, 'the handler', await handler(jobViewOf(this, attempt, payload)));
+      return awaitOutcome(this.config.context.env, 'the handler', await handler(jobViewOf(this, attempt, payload)));
     };
     const describe = isOwnHandler === true ? undefined : () => this.describe();
     // In a batch, `handler` only joins the one call of the application's function.
@@ -383,16 +365,16 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   }
 
   report(progress: unknown): void {
-    this.progress = this.#config.context.values.encode('progress', progress, PROGRESS_MAX_BYTES, true);
+    this.progress = this.config.context.values.encode('progress', progress, PROGRESS_MAX_BYTES, true);
   }
 
   log(message: string): void {
     const text = typeof message === 'string' ? message : reasonOf(message);
-    this.history.log(this.job.attempt, this.#config.context.env.clock.wall(), text);
+    this.history.log(this.job.attempt, this.config.context.env.clock.wall(), text);
   }
 
   async transaction(work: (tx: Tx) => unknown): Promise<unknown> {
-    const result = await this.#transaction(work);
+    const result = await runTransaction(this, work);
     this.#isCommitted = true;
     return result;
   }
@@ -401,94 +383,27 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     if ((until?.delayMs ?? until?.runAt) === undefined) throw invalid('job.postpone() needs { delayMs } or { runAt }');
     const { delayMs, runAtMs = 0 } = dueOf(until);
     // Without any delay, the job would go back to the front, and could keep all others from running.
-    const waitMs = clampDuration(Math.max(1, delayMs, runAtMs - this.#config.context.serverClock.now()));
+    const waitMs = clampDuration(Math.max(1, delayMs, runAtMs - this.config.context.serverClock.now()));
     this.#postponement = { kind: 'release', delayMs: waitMs, yieldsSlot: true };
     throw new EngineError('refused', `job ${this.id} of queue ${this.name} was postponed`, { reason: 'job-postponed' });
   }
 
   /** For an {@link OutcomeHandler}. `hasConflicted` says that an earlier transaction has met a change of the job. */
   prepareTransaction(hasConflicted: boolean): Promise<void> {
-    if (hasConflicted && this.#shared.pins === 'if-needed') this.#shared.pins = 'transactions';
-    return this.#pin();
-  }
-
-  /** Keeps the worker's own renewals from conflicting with a transaction that is about to begin. */
-  async #pin(): Promise<void> {
-    const { context, name, store, settings } = this.#config;
-    if (store.pin === undefined || this.pin !== 'none') return;
-    const terms = {
-      ttlMs: settings.ttlMs,
-      maxMs: clampDuration(this.runMaxMs + settings.ttlMs),
-      isForced: this.#shared.pins !== 'if-needed',
-    };
-    let isPinned = false;
-    this.pin = 'pinning';
-    try {
-      await this.renewal;
-      isPinned = await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, () =>
-        store.pin!(name, this.claim, terms),
-      );
-    } finally {
-      this.pin = isPinned ? 'pinned' : 'none';
-    }
+    if (hasConflicted && this.shared.pins === 'if-needed') this.shared.pins = 'transactions';
+    return pinClaim(this);
   }
 
   /** The work has been done, so a result that cannot be stored must not make it run again. */
-  #resultText(result: unknown): string | undefined {
-    return this.#config.context.values.encodeResult('the result', result, VALUE_MAX_BYTES);
+  resultText(result: unknown): string | undefined {
+    return this.config.context.values.encodeResult('the result', result, VALUE_MAX_BYTES);
   }
 
-  async #transaction(work: (tx: Tx) => unknown): Promise<unknown> {
-    checkFunction('work', work);
-    const { context, store } = this.#config;
-    const { transactions, syncTransactions, meters } = context.backend;
-    if (syncTransactions !== undefined)
-      return syncTransactions.run((tx) => {
-        const result = checkOutcome(context.env, CALLBACK, callSynchronously(CALLBACK, work, tx));
-        this.completeSynchronously(tx, result);
-        return result;
-      }, this.signal);
-    if (transactions === undefined || store.completeWithin === undefined) throw noTransactions(context);
-    const slot = await acquireTransactionSlot(context.env, meters?.pool, Instant.add(this.since, this.runMaxMs));
-    if (slot === undefined)
-      throw new EngineError('timed-out', 'no connection became free for the transaction', { outcome: 'not-applied' });
-    try {
-      await this.#pin();
-      this.signal.throwIfAborted();
-      return await transactions.run(async (tx) => {
-        const result = await slot.run(async () => awaitOutcome(context.env, CALLBACK, await work(tx)));
-        await this.completeWithin(tx, result, this.#config.settings.ttlMs);
-        return result;
-      });
-    } finally {
-      slot[Symbol.dispose]();
-    }
-  }
-
-  async completeWithin(tx: Tx, result: unknown, idleMaxMs?: number): Promise<void> {
-    const { context, name, store, resultSchema } = this.#config;
-    if (store.completeWithin === undefined) throw noTransactions(context);
-    const output = resultSchema ? await validated(resultSchema, result, 'the result') : result;
-    this.mayBeCompleted = true;
-    try {
-      if (await store.completeWithin(tx, name, this.claim, this.#resultText(output), idleMaxMs)) return;
-    } catch (error) {
-      if (error instanceof EngineError && error.reason === 'serialization-failure' && this.#shared.pins !== 'handlers')
-        this.#shared.pins = idleMaxMs === undefined ? 'handlers' : 'transactions';
-      throw error;
-    }
-    throw this.#claimLost();
+  completeWithin(tx: Tx, result: unknown): Promise<void> {
+    return completeWithin(this, tx, result);
   }
 
   completeSynchronously(tx: Tx, result: unknown): void {
-    const { context, name, resultSchema } = this.#config;
-    const output = resultSchema ? validateSynchronously(resultSchema, result, 'the result') : result;
-    this.mayBeCompleted = true;
-    if (!syncStoresOf(context, tx).queues.complete(name, this.claim, this.#resultText(output))) throw this.#claimLost();
-  }
-
-  #claimLost(): EngineError {
-    const message = `job ${this.id} of queue ${this.#config.name} is no longer claimed by this attempt: roll back this transaction`;
-    return new EngineError('lease-lost', message);
+    completeSynchronously(this, tx, result);
   }
 }

@@ -1,4 +1,3 @@
-import { OwnContext } from '@quorate/patterns/base';
 import type {
   AddedIds,
   FinishedJobState,
@@ -9,30 +8,23 @@ import type {
 } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { expectUsable } from '../../runtime/durability.ts';
 import { type EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import type { Caller } from '../../runtime/handlers/caller.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { outsideAll } from '../../runtime/process/lock-scopes.ts';
-import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { checkAbove, checkFrom, checkFunction, checkInteger, checkName } from '../../runtime/validation/arguments.ts';
-import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { storedIdsOf } from '../queue-jobs/job-ids.ts';
-import type { QueueJobOptions } from '../queue-jobs/job-options.ts';
-import { addedId, checkPriority, dueOf, newJob, toBatch, VALUE_MAX_BYTES } from '../queue-jobs/new-jobs.ts';
-import { checkSchema, type QueueSchema, validated, validateSynchronously } from '../queue-jobs/schema.ts';
+import { checkPriority, dueOf } from '../queue-jobs/new-jobs.ts';
+import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
 import { declareShards, lacks, queueStoreOf } from '../queue-jobs/store.ts';
-import { withContent } from '../queue-jobs/used-ids.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { statsOf } from '../stats/stats.ts';
 import type { Stats, StatsOptions } from '../stats/types.ts';
 import type { StreamConsumer } from '../stream/consuming/stream-consumer.ts';
-import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
+import type { OutcomeHandler } from './attempt.ts';
 import { BulkChange, type BulkTarget, FINISHED, QUEUED } from './bulk.ts';
-import { withCompanions } from './companions.ts';
-import { jobsOfEntries } from './entries.ts';
+import { deleteJob } from './delete-job.ts';
 import { Intake } from './intake.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
+import { JobAdder } from './job-adder.ts';
 import { jobTargetOf, type QueueTriggerAction } from './job-trigger.ts';
 import { selectionOf } from './keyed-jobs.ts';
 import { listJobs } from './listing.ts';
@@ -58,17 +50,13 @@ import {
   workSettings,
 } from './options.ts';
 import { companionsOf, scheduleTargetOf } from './own-companions.ts';
-import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Producer } from './producer.ts';
-import { sharedLimitsOf } from './rate-limits.ts';
 import { Results } from './results.ts';
 import { storeKeepMs } from './retention.ts';
+import { startWorker, type WorkerDefinition } from './start-worker.ts';
 import { type StreamReference, startTrigger, type TriggerFunction, type TriggerOptions } from './triggers.ts';
-import { type QueueWorker, Worker } from './worker.ts';
+import type { QueueWorker } from './worker.ts';
 import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
-
-/** `delete()` delays its job for this long, to keep workers away. */
-const DELETION_MS = 60_000;
 
 /**
  * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is
@@ -85,6 +73,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly #timeoutMs: number;
   readonly #hasShards: boolean;
   readonly #producer: Producer<Tx>;
+  readonly #adder: JobAdder<In, Tx>;
   /** Whether a feature adds the jobs. The application may only inspect and manage such a queue. */
   readonly #isInternal: boolean;
   #schedules: Schedules<In, Tx> | undefined;
@@ -102,6 +91,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
     const request = <T>(send: () => Promise<T>, timeoutMs: number): Promise<T> => this.#request(send, timeoutMs);
     this.#producer = new Producer({ context, name, store: this.#store, timeoutMs: this.#timeoutMs, request });
+    const intake = (): Intake | undefined => this.#intake;
+    this.#adder = new JobAdder({ context, name, schema: this.#schema, producer: this.#producer, isInternal, intake });
     this.#hasShards = declareShards(context, this.name, options.shards);
   }
 
@@ -119,14 +110,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * @example
    * await emails.add({ to: 'bob@example.com' }, { delayMs: 60_000, key: 'bob' });
    */
-  async add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
-    const job = this.#newJob('data', data, options, this.#context.hooks.callerOf(options));
-    const { tx } = options;
-    const [id] = await this.#inTurn([job], tx, async () => {
-      if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
-      return this.#producer.add([job], tx, this.#intake);
-    });
-    return addedId(job, id);
+  add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
+    return this.#adder.add(data, options);
   }
 
   /**
@@ -135,54 +120,18 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * @example
    * await emails.addMany(users.map(({ id, email }) => ({ data: { to: email }, key: id })));
    */
-  async addMany(entries: readonly QueueEntry<In>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
-    const jobs = this.#newJobs(entries);
-    const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
-    const { tx } = options;
-    const ids = await this.#inTurn(distinct, tx, async () => {
-      if (this.#schema !== undefined)
-        for (const [index, job] of jobs.entries())
-          await validated(this.#schema, this.#payloadOf(job), `entries[${index}].data`);
-      return distinct.length === 0 ? [] : this.#producer.add(distinct, tx, this.#intake);
-    });
-    return positions.map((position) => addedId(distinct[position]!, ids[position]));
+  addMany(entries: readonly QueueEntry<In>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
+    return this.#adder.addMany(entries, options);
   }
 
   /** @internal */
   addWithin(tx: Tx, entries: readonly QueueEntry<In>[]): string[] {
-    const jobs = this.#newJobs(entries);
-    if (this.#schema !== undefined)
-      for (const job of jobs) validateSynchronously(this.#schema, this.#payloadOf(job), 'data');
-    return this.addJobsWithin(tx, jobs);
+    return this.#adder.addWithin(tx, entries);
   }
 
   /** @internal */
   addJobsWithin(tx: Tx, jobs: readonly NewQueueJob[]): string[] {
-    const { distinct, positions } = toBatch(jobs, this.#producer.usedIds);
-    const ids = this.#producer.addWithin(tx, distinct);
-    return positions.map((position) => addedId(distinct[position]!, ids[position]));
-  }
-
-  #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
-    return jobsOfEntries(this.#context, entries, (what, entry, caller) =>
-      this.#newJob(what, entry.data, entry, caller),
-    );
-  }
-
-  #newJob(what: string, data: unknown, options: QueueJobOptions, caller: Caller): NewQueueJob {
-    if (!this.#isInternal) refuseReserved('queue', this.name);
-    const { env, values } = this.#context;
-    const job = newJob(env, values.encode(what, data, VALUE_MAX_BYTES), options, this.name, caller);
-    return withContent(values, job, data, options);
-  }
-
-  #payloadOf({ data }: NewQueueJob): unknown {
-    return this.#context.values.decode(data);
-  }
-
-  /** A call in a transaction waits for no other, which might need the transaction's connection or its locks. */
-  #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
-    return this.#context.state(PendingAdds).run(jobs, tx === undefined ? sequencesOf(this.name, jobs) : [], add);
+    return this.#adder.addJobsWithin(tx, jobs);
   }
 
   /**
@@ -243,27 +192,16 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** @internal */
   addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<AddedIds> {
-    return this.#inTurn(jobs, tx, () => this.#producer.add(jobs, tx));
+    return this.#adder.addJobs(jobs, tx);
   }
 
   #startWorker(
-    handler: { readonly kind: WorkerConfig<Tx>['handler']['kind']; readonly run: unknown },
+    handler: { readonly kind: WorkerDefinition<Tx>['handler']['kind']; readonly run: unknown },
     settings: WorkSettings,
     options: QueueWorkOptions<In, R>,
   ): QueueWorker {
-    const context = this.#context;
-    if (!this.#isInternal) refuseReserved('queue', this.name);
-    for (const option of ['keyRateLimit', 'queueRateLimit'] as const)
-      if (settings[option] !== undefined && context.backend.meters?.consumeWithin === undefined)
-        throw lacks(context, option);
-    if (settings.queueConcurrentMax !== undefined && this.#store.limitsRunning !== true)
-      throw lacks(context, 'queueConcurrentMax');
-    if (settings.queueConcurrentMax !== undefined && this.#hasShards)
-      throw invalid(`queue ${this.name} has shards, so it cannot enforce queueConcurrentMax`);
-    context.shutdown.closing.throwIfAborted();
-    expectUsable(context);
     const config = {
-      context,
+      context: this.#context,
       name: this.name,
       store: this.#store,
       schema: this.#schema,
@@ -271,18 +209,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       handler,
       settings,
       isOwnHandler: this.#isInternal,
-    } as WorkerConfig<Tx>;
-    const begin = (): Worker<Tx> => outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() }));
-    const declaration = {
-      subject: `the worker of queue ${this.name}`,
-      identity: [handler.run, ...sharedLimitsOf(settings)],
-      advice: 'its workers need the same function object and limits, so stop the first, or use another queue',
-    };
-    // A workflow registers its workers itself, and serves its own companion queues.
-    const isOfWorkflow = handler.kind === 'outcome' || this.name.startsWith('workflow-signals/');
-    const beginAll = () => withCompanions(context, begin(), companionsOf(context, this, this.#intake), options);
-    const worker = isOfWorkflow ? begin() : context.declarations.start(declaration, beginAll);
-    return stopOnAbort(context, options.signal, worker);
+    } as WorkerDefinition<Tx>;
+    return startWorker(config, options, this.#hasShards, () => companionsOf(this.#context, this, this.#intake));
   }
 
   /** Returns a job, or undefined if it does not exist or is no longer kept. */
@@ -362,22 +290,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * Deletes a job, so that its id can be used again. Returns false if it does not exist or is running. To delete a
    * running job, cancel it and wait until it has stopped.
    */
-  async delete(id: string): Promise<boolean> {
-    if (this.#store.delete === undefined || this.#store.update === undefined)
-      throw lacks(this.#context, 'deleting a job');
-    const ids = storedIdsOf(this.name, id);
-    await this.#adopt(id);
-    const [job] = await this.#request(() => this.#store.get(this.name, ids, 0));
-    // The job is gone, but retention may have kept its id.
-    if (job === undefined) return (await this.#request(() => this.#store.delete!(this.name, ids))) > 0;
-    if (job.state === 'running') return false;
-    // A worker may claim the job at any time, and must then be left to run it. Only an unclaimed job can be delayed.
-    const due = { delayMs: DELETION_MS, runAtMs: job.runAtMs };
-    const isCancelled = (await this.#request(() => this.#store.update!(this.name, [job.id], { due }))) > 0;
-    if (isCancelled) await this.#request(() => this.#store.cancel(this.name, [job.id]));
-    if ((await this.#request(() => this.#store.delete!(this.name, [job.id]))) > 0) return true;
-    // A worker with `keepMs: 0` may have been quicker.
-    return isCancelled && (await this.#request(() => this.#store.get(this.name, [job.id], 0))).length === 0;
+  delete(id: string): Promise<boolean> {
+    return deleteJob(this.#context, this.#target, id, () => this.#adopt(id));
   }
 
   /**

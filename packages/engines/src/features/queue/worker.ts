@@ -2,14 +2,7 @@
 
 import { WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
-import type {
-  ClaimedQueueJob,
-  QueueClaim,
-  QueueClaimRequest,
-  QueueExchange,
-  QueueOutcome,
-  QueueSettlement,
-} from '../../ports/queue-store.ts';
+import type { ClaimedQueueJob, QueueClaim, QueueClaimRequest, QueueExchange } from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { backoff, retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
@@ -20,16 +13,17 @@ import type { Holding } from '../../runtime/holdings.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { ProcessDirectory } from '../../runtime/process-directory.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { refusedResult } from '../../runtime/values/values.ts';
 import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
 import { Hooks } from './hooks.ts';
 import { JobStats } from './job-stats.ts';
 import { hasJobsToWaitFor } from './keyed-jobs.ts';
+import { MaintenanceSchedule } from './maintenance-schedule.ts';
 import type { QueueEmptyOptions } from './options.ts';
 import { RateLimits } from './rate-limits.ts';
-import { Results, type Status } from './results.ts';
+import { Results } from './results.ts';
 import { Retention } from './retention.ts';
+import { dropLargestResult, type Ended, nextSettlements, statusAfter, warnOfRejected } from './settlements.ts';
 import { type ReceivedClaim, WaitingClaim } from './waiting-claim.ts';
 
 /** A running worker, from {@link Queue.work}. */
@@ -62,12 +56,6 @@ export class Workers {
   }
 }
 
-/** Old finished jobs are deleted at this interval. */
-const CLEANUP_MS = 10_000;
-/** The interval with a limit on their number, which would otherwise be far exceeded. */
-const COUNTED_CLEANUP_MS = 250;
-/** The pause if maintenance has achieved nothing, because the due jobs are locked by a transaction. */
-const CONTENDED_MS = 25;
 /** While prefetched jobs are left, settlements wait this long for them. */
 const GATHER_MS = 10;
 /**
@@ -75,9 +63,6 @@ const GATHER_MS = 10;
  * first, and a quick one's settlement goes along.
  */
 const RECHECK_MS = 1;
-/** The limits of the settlements in one request. */
-const SETTLEMENTS_MAX = 1000;
-const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
 
 /**
  * - `working`: claims and runs jobs.
@@ -86,23 +71,13 @@ const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
  */
 type Phase = 'working' | 'draining' | 'stopped';
 
-type Ended<Tx> = readonly [Attempt<Tx>, QueueOutcome];
-
-/** How a job has finished, for the callers of `result()` in this process. With `keepMs: 0` they could not read it. */
-function statusAfter<Tx>(attempt: Attempt<Tx>, outcome: QueueOutcome): Status | undefined {
-  if (outcome.kind === 'complete')
-    return outcome.isAbandoned ? undefined : { state: 'completed', result: outcome.result };
-  return outcome.kind === 'fail'
-    ? { state: 'dead', error: outcome.error, options: attempt.history.unsaved }
-    : undefined;
-}
-
 export class Worker<Tx> implements QueueWorker {
   readonly #config: WorkerConfig<Tx>;
   readonly #jobs: ClaimedJobs<Tx>;
   readonly #shared: WorkerState & { readonly stats: JobStats | undefined };
   readonly #hooks: Hooks<Tx>;
   readonly #retention: Retention;
+  readonly #maintenance: MaintenanceSchedule<Tx>;
   readonly #waiting: WaitingClaim<Tx>;
   readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
@@ -110,16 +85,10 @@ export class Worker<Tx> implements QueueWorker {
   readonly #jobsDone: Promise<void>;
   readonly #done: Promise<void>;
   #phase: Phase = 'working';
-  /** When to look for jobs, to call `maintain` for due jobs, and to call it for old ones. */
+  /** When to look for jobs. */
   #claimAt: number = Number.NEGATIVE_INFINITY;
-  #maintainAt: number = Number.POSITIVE_INFINITY;
-  #cleanUpAt: number = Number.NEGATIVE_INFINITY;
-  /** True from a `maintain` until the next exchange. */
-  #hasJustMaintained = false;
-  #maintainedAt: number = Number.NEGATIVE_INFINITY;
-  /** While the worker is idle, the wait loop looks for jobs and for old ones on its behalf. */
+  /** While the worker is idle, the wait loop looks for jobs on its behalf. */
   #jobsWatch: Disposable | undefined;
-  #retentionWatch: Disposable | undefined;
   #workedAt: number | undefined;
   readonly #pause: WakeableWait;
   /** Set by `stopWhenEmpty`. */
@@ -136,6 +105,7 @@ export class Worker<Tx> implements QueueWorker {
       pins: 'if-needed',
     };
     this.#retention = new Retention(context, name, settings);
+    this.#maintenance = new MaintenanceSchedule(config, this.#retention, this.#pause);
     const listener = { onWakeup: this.#lookForJobs, retryMs: settings.pollMs, signal: this.#stopped.signal };
     this.#waiting = new WaitingClaim(config, listener, (received) => this.#receive(received));
     this.#hooks = new Hooks(config, () => {
@@ -169,7 +139,7 @@ export class Worker<Tx> implements QueueWorker {
       this.#stopping.abort();
       this.#stopped.abort();
       this.#jobsWatch?.[Symbol.dispose]();
-      this.#retentionWatch?.[Symbol.dispose]();
+      this.#maintenance[Symbol.dispose]();
       await Promise.all([unlist?.(), this.#hooks.running.emptied().then(this.#shared.stats?.end)]);
       workers.delete(this);
       context.holdings.delete(holding);
@@ -240,12 +210,11 @@ export class Worker<Tx> implements QueueWorker {
       this.#waitInServer();
       await this.#pauseUntil(Math.min(this.#nextMaintenance, this.#nextClaim));
     }
-    const owesCleanup = this.#cleanupMs < CLEANUP_MS && this.#cleanUpAt < Number.POSITIVE_INFINITY;
-    if (owesCleanup && !closed.aborted) await this.#maintain();
+    if (this.#maintenance.owesCleanup && !closed.aborted) await this.#maintain();
   }
 
   get #nextMaintenance(): number {
-    return this.#phase === 'working' ? Math.min(this.#maintainAt, this.#cleanUpAt) : Number.POSITIVE_INFINITY;
+    return this.#phase === 'working' ? this.#maintenance.nextAt : Number.POSITIVE_INFINITY;
   }
 
   /** @param isOver Whether a wake-up ends the pause. */
@@ -264,7 +233,7 @@ export class Worker<Tx> implements QueueWorker {
   #receive(received: ReceivedClaim | undefined): void {
     if (this.#phase === 'stopped') return;
     const { jobs = [], dueInMs = Number.POSITIVE_INFINITY, isDrained } = received ?? {};
-    this.#maintainAt = Math.min(this.#maintainAt, this.#now + dueInMs);
+    this.#maintenance.dueIn(dueInMs);
     if (jobs.length > 0) {
       this.#workedAt = this.#now;
       this.#accept(jobs, received!.request, received!.claimedAt);
@@ -280,7 +249,7 @@ export class Worker<Tx> implements QueueWorker {
 
   async #exchange(): Promise<void> {
     const { context, name, store, settings } = this.#config;
-    const ended = this.#nextSettlements();
+    const ended = nextSettlements(this.#jobs.ended);
     const settlements = ended.map(([attempt, outcome]) => attempt.settlement(outcome));
     const isWaiting = this.#waiting.limit > 0;
     const room = isWaiting ? this.#jobs.freeSlots - this.#waiting.limit : this.#jobs.room;
@@ -301,7 +270,7 @@ export class Worker<Tx> implements QueueWorker {
     const response = await retry(context.env, send, {
       delayMs: backoff(context.env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } }),
       retryIf: (error) => {
-        if (error instanceof EngineError && error.reason === 'too-large') this.#dropLargestResult(settlements);
+        if (error instanceof EngineError && error.reason === 'too-large') dropLargestResult(settlements);
         else this.#stopIfRefused(error);
         // A stopping worker gives up when its claims have expired, or at once if it has nothing to report.
         return this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs);
@@ -310,9 +279,9 @@ export class Worker<Tx> implements QueueWorker {
     }).catch(() => undefined);
     this.#forget(ended, response?.rejected, isRepeat);
     if (response === undefined) return;
-    if (ended.length > 0 && response.hasKeptNone !== true) this.#cleanUpSoon(ended.length);
+    if (ended.length > 0 && response.hasKeptNone !== true) this.#maintenance.cleanUpSoon(ended.length);
     // A repeated settlement is also rejected if the first one was applied.
-    if (!isRepeat) this.#warnOfRejected(ended, response.rejected);
+    if (!isRepeat) warnOfRejected(this.#config, ended, response.rejected);
     const outdated = settlements.filter(({ id, follows }) => follows !== undefined && response.rejected.includes(id));
     if (outdated.length > 0) await this.#release(outdated);
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
@@ -336,9 +305,7 @@ export class Worker<Tx> implements QueueWorker {
         this.#lookForJobs,
       );
     }
-    const pauseMs = this.#hasJustMaintained && jobs.length + ended.length === 0 ? CONTENDED_MS : 0;
-    this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
-    this.#hasJustMaintained = false;
+    this.#maintenance.exchanged(dueInMs, jobs.length + ended.length === 0);
     if (claim !== undefined) this.#accept(jobs, claim, sentAt);
   }
 
@@ -356,19 +323,10 @@ export class Worker<Tx> implements QueueWorker {
     }
   }
 
-  /** The work has been done, so a result that the server refuses must not keep the worker repeating its request. */
-  #dropLargestResult(settlements: QueueSettlement[]): void {
-    const refused = refusedResult('the server refuses requests of that size', 'too-large');
-    const lengths = settlements.map((each) => (each.kind === 'complete' ? (each.result?.length ?? 0) : 0));
-    const index = lengths.indexOf(Math.max(refused.length + 1, ...lengths));
-    if (index >= 0) settlements[index] = { ...settlements[index]!, kind: 'complete', result: refused };
-  }
-
   /** Called when a claim has found no job. A wake-up during that request or a due job means that there may be more. */
   async #stopIfEmpty({ includeDelayed }: QueueEmptyOptions, dueInMs: number): Promise<void> {
     const { name, store, settings } = this.#config;
-    const isIdle =
-      this.#jobs.isEmpty && dueInMs > 0 && this.#claimAt > this.#now && Number.isFinite(this.#maintainedAt);
+    const isIdle = this.#jobs.isEmpty && dueInMs > 0 && this.#claimAt > this.#now && this.#maintenance.hasMaintained;
     this.#claimAt = Math.min(this.#claimAt, this.#now + settings.pollMs);
     if (!isIdle || this.#hooks.running.size > 0 || this.#waiting.limit > 0) return;
     if (includeDelayed === true) {
@@ -385,18 +343,6 @@ export class Worker<Tx> implements QueueWorker {
     this.#drain();
   }
 
-  #nextSettlements(): Ended<Tx>[] {
-    const byJob = new Map<string, Ended<Tx>>();
-    let length = 0;
-    for (const entry of this.#jobs.ended) {
-      const [{ job }, outcome] = entry;
-      if (byJob.size === SETTLEMENTS_MAX || length > RESULTS_MAX_LENGTH || byJob.has(job.id)) break;
-      byJob.set(job.id, entry);
-      if (outcome.kind === 'complete') length += outcome.result?.length ?? 0;
-    }
-    return [...byJob.values()];
-  }
-
   #claimRequest(room: number): QueueClaimRequest | undefined {
     const { resumesAt, claimMax } = this.#shared.rateLimits;
     if (this.#phase !== 'working' || room <= 0 || this.#now < resumesAt) return undefined;
@@ -408,18 +354,6 @@ export class Worker<Tx> implements QueueWorker {
     return { claimId, isRepeat: false, limit, ttlMs, acceptsSuspect, runningMax, versions, keyQueue };
   }
 
-  #warnOfRejected(ended: readonly Ended<Tx>[], rejected: readonly string[]): void {
-    const { context, name } = this.#config;
-    const ids = new Set(rejected);
-    const [late] =
-      ended.find(
-        ([each, { kind, follows }]) => ids.has(each.job.id) && kind !== 'release' && !follows && !each.mayBeCompleted,
-      ) ?? [];
-    if (late === undefined) return;
-    const message = `job ${late.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
-    context.warnings.emit('QUORATE_QUEUE', message);
-  }
-
   /** A job whose outcome did not follow what is stored is still claimed. If this fails, its claim expires instead. */
   async #release(claims: readonly QueueClaim[]): Promise<void> {
     const { name, store } = this.#config;
@@ -428,47 +362,19 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   async #maintain(): Promise<void> {
-    const { name, store, settings } = this.#config;
+    const { name, store } = this.#config;
     await this.#retention.refresh();
     try {
       const hasMore = await this.#retention.enforce(
         (retention) => this.#request(() => store.maintain(name, retention)),
         this.#phase !== 'working',
       );
-      this.#maintainedAt = this.#now;
-      this.#cleanUpAt = hasMore ? this.#now : this.#retention.retryAt;
-      if (this.#phase === 'working') this.#watchRetention();
-      // The next exchange reports when more is due.
-      this.#maintainAt = Number.POSITIVE_INFINITY;
+      this.#maintenance.maintained(hasMore, this.#phase === 'working');
       this.#claimAt = Number.NEGATIVE_INFINITY;
-      this.#hasJustMaintained = true;
     } catch (error) {
       this.#stopIfRefused(error);
-      this.#maintainAt = this.#cleanUpAt = this.#now + settings.pollMs;
+      this.#maintenance.failed();
     }
-  }
-
-  /** A busy worker deletes old jobs without asking whether there are any. */
-  #cleanUpSoon(endedCount: number): void {
-    this.#retention.ended(endedCount);
-    this.#retentionWatch?.[Symbol.dispose]();
-    this.#cleanUpAt = Math.min(this.#cleanUpAt, this.#maintainedAt + this.#cleanupMs);
-  }
-
-  get #cleanupMs(): number {
-    const { keepMs, keepDeadMs, keepMax, keepDeadMax } = this.#retention.current;
-    return Math.min(keepMs, keepDeadMs, (keepMax ?? keepDeadMax) === undefined ? CLEANUP_MS : COUNTED_CLEANUP_MS);
-  }
-
-  #watchRetention(): void {
-    const { context, name } = this.#config;
-    const { keepMs, keepDeadMs, keepIdsMs } = this.#retention.current;
-    const query = { kind: 'retention', name, keepMs, keepDeadMs, keepIdsMs } as const;
-    this.#retentionWatch?.[Symbol.dispose]();
-    this.#retentionWatch = context.waitLoop.watch(query, { pollMs: CLEANUP_MS }, () => {
-      this.#cleanUpAt = Number.NEGATIVE_INFINITY;
-      this.#pause.wake();
-    });
   }
 
   readonly #lookForJobs = (): void => {

@@ -1,0 +1,104 @@
+/** Decides when a worker calls the store's `maintain`, which promotes due jobs and deletes old finished ones. */
+import type { WakeableWait } from '@quorate/env/async';
+import type { Instant } from '@quorate/patterns/base';
+import type { WorkerConfig } from './attempt.ts';
+import type { Retention } from './retention.ts';
+
+/** Old finished jobs are deleted at this interval. */
+const CLEANUP_MS = 10_000;
+/** The interval with a limit on their number, which would otherwise be far exceeded. */
+const COUNTED_CLEANUP_MS = 250;
+/** The pause if maintenance has achieved nothing, because the due jobs are locked by a transaction. */
+const CONTENDED_MS = 25;
+
+export class MaintenanceSchedule<Tx> implements Disposable {
+  readonly #config: WorkerConfig<Tx>;
+  readonly #retention: Retention;
+  /** The pause of the worker's loop. */
+  readonly #pause: WakeableWait;
+  /** When to call `maintain` for due jobs, and when for old ones. */
+  #maintainAt: number = Number.POSITIVE_INFINITY;
+  #cleanUpAt: number = Number.NEGATIVE_INFINITY;
+  /** True from a `maintain` until the next exchange. */
+  #hasJustMaintained = false;
+  #maintainedAt: number = Number.NEGATIVE_INFINITY;
+  /** While the worker is idle, the wait loop looks for old jobs on its behalf. */
+  #retentionWatch: Disposable | undefined;
+
+  constructor(config: WorkerConfig<Tx>, retention: Retention, pause: WakeableWait) {
+    this.#config = config;
+    this.#retention = retention;
+    this.#pause = pause;
+  }
+
+  get nextAt(): number {
+    return Math.min(this.#maintainAt, this.#cleanUpAt);
+  }
+
+  /** Whether `maintain` has succeeded at least once. */
+  get hasMaintained(): boolean {
+    return Number.isFinite(this.#maintainedAt);
+  }
+
+  /** Whether a worker that stops must still delete jobs, because they are kept only briefly or up to a number. */
+  get owesCleanup(): boolean {
+    return this.#cleanupMs < CLEANUP_MS && this.#cleanUpAt < Number.POSITIVE_INFINITY;
+  }
+
+  /** Reports that a job becomes due after this time. */
+  dueIn(dueInMs: number): void {
+    this.#maintainAt = Math.min(this.#maintainAt, this.#now + dueInMs);
+  }
+
+  /** @param isEmpty Whether the exchange has neither settled nor claimed a job. */
+  exchanged(dueInMs: number, isEmpty: boolean): void {
+    const pauseMs = this.#hasJustMaintained && isEmpty ? CONTENDED_MS : 0;
+    this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
+    this.#hasJustMaintained = false;
+  }
+
+  /** @param isWorking False if the worker is stopping. */
+  maintained(hasMore: boolean, isWorking: boolean): void {
+    this.#maintainedAt = this.#now;
+    this.#cleanUpAt = hasMore ? this.#now : this.#retention.retryAt;
+    if (isWorking) this.#watchRetention();
+    // The next exchange reports when more is due.
+    this.#maintainAt = Number.POSITIVE_INFINITY;
+    this.#hasJustMaintained = true;
+  }
+
+  failed(): void {
+    this.#maintainAt = this.#cleanUpAt = this.#now + this.#config.settings.pollMs;
+  }
+
+  /** A busy worker deletes old jobs without asking whether there are any. */
+  cleanUpSoon(endedCount: number): void {
+    this.#retention.ended(endedCount);
+    this.#retentionWatch?.[Symbol.dispose]();
+    this.#cleanUpAt = Math.min(this.#cleanUpAt, this.#maintainedAt + this.#cleanupMs);
+  }
+
+  [Symbol.dispose](): void {
+    this.#retentionWatch?.[Symbol.dispose]();
+  }
+
+  get #now(): Instant {
+    return this.#config.context.env.clock.monotonic();
+  }
+
+  get #cleanupMs(): number {
+    const { keepMs, keepDeadMs, keepMax, keepDeadMax } = this.#retention.current;
+    return Math.min(keepMs, keepDeadMs, (keepMax ?? keepDeadMax) === undefined ? CLEANUP_MS : COUNTED_CLEANUP_MS);
+  }
+
+  #watchRetention(): void {
+    const { context, name } = this.#config;
+    const { keepMs, keepDeadMs, keepIdsMs } = this.#retention.current;
+    const query = { kind: 'retention', name, keepMs, keepDeadMs, keepIdsMs } as const;
+    this.#retentionWatch?.[Symbol.dispose]();
+    this.#retentionWatch = context.waitLoop.watch(query, { pollMs: CLEANUP_MS }, () => {
+      this.#cleanUpAt = Number.NEGATIVE_INFINITY;
+      this.#pause.wake();
+    });
+  }
+}
