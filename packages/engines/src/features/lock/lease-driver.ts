@@ -20,42 +20,10 @@ import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import type { Permit } from '../../runtime/limiter/permit.ts';
 import { LEASE_LANES } from '../../runtime/limiter/request-limiters.ts';
-import { randomId } from '../../runtime/random-id.ts';
+import { LeaseAttempt } from './lease-attempt.ts';
 import { DELAY_MIN_MS, JITTER, LeasePacing, POLL_MS } from './lease-pacing.ts';
-import { type PendingRelease, PendingReleases } from './pending-releases.ts';
-
-export interface LeaseRequest {
-  readonly name: string;
-  readonly ttlMs: number;
-  /** If false, the driver reports `refused` instead of waiting for another holder. */
-  readonly waits: boolean;
-  /** Delays the first request briefly, so that waiters in other processes get their turn. */
-  readonly yields: boolean;
-  /** How long the backend may take to give its first response. */
-  readonly timeoutMs: number;
-  /** See `AcquireRequest.mayOverlap`. */
-  readonly mayOverlap: boolean;
-  /** See `AcquireRequest.isNewWork`. */
-  readonly isNewWork?: boolean;
-  /** True for background work that can wait for days. It waits in the wait loop instead of the backend's wait queue. */
-  readonly isStandby: boolean;
-  /** Replaces the backend's `acquire`, so that several leases can share a request. */
-  readonly acquirer?: Pick<LeaseStore, 'acquire'> | undefined;
-}
-
-export interface LeaseEvents {
-  acquired(token: bigint): void;
-  renewed(): void;
-  /** Called at least a tenth of the TTL before the backend may grant the lease to another process. */
-  lost(reason: EngineError): void;
-  /** Another process holds the lease, and `waits` is false. */
-  refused(): void;
-  /** Another process holds the lease, and the driver keeps waiting. */
-  waiting(): void;
-  /** A request failed, and the driver will retry. */
-  retrying(error: EngineError): void;
-  failed(error: unknown): void;
-}
+import type { LeaseEvents, LeaseRequest } from './lease-request.ts';
+import { PendingReleases } from './pending-releases.ts';
 
 type State =
   /** Waiting for a slot of the lease limiter. */
@@ -74,18 +42,8 @@ const MARGIN = 0.1;
 /** A request that fails faster than this never reached a server. */
 const IMMEDIATE_MS = 40;
 
-/** One identity under which the lease is requested, and what is known about its traces in the backend. */
-interface Attempt {
-  readonly id: string;
-  /** `sent`: a request was sent. `received`: one has reached the server, or may have. */
-  footprint: 'none' | 'sent' | 'received';
-  /** Time spent on requests that got no timely response since the last refusal. */
-  unansweredMs: number;
-  /** Ends the subscription to releases. Undefined while there is none. */
-  subscription: AbortController | undefined;
-}
-
 export class LeaseDriver {
+  readonly #context: Context<unknown>;
   readonly #env: EngineEnv;
   readonly #leases: LeaseStore;
   readonly #limiter: ConcurrencyLimiter;
@@ -99,7 +57,7 @@ export class LeaseDriver {
   /** Whether the backend notifies a waiter that has no position in its wait queue. */
   readonly #notifiesAll: boolean;
   #state: State = WAITING;
-  #attempt: Attempt;
+  #attempt: LeaseAttempt;
   #timer: Disposable | undefined;
   /** When the wait for the first response began. */
   #startedAt = 0;
@@ -116,6 +74,7 @@ export class LeaseDriver {
   constructor(context: Context<unknown>, request: LeaseRequest, events: LeaseEvents) {
     const { timeoutMs } = request;
     const ttlMs = context.crashDetector?.leaseMs ?? request.ttlMs;
+    this.#context = context;
     this.#env = context.env;
     this.#leases = context.backend.leases;
     this.#limiter = context.limiters.leases;
@@ -124,7 +83,7 @@ export class LeaseDriver {
     this.#events = events;
     this.#waitLoop = request.isStandby && context.waitLoop.isShared ? context.waitLoop : undefined;
     this.#notifiesAll = context.backend.isInProcess === true;
-    this.#attempt = this.#newAttempt();
+    this.#attempt = new LeaseAttempt(context, request);
     this.#pacing = new LeasePacing(context.env, ttlMs * MARGIN);
     this.#kernel = new LeaseElection({
       self: this.#attempt.id,
@@ -178,11 +137,11 @@ export class LeaseDriver {
     const permit = this.#limiter.enter({ lane, silenceMaxMs: timeoutMs });
     try {
       if (permit.decided !== undefined) await permit.decided;
-      const wasKnown = await this.#release(Math.max(1, Math.ceil(timeoutMs - permit.silentMs)));
+      const wasKnown = await this.#attempt.release(Math.max(1, Math.ceil(timeoutMs - permit.silentMs)));
       this.#limiter.record(0, false);
       return wasKnown;
     } catch (error) {
-      this.#pendingReleases.add(this.#releaseOf(this.#attempt));
+      this.#attempt.releaseLater();
       throw error;
     } finally {
       permit[Symbol.dispose]();
@@ -194,7 +153,7 @@ export class LeaseDriver {
    * to three times the TTL on Consul, and it restarts after an outage.
    */
   abandon(): void {
-    if (this.#leases.isTimeFixed === true) this.#pendingReleases.add(this.#releaseOf(this.#attempt));
+    if (this.#leases.isTimeFixed === true) this.#attempt.releaseLater();
   }
 
   get #isOver(): boolean {
@@ -205,22 +164,12 @@ export class LeaseDriver {
     return this.#refusals > 0 || this.#grant !== undefined;
   }
 
-  #newAttempt(): Attempt {
-    return { id: randomId(this.#env), footprint: 'none', unansweredMs: 0, subscription: undefined };
-  }
-
-  /** Some backends keep a lease for twice its TTL. */
-  #releaseOf({ id }: Attempt): PendingRelease {
-    const { name, ttlMs } = this.#request;
-    return { name, attempt: id, until: this.#env.clock.monotonic() + 2 * ttlMs };
-  }
-
   #finish(): void {
     // A request in flight keeps its slot until it settles.
     if (this.#state.kind === 'queued') this.#state.permit[Symbol.dispose]();
     this.#state = OVER;
     this.#timer?.[Symbol.dispose]();
-    this.#attempt.subscription?.abort();
+    this.#attempt.abandon();
   }
 
   /** Calls `proceed` when `permit` is decided. The slot is released again unless `proceed` sends a request. */
@@ -324,40 +273,14 @@ export class LeaseDriver {
       permit?.[Symbol.dispose]();
       return isLatest;
     };
-    this.#inFlight = withTimeout(this.#env, timeoutMs - silentMs, what, () => this.#send(this.#attempt)).then(
+    const waits = this.#request.waits && this.#waitLoop === undefined;
+    this.#inFlight = withTimeout(this.#env, timeoutMs - silentMs, what, () => this.#attempt.acquire(waits)).then(
       (result) => this.#onResponse(id, sentAt, result, settled()),
       (error: unknown) => {
         if (error instanceof EngineError && error.code === 'timed-out') this.#limiter.record(timeoutMs, true);
         this.#onError(id, sentAt, error, settled());
       },
     );
-  }
-
-  /** Keeps running after the request has timed out. */
-  async #send(attempt: Attempt): Promise<AcquireResult> {
-    const { name, ttlMs, mayOverlap, isNewWork = false, acquirer = this.#leases } = this.#request;
-    const waits = this.#request.waits && this.#waitLoop === undefined;
-    if (attempt.footprint === 'none') attempt.footprint = 'sent';
-    let result: AcquireResult | undefined;
-    try {
-      result = await acquirer.acquire({
-        name,
-        attempt: attempt.id,
-        ttlMs,
-        waits,
-        mayOverlap,
-        isNewWork,
-        renews: true,
-      });
-      // Even a late response shows that the backend is slow rather than silent.
-      this.#limiter.record(0, false);
-      return result;
-    } finally {
-      // If nobody wants the result any more, the lease or queue position would block others until it expires.
-      const isAbandoned = this.#isOver || attempt !== this.#attempt;
-      if (isAbandoned && (waits || result?.kind !== 'busy'))
-        void this.#pendingReleases.release(this.#releaseOf(attempt));
-    }
   }
 
   #onResponse(id: number, sentAt: Instant, result: AcquireResult, isLatest: boolean): void {
@@ -414,12 +337,12 @@ export class LeaseDriver {
     const [attempt, now] = [this.#attempt, this.#env.clock.monotonic()];
     const isUnknown = error instanceof EngineError && error.outcome === 'unknown';
     if (isUnknown) this.#unknownOutcomes += 1;
-    // A request that has only timed out is still pending, and `#send` releases it when it settles.
+    // A request that has only timed out is still pending, and the attempt releases it when it settles.
     if (this.#hasResponded || (isUnknown && error.code === 'unavailable')) attempt.footprint = 'received';
     const isOverdue = !this.#hasResponded && now - this.#startedAt >= timeoutMs;
     if (!isTransient(error) || isOverdue || (this.#request.isNewWork === true && error.reason === 'no-space')) {
       this.#finish();
-      if (attempt.footprint === 'received') void this.#pendingReleases.release(this.#releaseOf(attempt));
+      if (attempt.footprint === 'received') attempt.releaseInBackground();
       return this.#events.failed(this.#unknownOutcomes > 0 && error instanceof EngineError ? asUnknown(error) : error);
     }
     this.#events.retrying(error);
@@ -428,9 +351,9 @@ export class LeaseDriver {
     const isStale = attempt.unansweredMs >= Math.max(ttlMs, 2 * timeoutMs) * (1 - MARGIN);
     if (!isStale || !isLatest || this.#isOver) return this.#step({ kind: 'failed', id, retryAfterMs: delayMs });
     // Requests whose responses are lost may keep acquiring the lease, and so block other processes indefinitely.
-    void this.#pendingReleases.release(this.#releaseOf(attempt));
-    attempt.subscription?.abort();
-    this.#attempt = this.#newAttempt();
+    attempt.releaseInBackground();
+    attempt.abandon();
+    this.#attempt = new LeaseAttempt(this.#context, this.#request);
     this.#step({ kind: 'failed', id, retryAfterMs: this.#pacing.jittered(2 * POLL_MS) });
   }
 
@@ -451,20 +374,8 @@ export class LeaseDriver {
     }
   }
 
-  #release(timeoutMs: number): Promise<boolean> {
-    const { name } = this.#request;
-    const send = (): Promise<boolean> =>
-      withTimeout(this.#env, timeoutMs, `releasing ${name}`, () => this.#leases.release(name, this.#attempt.id));
-    return send().catch((error: unknown) => {
-      // The usual cause is an idle connection that was closed while the lock was held.
-      if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
-      // The second result is meaningless, because the first request may have arrived.
-      return send().then(() => true);
-    });
-  }
-
   /** A lost subscription only costs time. The next refusal subscribes again. */
-  async #subscribe(attempt: Attempt): Promise<void> {
+  async #subscribe(attempt: LeaseAttempt): Promise<void> {
     attempt.subscription = new AbortController();
     const { signal } = attempt.subscription;
     try {

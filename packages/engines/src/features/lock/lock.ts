@@ -6,7 +6,7 @@ import { checkAbove, checkFunction } from '../../runtime/validation/arguments.ts
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import { acquireLock } from './acquisition.ts';
 import { criticalSection } from './critical-section.ts';
-import type { LeaseRequest } from './lease-driver.ts';
+import type { LeaseRequest } from './lease-request.ts';
 import { handlesNamed, type LockHandle } from './lock-handle.ts';
 import { reenter } from './reentry.ts';
 import { ttlOn } from './ttl.ts';
