@@ -1,0 +1,132 @@
+/** Decides what a round of a consumer writes: the outcomes of its finished batches, and its next claims. */
+import type { StreamWrite } from '../../../ports/stream-store.ts';
+import {
+  type Cursor,
+  type Group,
+  type Request,
+  renewalsOf,
+  type Snapshot,
+  type Versioned,
+} from '../storage/records.ts';
+import type { Admission } from './admission.ts';
+import type { ConsumerConfig } from './batch.ts';
+import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isLone } from './claims.ts';
+import type { ConsumerState } from './consumer-state.ts';
+import type { KnownCursors } from './known-cursors.ts';
+import { mustShare, requestWrites } from './sharing.ts';
+
+/** The pause before a cursor is tried again that a transaction has locked. */
+const BLOCKED_MS = 250;
+
+/** A cursor's new value. With a claim, it starts a batch. */
+export interface Change {
+  readonly cursor: Versioned<Cursor>;
+  readonly turn?: Disposable | undefined;
+}
+
+export class RoundPlanner<Tx> {
+  readonly #config: ConsumerConfig<Tx>;
+  readonly #state: ConsumerState<Tx>;
+  readonly #cursors: KnownCursors;
+  readonly #admission: Admission;
+  /** By partition: the version of a cursor that could not be written, and when to try it again. */
+  readonly #blocked = new Map<number, { readonly version: number; readonly until: number }>();
+
+  constructor(config: ConsumerConfig<Tx>, state: ConsumerState<Tx>, cursors: KnownCursors, admission: Admission) {
+    this.#config = config;
+    this.#state = state;
+    this.#cursors = cursors;
+    this.#admission = admission;
+  }
+
+  plan(snapshot: Snapshot, group: Group): { changes: Change[]; others: StreamWrite[]; wakes: boolean } {
+    const { log, settings } = this.#config;
+    const [{ nowMs }, offsets] = [snapshot.state, snapshot.plannedOffsets];
+    const changes = new Map<number, Change>();
+    const unread: Candidate[] = [];
+    for (const stored of this.#cursors.all(group)) {
+      const cursor = this.#settled(stored);
+      if (cursor === undefined) continue;
+      if (cursor !== stored) changes.set(cursor.slot, { cursor });
+      if (!snapshot.isBehind(cursor)) {
+        if (cursor.value.offset < offsets[cursor.slot]! && !group.isPaused) unread.push(cursor);
+      } else if (this.#isCurrent(cursor))
+        this.#state.warn('has fallen behind keepMaxMs and has missed events: seek or skip');
+    }
+    const free = unread.filter((cursor) => this.#isClaimable(cursor, nowMs));
+    // An in-process backend has no requests to save, and tests with fake timers would have to advance them.
+    const gathers = log.context.backend.isInProcess !== true && !isLone(free, offsets);
+    const ready = inTurn(gathers ? free.filter((cursor) => this.#hasGathered(cursor, snapshot)) : free);
+    const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
+    const most = Math.min(this.#state.room, ready.length);
+    const shares =
+      most === ready.length && most > 0 && mustShare(request.value, this.#state.id, this.#state.running + most, nowMs);
+    let claims = 0;
+    for (const cursor of ready) {
+      if (claims === most - Number(shares)) break;
+      const through = Math.min(offsets[cursor.slot]!, cursor.value.offset + settings.sizeMax);
+      const value = claimed(cursor.value, { consumer: this.#state.id, nowMs, ttlMs: settings.ttlMs, through });
+      const turn = this.#admission.admit(cursor.slot, value.crashes ?? 0, settings.ttlMs);
+      if (turn === undefined) continue;
+      changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
+      claims += 1;
+    }
+    // The consumer that has asked may be gone.
+    if (shares) this.#state.isDue(request.value!.untilMs - nowMs);
+    const demand = {
+      consumer: this.#state.id,
+      held: this.#state.running + claims,
+      wanted: this.#state.room > claims ? unread : [],
+      nowMs,
+    };
+    const others = requestWrites(log.context.env, settings, request, demand);
+    const wakes = changes.size > claims && ready.length > claims && (shares || !this.#state.isWorking);
+    return { changes: [...changes.values()], others, wakes };
+  }
+
+  /** Usually another consumer was faster, and the next round finds another version. */
+  onConflict({ cursor, turn }: Change): void {
+    turn?.[Symbol.dispose]();
+    this.#blocked.set(cursor.slot, { version: cursor.version, until: this.#state.now + BLOCKED_MS });
+    this.#cursors.suspect(cursor.slot);
+    this.#state.roundAt = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Returns a cursor with the outcome of its finished batch, if any, or undefined if it cannot be written now. */
+  #settled(stored: Versioned<Cursor>): Versioned<Cursor> | undefined {
+    const batch = this.#state.batches.get(stored.slot);
+    const isHeld = batch?.cursor.version === stored.version && batch.cursor.value.epoch === stored.value.epoch;
+    if (batch !== undefined && batch.outcome === undefined) {
+      if (!isHeld) batch.lose();
+      return undefined;
+    }
+    if (!isHeld) this.#state.batches.delete(stored.slot);
+    const blocked = this.#blocked.get(stored.slot);
+    if (blocked?.version === stored.version && !this.#state.isDue(blocked.until - this.#state.now)) return undefined;
+    if (isHeld) return { ...stored, value: batch.outcome! };
+    // A seek has kept the claim of a batch that has now ended, or the response to the claim was lost.
+    return stored.value.claim?.consumer === this.#state.id
+      ? { ...stored, value: { ...stored.value, claim: undefined } }
+      : stored;
+  }
+
+  /** Returns whether this round has loaded a cursor. If not, it schedules a round that does. */
+  #isCurrent({ slot }: Candidate): boolean {
+    if (this.#cursors.isFresh(slot)) return true;
+    this.#cursors.doubt('unread');
+    this.#state.roundAt = Number.NEGATIVE_INFINITY;
+    return false;
+  }
+
+  #isClaimable(cursor: Candidate, nowMs: number): boolean {
+    if (!this.#state.isDue(claimableAtMs(cursor.value, this.#state.id) - nowMs)) return false;
+    // A renewal does not change the cursor, so the write of a takeover would not conflict with it.
+    return cursor.value.claim === undefined || this.#isCurrent(cursor);
+  }
+
+  #hasGathered({ slot, value }: Candidate, { state, plannedOffsets }: Snapshot): boolean {
+    const waitMs = gatheringMs(value, plannedOffsets[slot]! - value.offset, this.#config.settings.sizeMax, state.nowMs);
+    if (waitMs > 0 && this.#state.gathersUntil < this.#state.now) this.#state.gathersUntil = this.#state.now + waitMs;
+    return this.#state.isDue(waitMs);
+  }
+}
