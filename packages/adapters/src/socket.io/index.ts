@@ -1,7 +1,2 @@
-export {
-  type PresenceRoom,
-  type PubSubChannel,
-  type SharedChannels,
-  type SocketIoOptions,
-  socketIoAdapter,
-} from './socket-io.ts';
+export type { PresenceRoom, PubSubChannel, SharedChannels } from './shared-channels.ts';
+export { type SocketIoOptions, socketIoAdapter } from './socket-io.ts';

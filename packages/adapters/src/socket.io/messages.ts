@@ -2,6 +2,10 @@
  * Serialises messages as JSON. Packets can contain binary data anywhere, so binary values are encoded as strings that
  * start with a NUL character and a type tag. Ordinary strings that start with NUL are escaped with their own tag.
  */
+import { type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter';
+import type { Sequenced } from './response-order.ts';
+import { emitWarning } from './warnings.ts';
+
 const ZERO = '\0';
 const BYTES = `${ZERO}b`;
 const TEXT = `${ZERO}t`;
@@ -45,6 +49,17 @@ function withoutBuffers(holder: object, copies: Map<object, object>): object {
       : Object.fromEntries(Object.entries(holder).map(([name, part]) => [name, plain(part)]));
   if (!copies.has(holder)) copies.set(holder, copy());
   return copies.get(holder)!;
+}
+
+/** Like `toText`, for the reader that the type of the message implies. Warns on failure. */
+export function textOf(message: (ClusterMessage | ClusterResponse) & Sequenced): string {
+  try {
+    const isOfClients = message.type === MessageType.BROADCAST || message.type === MessageType.BROADCAST_ACK;
+    return toText(message, isOfClients ? 'for-clients' : 'for-servers');
+  } catch (error) {
+    emitWarning('Cannot serialise a message or socket.data for the other Socket.IO servers', error);
+    throw error;
+  }
 }
 
 export function fromText(text: string): unknown {

@@ -1,32 +1,20 @@
 /** A Socket.IO adapter that connects servers through shared pub/sub channels. */
-import { withoutControls } from '@quorate/patterns/base';
-import { Adapter, type BroadcastOptions, type ClusterAdapterOptions, ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse, MessageType } from 'socket.io-adapter'; // biome-ignore format: one import
+import {
+  Adapter,
+  type BroadcastOptions,
+  type ClusterAdapterOptions,
+  ClusterAdapterWithHeartbeat,
+  type ClusterMessage,
+  type ClusterResponse,
+  MessageType,
+} from 'socket.io-adapter';
 import { checkOptions } from '../options.ts';
 import { AckTracker } from './ack-tracker.ts';
-import { fromText, toText } from './messages.ts';
-import { ResponseOrder, type Sequenced } from './response-order.ts';
-
-/** The part of a pub/sub channel that the adapter uses. */
-export interface PubSubChannel {
-  publish(message: string): Promise<void>;
-  [Symbol.asyncIterator](): AsyncIterableIterator<string>;
-}
-
-/** The part of a presence room that the adapter uses. */
-export interface PresenceRoom {
-  join(id: string): Promise<void>;
-  leave(id: string): Promise<void>;
-  [Symbol.asyncIterator](): AsyncIterableIterator<{
-    readonly joined: readonly { readonly id: string }[];
-    readonly left: readonly { readonly id: string }[];
-  }>;
-}
-
-/** The part of a node, as returned by `startNode({ core: false })`, that the adapter uses. */
-export interface SharedChannels {
-  channel(name: string): PubSubChannel;
-  presence(room: string): PresenceRoom;
-}
+import { fromText, textOf } from './messages.ts';
+import { ResponseOrder } from './response-order.ts';
+import { hasEnded, type PresenceRoom, type PubSubChannel, type SharedChannels } from './shared-channels.ts';
+import { retryDelay, Subscriptions } from './subscriptions.ts';
+import { Warnings } from './warnings.ts';
 
 export interface SocketIoOptions extends ClusterAdapterOptions {
   /** Servers with the same key form one Socket.IO cluster. Default `socket.io`. */
@@ -44,7 +32,6 @@ const DISCOVERY_STEPS = 10;
 /** The probe that a new server sends to itself, every `ECHO_MS`, until its subscription is active. */
 const ECHO = '';
 const ECHO_MS = 20;
-const RETRY_MS = 1000;
 /** Time after which a closed server has certainly disappeared from the presence room. */
 const CLOSED_MS = 60_000;
 /**
@@ -52,8 +39,6 @@ const CLOSED_MS = 60_000;
  * server has closed.
  */
 const NO_SERVER = 'emitter';
-/** Minimum interval between two identical warnings. */
-const WARNING_INTERVAL_MS = 60_000;
 /** The interval at which the base class checks for silent servers. Our timer is set first, so it runs just before. */
 const REFRESH_MS = 1000;
 
@@ -77,7 +62,8 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   readonly #name: string;
   readonly #all: PubSubChannel;
   readonly #present: PresenceRoom;
-  readonly #listening: Set<AsyncIterator<unknown>> = new Set();
+  readonly #warnings: Warnings = new Warnings();
+  readonly #subscriptions: Subscriptions = new Subscriptions(this.#warnings);
   /** Ids of the servers in the presence room. */
   readonly #presentServers: Set<string> = new Set();
   /** Servers that were counted at the last refresh although they were not in the presence room. */
@@ -102,7 +88,6 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
    * wait for all servers.
    */
   #wasLocalRequest = false;
-  readonly #quietUntil: Map<string, number> = new Map();
   /** Pending until the other servers are known. Before that, only this server would respond to a request. */
   #discovering: Promise<void> | undefined;
   #finishDiscovery: () => void = () => {};
@@ -149,19 +134,19 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         });
       };
     });
-    const messages = this.#follow(this.#all, (text) => {
+    const messages = this.#subscriptions.follow(this.#all, (text) => {
       const message = fromText(text) as ClusterMessage;
       if (message.type === MessageType.ADAPTER_CLOSE && this.#awaitsAnswers) this.#order.gather();
-      this.#order.message(message, () => this.#unlessTooDeep(() => this.#handleMessage(message)));
+      this.#order.message(message, () => this.#subscriptions.unlessTooDeep(() => this.#handleMessage(message)));
     });
-    const answers = this.#follow(this.#responseChannel(this.uid), (text) =>
+    const answers = this.#subscriptions.follow(this.#responseChannel(this.uid), (text) =>
       text === ECHO ? this.#markSubscribed() : this.#handleResponse(fromText(text) as ClusterResponse),
     );
     void this.#probeSubscription();
     const shown = this.#announce();
     let isFirst = true;
     // Use presence so that a server counts before it sends its first message, and stops counting when it dies.
-    const servers = this.#follow(
+    const servers = this.#subscriptions.follow(
       this.#present,
       ({ joined, left }) => {
         // The first update of each subscription lists all current members.
@@ -189,7 +174,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     }
     if (this.#held !== undefined) await this.#held;
     await this.#all.publish(text).catch((error: unknown) => {
-      this.#warn('Cannot publish a Socket.IO message, so the other servers have missed it', error);
+      this.#warnings.warn('Cannot publish a Socket.IO message, so the other servers have missed it', error);
       throw error;
     });
     // No offset, because missed messages are not replayed.
@@ -265,8 +250,9 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     clearInterval(this.#refreshTimer);
     this.#finishDiscovery();
     this.#isClosed = true;
+    this.#warnings.close();
     this.#present.leave(this.uid).catch(ignoreError);
-    for (const each of this.#listening) void each.return?.();
+    this.#subscriptions.close();
   }
 
   /** Fetches sockets after closing. A namespace can close before the `disconnect` handlers that call this have run. */
@@ -302,7 +288,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   #handleResponse(response: ClusterResponse): void {
     this.#order.answer(response, () => {
       if (this.#ackTracker.record(response.data.requestId, response.uid))
-        this.#unlessTooDeep(() => this.onResponse(response));
+        this.#subscriptions.unlessTooDeep(() => this.onResponse(response));
     });
   }
 
@@ -355,7 +341,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
         return await this.#present.join(this.uid);
       } catch (error) {
         if (hasEnded(error)) return;
-        this.#warn('This Socket.IO server cannot announce itself to the other servers and will retry', error);
+        this.#warnings.warn('This Socket.IO server cannot announce itself to the other servers and will retry', error);
       }
       await retryDelay();
     }
@@ -393,78 +379,6 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
     const unannounced = this.#countedServers.filter((uid) => !this.#presentServers.has(uid));
     for (const uid of unannounced) if (this.#unannounced.has(uid)) this.#removeServer(uid);
     this.#unannounced = new Set(unannounced);
-  }
-
-  /**
-   * Passes each item of `source` to `handle`. If the subscription fails or falls behind, it subscribes again and the
-   * missed items are lost. `begin` is called before each attempt.
-   */
-  async #follow<T>(
-    source: { [Symbol.asyncIterator](): AsyncIterableIterator<T> },
-    handle: (item: T) => void,
-    begin?: () => void,
-  ): Promise<void> {
-    while (!this.#isClosed) {
-      let hasReceived = false;
-      let items: AsyncIterableIterator<T> | undefined;
-      try {
-        items = source[Symbol.asyncIterator]();
-        this.#listening.add(items);
-        begin?.();
-        for await (const item of items) {
-          hasReceived = true;
-          // Use a microtask, so that an exception in an application listener does not end the subscription.
-          queueMicrotask(() => this.#unlessTooDeep(() => handle(item)));
-        }
-        return;
-      } catch (error) {
-        if (hasEnded(error)) return;
-        if (items === undefined) throw error;
-        this.#warn('This Socket.IO server cannot receive messages from the other servers and will retry', error);
-      } finally {
-        this.#listening.delete(items!);
-        void items?.return?.();
-      }
-      if (!hasReceived) await retryDelay();
-    }
-  }
-
-  /** Drops a message that overflows the stack. A deeply nested client message may only just fit on its own server. */
-  #unlessTooDeep(handle: () => void): void {
-    try {
-      handle();
-    } catch (error) {
-      if (!(error instanceof RangeError && error.message.includes('call stack'))) throw error;
-      this.#warn('Dropped a message from another Socket.IO server because it is nested too deeply', error);
-    }
-  }
-
-  /** Emits a rate-limited warning. Socket.IO itself ignores adapter failures. */
-  #warn(what: string, error: unknown): void {
-    if (this.#isClosed || hasEnded(error) || performance.now() < (this.#quietUntil.get(what) ?? 0)) return;
-    this.#quietUntil.set(what, performance.now() + WARNING_INTERVAL_MS);
-    process.emitWarning(`${what}: ${withoutControls(String(error))}`, { code: 'QUORATE_SOCKET_IO' });
-  }
-}
-
-const retryDelay = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, RETRY_MS).unref());
-
-/** True if the error means that the node was stopped or the shared channels were closed. */
-const hasEnded = (error: unknown): boolean => ['stopped', 'closed'].includes(Object(error).code);
-
-/** Serialises a message, and warns on failure because Socket.IO ignores the error. */
-function textOf(message: (ClusterMessage | ClusterResponse) & Sequenced): string {
-  try {
-    const isOfClients = message.type === MessageType.BROADCAST || message.type === MessageType.BROADCAST_ACK;
-    return toText(message, isOfClients ? 'for-clients' : 'for-servers');
-  } catch (error) {
-    process.emitWarning(
-      `Cannot serialise a message or socket.data for the other Socket.IO servers: ${withoutControls(String(error))}`,
-      {
-        code: 'QUORATE_SOCKET_IO',
-      },
-    );
-    throw error;
   }
 }
 
