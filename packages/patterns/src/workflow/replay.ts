@@ -17,13 +17,13 @@
  */
 import { assert } from '../base/index.ts';
 import { Agenda } from './agenda.ts';
-import { type Call, isChild, isWait } from './call.ts';
-import { workflowTraitsOf } from './call-types.ts';
+import { isChild, isWait } from './call.ts';
 import { Calls } from './calls.ts';
 import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
+import { Ending, FOREIGN_AWAIT } from './ending.ts';
+import { EntryApplier } from './entry-applier.ts';
 import type { EventWaits } from './event-waits.ts';
 import {
-  describeWorkflowCall,
   startOf,
   type WorkflowCall,
   type WorkflowCallEntry,
@@ -32,7 +32,6 @@ import {
   type WorkflowEntry,
   type WorkflowMessage,
   type WorkflowOutcome,
-  workflowCallKey,
 } from './journal.ts';
 import { Patches } from './patches.ts';
 import { UnseenRaces } from './races.ts';
@@ -40,8 +39,6 @@ import { Rejections } from './rejections.ts';
 
 /** The entries at which the function can continue. */
 const TIMED: readonly string[] = ['done', 'failed', 'abandoned', 'cancelling', 'cancelled'];
-
-const FOREIGN_AWAIT = 'awaits something that is not a workflow call';
 
 /**
  * The state of a workflow run, from the start of its function until it finishes or is dropped. `E` is the stored form
@@ -55,9 +52,8 @@ export class WorkflowReplay<E = unknown> {
   /** Whether the function has seen all entries that were written before it was started. */
   hasCaughtUp = false;
   #entries: WorkflowEntry<E>[] = [];
-  /** The index of the next of those entries to apply, and the number that have been applied in all. */
+  /** The index of the next of those entries to apply. */
   #index = 0;
-  #applied = 0;
   readonly #agenda = new Agenda<E>();
   readonly #calls = new Calls<E>(this.#agenda);
   /** Numbers the outcomes, and relates each call to them. */
@@ -69,18 +65,8 @@ export class WorkflowReplay<E = unknown> {
   /** Takes the driver's reports on races whose members are not all calls. */
   readonly races: Pick<UnseenRaces<E>, 'addRacer' | 'calledBack' | 'restarts'> = this.#races;
   readonly #patches = new Patches();
-  /** When the last step ended. The function cannot have got past that step before a cancellation that is older. */
-  #steppedAtMs: number = Number.NEGATIVE_INFINITY;
-  /** How the function has ended, and why that is a defect. */
-  #end: WorkflowOutcome<E> | undefined;
-  #endDefect: WorkflowDefect<E> | undefined;
-  #defect: WorkflowDefect<E> | undefined;
-  /** Set once the function gets no more outcomes. */
-  #isFrozen = false;
-  /** The entry with which a cancellation took effect, and the one that confirms the end of the function. */
-  #cancelled: { readonly kind: string; readonly error: E } | undefined;
-  #closed: { readonly kind: 'returned' } | { readonly kind: 'aborted'; readonly error: E } | undefined;
-  #stuck: WorkflowDefect<E> | undefined;
+  readonly #ending = new Ending<E>(this.#calls);
+  readonly #applier = new EntryApplier<E>(this.#agenda, this.#calls, this.#races, this.#rejections, this.#ending);
   /** The time of the latest outcome or cancellation, or else that of the start, once it has been asked for. */
   #timeMs: number | undefined;
   /** Set while the function has used the time of its start, and no entry has it yet. */
@@ -103,7 +89,7 @@ export class WorkflowReplay<E = unknown> {
 
   /** How the function has ended, if it has. */
   get end(): WorkflowOutcome<E> | undefined {
-    return this.#end;
+    return this.#ending.outcome;
   }
 
   /** The children that have been started and have not reported an outcome. */
@@ -201,12 +187,12 @@ export class WorkflowReplay<E = unknown> {
       'waitMs must be a number >= 0',
     );
     const id = this.#calls.nextId(call);
-    const isFirstFormat = this.#cancelled?.kind === 'cancelled';
-    if (isFirstFormat && isCleanup !== true && (isWait(id) || isChild(id))) this.#drop();
-    if (this.#isFrozen) return id;
-    const isOver = this.#end !== undefined || (this.#cancelled !== undefined && !isFirstFormat);
+    const isFirstFormat = this.#ending.cancelled?.kind === 'cancelled';
+    if (isFirstFormat && isCleanup !== true && (isWait(id) || isChild(id))) this.#ending.drop();
+    if (this.#ending.isFrozen) return id;
+    const isOver = this.#ending.outcome !== undefined || (this.#ending.cancelled !== undefined && !isFirstFormat);
     if (isCleanup !== true && (isOver || isCancelled === true))
-      this.#rejections.add({ kind: 'reject', call: id, error: this.#cancelled?.error });
+      this.#rejections.add({ kind: 'reject', call: id, error: this.#ending.cancelled?.error });
     else this.#races.made(this.#calls.add(id, call));
     return id;
   }
@@ -237,18 +223,18 @@ export class WorkflowReplay<E = unknown> {
    * @param defect Makes the run stuck instead of failing it, unless it is cancelled.
    */
   ended(outcome: WorkflowOutcome<E> & { readonly causes?: WorkflowCauses }, defect?: WorkflowDefect<E>): void {
-    if (this.#end !== undefined) return;
-    this.#end = outcome;
-    this.#endDefect = defect;
+    if (this.#ending.outcome !== undefined) return;
+    this.#ending.outcome = outcome;
+    this.#ending.outcomeDefect = defect;
     this.#races.ended(outcome.kind === 'done');
-    this.#cancelAll();
+    this.#ending.cancelAll();
   }
 
   /** Reports that the function cannot continue. The run is stuck, unless it is cancelled afterwards. */
   broke(defect: WorkflowDefect<E>): void {
-    if (this.#isFrozen) return;
-    this.#defect = defect;
-    this.#isFrozen = true;
+    if (this.#ending.isFrozen) return;
+    this.#ending.defect = defect;
+    this.#ending.isFrozen = true;
   }
 
   /**
@@ -259,15 +245,15 @@ export class WorkflowReplay<E = unknown> {
     assert(Number.isFinite(nowMs), 'nowMs must be a finite number');
     this.#calls.turn++;
     this.#races.review();
-    let effects = this.#isFrozen ? [] : this.#rejections.take();
-    while (effects.length === 0 && this.isReplaying && this.#stuck === undefined) effects = this.#apply(this.#shift());
-    if (effects.length === 0 && this.#stuck === undefined) effects = this.#decide(nowMs);
+    let effects = this.#ending.isFrozen ? [] : this.#rejections.take();
+    while (effects.length === 0 && this.isReplaying && this.#ending.stuck === undefined)
+      effects = this.#applier.apply(this.#shift());
+    if (effects.length === 0 && this.#ending.stuck === undefined) effects = this.#decide(nowMs);
     return effects.length > 0 ? { kind: 'effects', effects } : this.#rest();
   }
 
   #shift(): WorkflowEntry<E> {
     const entry = this.#entries[this.#index++]!;
-    if (entry.kind !== 'begun' && entry.kind !== 'patched') this.#applied++;
     this.#timeMs ??= startOf(entry);
     if (TIMED.includes(entry.kind)) this.#timeMs = Math.max(this.#timeMs, entry.atMs);
     if (!this.isReplaying) {
@@ -275,146 +261,6 @@ export class WorkflowReplay<E = unknown> {
       this.#index = 0;
     }
     return entry;
-  }
-
-  #cancelAll(includesCleanup = false): void {
-    for (const call of this.#calls.open.values())
-      if (includesCleanup || call.isCleanup !== true) this.#calls.cancel(call, this.#cancelled?.error);
-  }
-
-  /** Gives up on the function of a cancelled run, so that the run can be compensated. */
-  #drop(): void {
-    this.#isFrozen = true;
-    this.#defect = undefined;
-    this.#end ??= { kind: 'failed', error: this.#cancelled!.error };
-    this.#cancelAll(true);
-  }
-
-  #apply(entry: WorkflowEntry<E>): WorkflowEffect<E>[] {
-    if (this.#cancelled === undefined && this.#end === undefined) this.#rejections.reset();
-    if ('call' in entry) return this.#applyToCall(entry);
-    switch (entry.kind) {
-      case 'begun':
-      case 'patched':
-      case 'paused':
-        return [];
-      case 'cancelling':
-      case 'cancelled':
-        return this.#applyCancellation(entry);
-      case 'unread':
-        this.#races.unread(entry.signal);
-        return [];
-      case 'untaken':
-        this.#races.unread(entry.waitFor);
-        this.#agenda.events.forget(() => true);
-        return [];
-      case 'stuck':
-        this.#agenda.inbox.consume(entry.message);
-        return [];
-      case 'returned':
-        if (this.#end?.kind !== 'done') return this.#mismatch('the end of the function');
-        this.#closed = { kind: 'returned' };
-        for (const call of this.#calls.open.values()) this.#calls.review(call);
-        return [];
-      case 'aborted':
-        if (this.#cancelled !== undefined && this.#end === undefined) this.#drop();
-        if (this.#failure === undefined) return this.#mismatch('the failure of the run');
-        this.#closed = { kind: 'aborted', error: entry.error };
-        return [];
-      default:
-        return this.#mismatch(`the unknown kind "${(entry as WorkflowEntry).kind}"`);
-    }
-  }
-
-  #applyCancellation(entry: { readonly kind: string; readonly error: E }): WorkflowEffect<E>[] {
-    this.#cancelled = entry;
-    const isLost = this.#end === undefined && this.#calls.open.size === 0;
-    if (this.#isFrozen || isLost) this.#drop();
-    else this.#cancelAll(entry.kind === 'cancelled');
-    if (entry.kind === 'cancelling' || this.#end !== undefined) return [];
-    return Array.from(this.#calls.open.values(), (call) => {
-      call.isRejected = true;
-      return { kind: 'reject', call: call.id, error: entry.error };
-    });
-  }
-
-  #applyToCall(entry: WorkflowCallEntry<E>): WorkflowEffect<E>[] {
-    const call = this.#calls.get(entry.call) ?? this.#recordedCompensation(entry.call);
-    if (entry.kind === 'running') {
-      // That of a transaction can follow its outcome.
-      if (call !== undefined) call.isAnnounced = true;
-      else if (!this.#calls.wasMade(entry.call)) return this.#mismatch(describeWorkflowCall(entry.call));
-      return [];
-    }
-    if (call === undefined) return this.#mismatch(describeWorkflowCall(entry.call));
-    this.#races.recorded(call, entry);
-    switch (entry.kind) {
-      case 'waiting':
-        call.workflow = entry.workflow;
-        if (workflowTraitsOf(call.id).hasLimits) call.blockedAtMs = entry.atMs;
-        else this.#calls.move(call, 'waiting', entry.untilMs);
-        return [];
-      case 'retry':
-        this.#applyRetry(call, entry);
-        return [];
-      case 'done':
-      case 'failed':
-      case 'abandoned':
-        return this.#applyOutcome(call, entry);
-      default:
-        return this.#mismatch(`the unknown kind "${(entry as WorkflowEntry).kind}"`);
-    }
-  }
-
-  #applyRetry(call: Call<E>, { untilMs, atMs, error, isDeferred }: WorkflowCallEntry<E> & { kind: 'retry' }): void {
-    call.isAnnounced = false;
-    call.blockedAtMs = undefined;
-    if (untilMs === undefined) {
-      if (call.phase === 'busy') this.#stuck = { why: `${describeWorkflowCall(call.id)} keeps failing`, error };
-      call.failures = 0;
-      call.deferredMs = 0;
-    } else if (isDeferred === true) call.deferredMs += untilMs - atMs;
-    else call.failures++;
-    this.#calls.move(call, untilMs === undefined ? 'new' : 'waiting', untilMs);
-  }
-
-  #applyOutcome(
-    call: Call<E>,
-    entry: WorkflowCallEntry<E> & { kind: 'done' | 'failed' | 'abandoned' },
-  ): WorkflowEffect<E>[] {
-    const { id, cancellation } = call;
-    this.#races.delivered(call, entry);
-    const { work, isCalled } = workflowTraitsOf(id);
-    if (isCalled && work === 'attempts' && entry.kind !== 'abandoned') this.#steppedAtMs = entry.atMs;
-    if (call.compensates === true) call.outcome = entry;
-    this.#calls.move(call, 'over');
-    if (this.#isFrozen || call.isRejected === true || !isCalled) return [];
-    // Work that has succeeded in spite of its cancellation returns its result, which the function may need to undo it.
-    const isRejected = cancellation !== undefined && (entry.kind === 'failed' || isWait(id));
-    if (entry.kind === 'abandoned' || isRejected) return [{ kind: 'reject', call: id, error: cancellation?.error }];
-    return [{ kind: 'deliver', call: id, outcome: entry }];
-  }
-
-  #recordedCompensation(id: WorkflowCallId): Call<E> | undefined {
-    if (id.type !== 'compensation' || this.#closed?.kind !== 'aborted') return undefined;
-    const next = this.#calls.nextCompensation();
-    return next !== undefined && workflowCallKey(next.id) === workflowCallKey(id) ? next : undefined;
-  }
-
-  #mismatch(recorded: string): [] {
-    const pending = this.#calls.describePending();
-    let code = this.#cancelled === undefined ? FOREIGN_AWAIT : 'has been cancelled';
-    if (pending !== '') code = `is at ${pending}`;
-    else if (this.#end !== undefined) code = this.#end.kind === 'done' ? 'has returned' : 'has thrown';
-    const why = `the journal does not match the code: entry ${this.#applied} is ${recorded}, but the function ${code}`;
-    this.#stuck = this.#defect ?? { why, ...(this.#end?.kind === 'failed' && { error: this.#end.error }) };
-    return [];
-  }
-
-  /** Why the run will be compensated, once its function has ended. A function cannot overrule a cancellation. */
-  get #failure(): { readonly error: E } | undefined {
-    if (this.#end === undefined) return undefined;
-    return this.#cancelled ?? (this.#end.kind === 'failed' ? this.#end : undefined);
   }
 
   /** Decides what happens next, once the function has seen the whole journal. */
@@ -428,29 +274,33 @@ export class WorkflowReplay<E = unknown> {
     if (patches.length > 0) return patches.map((entry) => ({ kind: 'record', entry }));
     this.#agenda.checkDeadline();
     const calls = this.#calls;
-    const isOpen = this.#cancelled === undefined && this.#closed === undefined;
+    const isOpen = this.#ending.cancelled === undefined && this.#ending.closed === undefined;
     const cancel = isOpen ? this.#agenda.inbox.cancellation : undefined;
     const cancelling = (): WorkflowEffect<E>[] => [
       { kind: 'record', entry: { kind: 'cancelling', error: cancel!.message.error, atMs: nowMs } },
     ];
-    const defect = this.#defect ?? (isOpen ? this.#endDefect : undefined);
+    const defect = this.#ending.defect ?? (isOpen ? this.#ending.outcomeDefect : undefined);
     if (cancel !== undefined) {
-      if (defect !== undefined || this.#applied === 0 || cancel.message.atMs <= this.#steppedAtMs) return cancelling();
+      if (defect !== undefined || this.#applier.applied === 0 || cancel.message.atMs <= this.#applier.steppedAtMs)
+        return cancelling();
     }
-    this.#stuck = defect;
+    this.#ending.stuck = defect;
     if (defect !== undefined) return [];
-    if (this.#cancelled !== undefined && this.#rejections.areExhausted && calls.areIdle) this.#drop();
-    const doubt = this.#races.check(this.#end !== undefined, (cancel ?? this.#cancelled) !== undefined);
+    if (this.#ending.cancelled !== undefined && this.#rejections.areExhausted && calls.areIdle) this.#ending.drop();
+    const doubt = this.#races.check(
+      this.#ending.outcome !== undefined,
+      (cancel ?? this.#ending.cancelled) !== undefined,
+    );
     if (typeof doubt === 'string') return this.#stop({ why: doubt });
     if (doubt !== undefined) return [{ kind: 'record', entry: { ...doubt, atMs: nowMs } }];
     const turn = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
     if (turn !== undefined) return [{ kind: 'record', entry: turn }];
     // A wait that was meant to clean up, but has lost a race, must not keep the run open.
-    if (this.#closed !== undefined && calls.areIdle) this.#cancelAll(true);
+    if (this.#ending.closed !== undefined && calls.areIdle) this.#ending.cancelAll(true);
     // The function reacts to these before any event, so that no signal goes to a receive that it is about to give up.
-    const stops = calls.stop(nowMs, this.#closed?.kind === 'returned');
+    const stops = calls.stop(nowMs, this.#ending.closed?.kind === 'returned');
     if (stops.length > 0) return stops;
-    if (this.#closed?.kind === 'aborted' && calls.open.size === 0) calls.nextCompensation();
+    if (this.#ending.closed?.kind === 'aborted' && calls.open.size === 0) calls.nextCompensation();
     const search = this.#agenda.searchBefore(nowMs, cancel);
     if (search.length > 0) return search;
     const events = this.#agenda.take(nowMs, cancel);
@@ -464,37 +314,38 @@ export class WorkflowReplay<E = unknown> {
     if (cancel === undefined) effects.unshift(...calls.start(nowMs));
     if (cancel === undefined)
       return effects.length > 0 || events === undefined ? effects : this.#agenda.events.search();
-    if (events === undefined || effects.length > 0 || this.#end !== undefined) return effects;
+    if (events === undefined || effects.length > 0 || this.#ending.outcome !== undefined) return effects;
     return events.length > 0 ? this.#decide(nowMs) : cancelling();
   }
 
   #stop(defect: WorkflowDefect<E>): [] {
-    this.#stuck = defect;
+    this.#ending.stuck = defect;
     return [];
   }
 
   #reportedDefect(nowMs: number): WorkflowEntry<E> | undefined {
     const { defect, cancellation } = this.#agenda.inbox;
     if (defect === undefined || cancellation !== undefined) return undefined;
-    this.#stuck = { why: defect.message.why, error: defect.message.error };
+    this.#ending.stuck = { why: defect.message.why, error: defect.message.error };
     return { kind: 'stuck', message: defect.position, atMs: nowMs };
   }
 
   /** Returns the entry that confirms the end of the function, if it needs one. */
   #closing(nowMs: number): WorkflowEntry<E> | undefined {
-    if (this.#end === undefined || this.#closed !== undefined) return undefined;
-    const failure = this.#failure;
+    if (this.#ending.outcome === undefined || this.#ending.closed !== undefined) return undefined;
+    const failure = this.#ending.failure;
     if (failure !== undefined) return { ...failure, kind: 'aborted', atMs: nowMs };
     return this.recordsReturn || this.#calls.open.size > 0 ? { kind: 'returned', atMs: nowMs } : undefined;
   }
 
   #rest(): WorkflowProgress<E> {
-    if (this.#stuck !== undefined) return { kind: 'stuck', ...this.#stuck };
+    if (this.#ending.stuck !== undefined) return { kind: 'stuck', ...this.#ending.stuck };
     const { untilMs } = this.#agenda;
     if (this.#calls.open.size > 0) return { kind: this.#calls.busy > 0 ? 'busy' : 'waiting', untilMs };
-    if (this.#end === undefined) return { kind: 'stuck', why: `the function ${FOREIGN_AWAIT}` };
-    if (this.#closed?.kind !== 'aborted') return { kind: 'finished', outcome: this.#end, isCancelled: false };
-    const outcome = { kind: 'failed', error: this.#closed.error } as const;
-    return { kind: 'finished', outcome, isCancelled: this.#cancelled !== undefined };
+    if (this.#ending.outcome === undefined) return { kind: 'stuck', why: `the function ${FOREIGN_AWAIT}` };
+    if (this.#ending.closed?.kind !== 'aborted')
+      return { kind: 'finished', outcome: this.#ending.outcome, isCancelled: false };
+    const outcome = { kind: 'failed', error: this.#ending.closed.error } as const;
+    return { kind: 'finished', outcome, isCancelled: this.#ending.cancelled !== undefined };
   }
 }

@@ -26,7 +26,7 @@ export async function startAnyVersion(
   input: unknown,
   options: WorkflowStartOptions & Requested = {},
 ): Promise<void> {
-  await store.start([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
+  await store.starts.add([runJob(store.context, store.workflow, { id, version: ANY_VERSION, input }, options)]);
 }
 
 /** The version of this worker, unless another that is running has a newer one. Never rejects. */

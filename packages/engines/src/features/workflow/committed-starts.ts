@@ -5,7 +5,8 @@ import { UNFINISHED } from '../queue/keyed-jobs.ts';
 import { type QueueSchema, validated } from '../queue-jobs/schema.ts';
 import { startAnyVersion } from './any-version.ts';
 import { REQUESTED_AT } from './storage/format.ts';
-import type { RunStore, Start } from './storage/run-store.ts';
+import type { Start } from './storage/run-starts.ts';
+import type { RunStore } from './storage/run-store.ts';
 import type { RelayedStart } from './storage/signal-relay.ts';
 
 /** The most signal-queue jobs to look at. Only signals to a run that does not exist can be ahead of its start. */
@@ -43,9 +44,9 @@ export async function committedRun(
 /** Starts a run, unless it exists or a start from SQL has committed. */
 export function startBehindSql(store: RunStore, job: NewQueueJob, tx: unknown, schema?: QueueSchema): Promise<Start[]> {
   const behind = store.port.hasIntake && { behind: { queue: store.signalQueue.name, key: job.id } };
-  return store.start([{ ...job, ...behind }], tx).catch(async (error: unknown) => {
+  return store.starts.add([{ ...job, ...behind }], tx).catch(async (error: unknown) => {
     if (!(error instanceof IntakeAheadError)) throw error;
     await committedRun(store, job.id, schema);
-    return store.start([job], tx);
+    return store.starts.add([job], tx);
   });
 }

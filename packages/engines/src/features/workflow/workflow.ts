@@ -89,7 +89,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
     const job = this.#newRun(id, copy, options, version, undefined, caller);
     // The copy of the input is pending too.
     const [start] = await context.pendingCalls.run(2 * job.data.length, () =>
-      isRelayed ? this.store.start([job]) : startBehindSql(this.store, job, options.tx, schema),
+      isRelayed ? this.store.starts.add([job]) : startBehindSql(this.store, job, options.tx, schema),
     );
     if (start!.mismatch !== undefined && comparesContent(options)) throw start!.mismatch;
     return start!.isNew;
@@ -99,7 +99,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never, S = WorkflowSignals>
   startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>, version?: number): void {
     const { schema } = this.#definition;
     if (schema !== undefined) validateSynchronously(schema, storable('the input', input), 'the input', 'workflow');
-    const { mismatch } = this.store.startWithin(
+    const { mismatch } = this.store.starts.addWithin(
       tx,
       this.#newRun(id, storableInput('the input', input), options, version),
     );

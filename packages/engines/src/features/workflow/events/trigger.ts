@@ -75,7 +75,7 @@ export class RunTrigger implements TriggerTarget<WorkflowTriggerAction, Effect> 
     this.#runs = runs;
     const send = async (lists: readonly (readonly NewQueueJob[])[]): Promise<undefined[]> => {
       const distinct = Array.from(Map.groupBy(lists.flat(), ({ id }) => id).values(), ([first]) => first!);
-      for (const jobs of inRequests(distinct)) await runs.store.start(jobs);
+      for (const jobs of inRequests(distinct)) await runs.store.starts.add(jobs);
       return lists.map(() => undefined);
     };
     this.#starts = new Batcher({ ...BATCH, concurrentMax: 4, isolates: (error) => !isTransient(error), send });

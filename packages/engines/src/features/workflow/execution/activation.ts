@@ -3,19 +3,11 @@
  * One level-triggered loop looks at the state and does the next thing.
  */
 import { WakeableWait } from '@quorate/env/async';
-import { offAbort, onAbort, reasonOf } from '@quorate/patterns/base';
-import {
-  type WorkflowCallId,
-  type WorkflowEffect,
-  type WorkflowProgress,
-  type WorkflowReplay,
-  workflowCallKey,
-} from '@quorate/patterns/workflow';
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import type { WorkflowCallId, WorkflowProgress, WorkflowReplay } from '@quorate/patterns/workflow';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
-import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
-import { isEngineError } from '../../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
 import { EventSearches } from '../events/searches.ts';
@@ -25,28 +17,21 @@ import { OutputWriter } from '../output/writer.ts';
 import type { WorkflowFunction } from '../scope.ts';
 import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
-import { Children, KeyDeadlock, type ParentRun } from './children.ts';
-import { callbackOutcome, postponedOutcome, stuckOutcome } from './endings.ts';
-import { checkParent, earlyRelease, Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
-import {
-  cancellationOf,
-  type Defect,
-  type Delivery,
-  FunctionHost,
-  isDelivery,
-  type StepRequest,
-} from './function-host.ts';
+import { Children } from './children.ts';
+import { type Effect, type ExecutingRun, executeEffects } from './effects.ts';
+import { stuckOutcome } from './endings.ts';
+import { errorOutcome } from './error-outcome.ts';
+import { checkParent, earlyRelease } from './family-writes.ts';
+import { type Defect, type Delivery, FunctionHost, isDelivery } from './function-host.ts';
 import { endRun } from './handover.ts';
 import { claimLost, Journal, type Reservation } from './journal.ts';
-import { recordKept, spawnsLast } from './kept-calls.ts';
+import { checkLimits, oversizedOutcome } from './journal-limits.ts';
 import { ListsAtClaim } from './lists-at-claim.ts';
-import { Terminated } from './messages.ts';
 import { checkerOf, startFunction } from './opening.ts';
-import { isLasting, Postponed } from './persist.ts';
+import { PendingWork } from './pending-work.ts';
 import type { RunProgress } from './progress.ts';
 import type { RunCache } from './run-cache.ts';
 import { StepGate } from './step-gate.ts';
-import { StepAttempt, type StepRun } from './steps.ts';
 import { SHORT_WAIT_MS, suspend, waitsBegunBy } from './suspension.ts';
 
 /** Longer than any claim that is ending. */
@@ -67,12 +52,11 @@ export interface WorkerState {
   readonly draining: AbortSignal;
 }
 
-type Effect = WorkflowEffect<ErrorDetails>;
 /** An outcome, if the claim should end. */
 type Next = QueueOutcome | Promise<QueueOutcome | undefined> | undefined;
 type Progress<Kind> = WorkflowProgress<ErrorDetails> & { readonly kind: Kind };
 
-export class Activation implements StepRun, ParentRun {
+export class Activation implements ExecutingRun {
   readonly definition: Definition;
   readonly store: RunStore;
   readonly id: string;
@@ -81,24 +65,14 @@ export class Activation implements StepRun, ParentRun {
   readonly ttlMs: number;
   readonly data: RunData;
   readonly listsAtClaim: ListsAtClaim;
+  readonly children: Children;
+  readonly work: PendingWork;
   isOver = false;
   journal!: Journal;
-  #host!: FunctionHost;
+  host!: FunctionHost;
   readonly #worker: WorkerState;
   readonly #claim: HeldJob;
-  readonly #children: Children;
   readonly #pause: WakeableWait;
-  readonly #steps = new Map<string, StepAttempt>();
-  /** The transactions that are waiting for their place in the journal, in the order of their `commit` effects. */
-  readonly #commits: ((reservation: Promise<Reservation>) => void)[] = [];
-  /** The number of steps, writes and messages in flight. */
-  #inFlight = 0;
-  /** The number of entries and transactions that are being written. The kernel must see them before it decides. */
-  #writes = 0;
-  /** Set if any of that has failed, or the claim has ended. */
-  #failure: { readonly error: unknown } | undefined;
-  /** Set once the run must start nothing more. The claim ends with it when nothing is in flight. */
-  #halt: (() => QueueOutcome) | undefined;
   /** How many records of the inbox the run had read when it was suspended, if that is known. */
   #seenBefore: number = Number.POSITIVE_INFINITY;
   #deliveries = 0;
@@ -120,7 +94,8 @@ export class Activation implements StepRun, ParentRun {
     this.#worker = worker;
     this.#claim = claim;
     this.#pause = new WakeableWait(this.definition.context.env);
-    this.#children = new Children(this);
+    this.work = new PendingWork(this, this.#wake);
+    this.children = new Children(this);
   }
 
   get caller(): HeldJob['caller'] {
@@ -132,15 +107,15 @@ export class Activation implements StepRun, ParentRun {
   }
 
   get kernel(): WorkflowReplay<ErrorDetails> {
-    return this.#host.kernel;
+    return this.host.kernel;
   }
 
   get progress(): RunProgress {
-    return this.#host.progress;
+    return this.host.progress;
   }
 
   get output(): OutputWriter {
-    this.#output ??= new OutputWriter(this, (work) => this.#track(work));
+    this.#output ??= new OutputWriter(this, (promise) => this.work.track(promise));
     return this.#output;
   }
 
@@ -149,13 +124,13 @@ export class Activation implements StepRun, ParentRun {
   }
 
   get gate(): StepGate {
-    this.#gate ??= new StepGate(this, (work) => this.#track(work));
+    this.#gate ??= new StepGate(this, (promise) => this.work.track(promise));
     return this.#gate;
   }
 
   get #searches(): EventSearches {
-    const tracking = { track: this.#track.bind(this), trackWrite: this.#trackWrite.bind(this) };
-    this.#ownSearches ??= new EventSearches(this, this.#host, { ...tracking, wakers: this.#worker.wakers });
+    const tracking = { track: this.work.track.bind(this.work), trackWrite: this.work.trackWrite.bind(this.work) };
+    this.#ownSearches ??= new EventSearches(this, this.host, { ...tracking, wakers: this.#worker.wakers });
     return this.#ownSearches;
   }
 
@@ -177,7 +152,7 @@ export class Activation implements StepRun, ParentRun {
       const isResumed = await this.#resume();
       if (!isResumed) await this.#load();
       if (this.journal.follows.journal === 0) this.#claim.recordWait();
-      if (this.journal.usage > 1) return this.#oversized();
+      if (this.journal.usage > 1) return oversizedOutcome(this);
       if (this.data.parent !== undefined) {
         if (this.journal.follows.journal === 0) await checkParent(this);
         const release = await earlyRelease(this);
@@ -185,11 +160,11 @@ export class Activation implements StepRun, ParentRun {
       }
       // An attempt that has crashed may have left chunks behind.
       if (this.#claim.job.crashes > 0) await this.output.load();
-      this.#host.onDefect = this.#wake;
+      this.host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
       if (this.journal.events.ended.length > 0) this.#searches.removeLeftovers(this.#claim.job.crashes > 0);
       if (isResumed) this.kernel.unblock();
-      if (!isResumed) await startFunction(this, this.#host, run, this.#claim.job.crashes > 0);
+      if (!isResumed) await startFunction(this, this.host, run, this.#claim.job.crashes > 0);
       const outcome = await this.#loop();
       this.#claim.history.setRetried(this.#nowMs, this.journal.summary.retriedError);
       if (this.#output !== undefined)
@@ -198,18 +173,7 @@ export class Activation implements StepRun, ParentRun {
         );
       return outcome;
     } catch (error) {
-      if (error instanceof Orphaned) return orphanOutcome(this);
-      if (error instanceof OrphanInTheWay) return { kind: 'release', delayMs: this.#worker.pollMs, yieldsSlot: true };
-      if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
-      // The error of a cancellation is a refusal too, and must not be taken for the refusal of an oversized write.
-      if (this.#claim.interruption === 'cancelled') return RELEASE;
-      if (error instanceof Postponed) return postponedOutcome(this, error);
-      if (isCallbackFailure(error))
-        return { ...callbackOutcome(this, this.#claim.job, error), follows: this.journal?.follows };
-      const isHandedBack = this.#failure?.error === error || context.shutdown.closing.aborted;
-      if (isLasting(error) || error instanceof KeyDeadlock || !(isHandedBack || isEngineError(error)))
-        return this.#stuck({ why: reasonOf(error), error: errorDetailsOf(error) });
-      return this.#claim.interruption === 'lost' ? undefined : RELEASE;
+      return errorOutcome(this, this.#claim, error, this.#worker.pollMs);
     } finally {
       this.#interrupt(false, undefined);
       this.#gate?.close();
@@ -228,10 +192,11 @@ export class Activation implements StepRun, ParentRun {
   }
 
   append(entry: Entry): Promise<void> {
-    const write = (): Promise<void> => this.journal.append(entry, this.#host.restart !== undefined);
+    const write = (): Promise<void> => this.journal.append(entry, this.host.restart !== undefined);
     const written = 'call' in entry && entry.call.type === 'waitFor' ? this.#searches.append(entry, write) : write();
-    this.#trackWrite(written);
-    if (entry.kind === 'abandoned' && this.#host.taskOf(entry.call)?.limits) this.#track(this.gate.abandon(entry.call));
+    this.work.trackWrite(written);
+    if (entry.kind === 'abandoned' && this.host.taskOf(entry.call)?.limits)
+      this.work.track(this.gate.abandon(entry.call));
     // A step that is given up between its attempts may have emitted chunks under an earlier claim.
     if ('call' in entry && entry.call.type === 'step')
       this.outputIf(entry.kind === 'abandoned' && entry.tookMs === undefined)?.confirm(entry, written);
@@ -239,7 +204,7 @@ export class Activation implements StepRun, ParentRun {
   }
 
   attempted(entry: CallEntry): void {
-    this.#host.kernel.attempted(entry);
+    this.host.kernel.attempted(entry);
   }
 
   leave(call: WorkflowCallId): void {
@@ -248,9 +213,9 @@ export class Activation implements StepRun, ParentRun {
 
   reserve(call: WorkflowCallId): Promise<Reservation> {
     if (this.isOver) return Promise.reject(claimLost());
-    this.#host.kernel.committing(call, this.#nowMs);
+    this.host.kernel.committing(call, this.#nowMs);
     this.#wake();
-    return new Promise((resolve) => this.#commits.push(resolve));
+    return new Promise((resolve) => this.work.commits.push(resolve));
   }
 
   #saveProgress(): void {
@@ -272,7 +237,7 @@ export class Activation implements StepRun, ParentRun {
   async #resume(): Promise<boolean> {
     const kept = this.#worker.cache.take(this.jobId);
     if (kept?.data !== this.#claim.job.data) return false;
-    this.#host = kept.host;
+    this.host = kept.host;
     this.journal = kept.journal;
     this.#seenBefore = kept.journal.seen;
     return kept.journal.resume(this);
@@ -280,37 +245,37 @@ export class Activation implements StepRun, ParentRun {
 
   #load(): Promise<void> {
     const { definition, store } = this;
-    this.#host = new FunctionHost(definition.context.env, checkerOf(definition, store));
+    this.host = new FunctionHost(definition.context.env, checkerOf(definition, store));
     // A child records its return. Otherwise a cancellation could change the outcome that its parent has been told.
-    this.#host.kernel.recordsReturn = this.data.parent !== undefined;
-    this.journal = new Journal(this, this.#host.kernel);
+    this.host.kernel.recordsReturn = this.data.parent !== undefined;
+    this.journal = new Journal(this, this.host.kernel);
     return this.journal.load((calls) => checkParent(this).then(() => this.output.forget(calls)));
   }
 
   /** @param isGraceful Whether the steps that still succeed are recorded. */
   #interrupt(isGraceful: boolean, reason: unknown): void {
-    if (isGraceful) this.#halt ??= () => RELEASE;
+    if (isGraceful) this.work.halt ??= () => RELEASE;
     else {
       this.isOver = true;
-      for (const resolve of this.#commits.splice(0)) resolve(Promise.reject(claimLost()));
+      for (const resolve of this.work.commits.splice(0)) resolve(Promise.reject(claimLost()));
     }
-    for (const step of this.#steps.values()) step.interrupt('stopped', reason ?? claimLost());
-    if (!isGraceful && reason !== undefined) this.#failure ??= { error: reason };
+    for (const step of this.work.steps.values()) step.interrupt('stopped', reason ?? claimLost());
+    if (!isGraceful && reason !== undefined) this.work.failure ??= { error: reason };
     this.#wake();
   }
 
   async #loop(): Promise<QueueOutcome> {
-    const { kernel } = this.#host;
+    const { kernel } = this.host;
     // One read between two decisions is enough. More would let a stream of signals hold up the run.
     for (let hasRefreshed = false; ;) {
-      if (this.#failure !== undefined) throw this.#failure.error;
-      if (this.#writes > 0) await this.#pause.until(Infinity);
+      if (this.work.failure !== undefined) throw this.work.failure.error;
+      if (this.work.writes > 0) await this.#pause.until(Infinity);
       else if (this.journal.isStale && !hasRefreshed) {
         await this.journal.refresh();
         hasRefreshed = true;
       } else {
         hasRefreshed = false;
-        const isIdle = this.#inFlight === 0 && !kernel.hasAttempts;
+        const isIdle = this.work.inFlight === 0 && !kernel.hasAttempts;
         const outcome = await this.#advance(kernel.next(this.#nowMs), isIdle);
         if (outcome !== undefined) return outcome;
       }
@@ -318,19 +283,21 @@ export class Activation implements StepRun, ParentRun {
   }
 
   #advance(progress: WorkflowProgress<ErrorDetails>, isIdle: boolean): Next {
-    if (progress.kind === 'stuck') return progress.isPause ? this.#paused(progress) : this.#stuck(progress);
+    if (progress.kind === 'stuck') return progress.isPause ? this.#paused(progress) : this.stuck(progress);
     if (this.#repeats && isIdle && this.journal.hasWritten) return RELEASE;
     const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
     this.#hasCaughtUp ||= deliveries.length === 0;
     if (this.#hasCaughtUp) this.#saveProgress();
     if (progress.kind === 'finished') return isIdle ? this.#finish(progress) : this.#waitUntil(undefined);
     if (deliveries.length > 0) return this.#deliver(deliveries);
-    this.#checkLimits();
-    if (this.#halt !== undefined && isIdle) return this.#halt();
+    checkLimits(this);
+    if (this.work.halt !== undefined && isIdle) return this.work.halt();
     if (progress.kind === 'effects' && progress.effects[0]?.kind === 'search')
       return this.#searches.search(progress.effects[0]);
     if (progress.kind === 'effects')
-      return isIdle ? this.#beginWaits(progress.effects) : void this.#act(progress.effects);
+      return isIdle
+        ? this.#beginWaits(progress.effects)
+        : void executeEffects(this, progress.effects, this.#worker.draining);
     if (progress.untilMs !== undefined && progress.untilMs <= this.#nowMs) this.journal.isStale = true;
     if (this.journal.isStale) return undefined;
     return isIdle && progress.kind === 'waiting' ? this.#suspend(progress.untilMs) : this.#waitUntil(progress.untilMs);
@@ -344,92 +311,8 @@ export class Activation implements StepRun, ParentRun {
         () => {},
       );
     // Otherwise a step could continue during the turn, and its calls would pass for those of the function.
-    if (this.#steps.size > 0) await microtasksDrained();
-    await this.#host.deliver(deliveries);
-  }
-
-  #act(effects: readonly Effect[]): void {
-    if (this.#worker.draining.aborted && effects.some(({ kind }) => kind === 'run')) this.#halt ??= () => RELEASE;
-    const spawns = [];
-    for (const effect of this.journal.continued === undefined ? effects : spawnsLast(effects)) {
-      if (this.journal.continued !== undefined && recordKept(this, this.journal.continued, effect)) continue;
-      if (effect.kind === 'record') void this.append(effect.entry);
-      else if (effect.kind === 'commit') this.#commits.shift()!(this.#reserveNow());
-      else if (effect.kind === 'interrupt') {
-        const step = this.#steps.get(workflowCallKey(effect.call));
-        step?.interrupt('cancelled', cancellationOf(effect.call, effect.error));
-        if (effect.isDetached) step?.detach();
-      } else if (this.#halt !== undefined) {
-        if (effect.kind === 'run') this.leave(effect.call);
-      } else if (effect.kind === 'cancel') this.#track(this.#children.cancel(effect));
-      else if (effect.kind === 'spawn') spawns.push({ ...effect, spec: this.#host.taskOf(effect.call).child! });
-      else if (effect.kind === 'run') this.#attempt(effect);
-    }
-    if (spawns.length > 0) this.#track(this.#children.start(spawns));
-  }
-
-  #attempt(request: StepRequest): void {
-    const key = workflowCallKey(request.call);
-    const task = this.#host.taskOf(request.call);
-    const step = new StepAttempt(this, task, request);
-    this.#steps.set(key, step);
-    this.#track(
-      task.inContext!(() => step.run()),
-      () => this.#steps.get(key) === step && this.#steps.delete(key),
-    );
-  }
-
-  async #reserveNow(): Promise<Reservation> {
-    this.#writes++;
-    const reservation = await this.journal.reserve();
-    const { end } = reservation;
-    // The callers end each reservation once.
-    reservation.end = () => {
-      end();
-      this.#writes--;
-      this.#wake();
-    };
-    return reservation;
-  }
-
-  #track(work: Promise<unknown>, onEnd?: () => void): void {
-    this.#inFlight++;
-    const end = (): void => {
-      this.#inFlight--;
-      onEnd?.();
-      this.#wake();
-    };
-    work.then(end, (error: unknown) => {
-      if (error instanceof Postponed) this.#halt ??= () => postponedOutcome(this, error);
-      else this.#failure ??= { error };
-      end();
-    });
-  }
-
-  #trackWrite(written: Promise<void>): void {
-    this.#writes++;
-    this.#track(written, () => this.#writes--);
-  }
-
-  #checkLimits(): void {
-    const { context, name } = this.definition;
-    if (this.journal.usage > 1) this.#halt ??= () => this.#oversized();
-    else if (this.journal.usage > 0.5) {
-      const message = `run ${this.id} of workflow ${name} has used half of its ${this.#limit}: call wf.restart(), split it into child workflows, or return smaller results`;
-      context.warnings.once('QUORATE_WORKFLOW', message, { key: `limit ${name}/${this.id}` });
-    }
-  }
-
-  get #limit(): string {
-    const { entriesMax, sizeMaxBytes } = this.definition;
-    const isCount = this.journal.count / entriesMax >= this.journal.sizeBytes / sizeMaxBytes;
-    return isCount ? `entriesMax of ${entriesMax}` : `sizeMaxBytes of ${sizeMaxBytes}`;
-  }
-
-  #oversized(): QueueOutcome {
-    return this.#stuck({
-      why: `its journal and signals exceed the ${this.#limit}: raise that limit, or terminate the run`,
-    });
+    if (this.work.steps.size > 0) await microtasksDrained();
+    await this.host.deliver(deliveries);
   }
 
   /**
@@ -441,11 +324,11 @@ export class Activation implements StepRun, ParentRun {
     const { pollMs } = this.#worker;
     const now = env.clock.monotonic();
     const dueAt = untilMs === undefined ? Infinity : now + Math.ceil(untilMs - serverClock.now());
-    const at = this.#halt === undefined ? Math.min(dueAt, (Math.floor(now / pollMs) + 1) * pollMs) : dueAt;
+    const at = this.work.halt === undefined ? Math.min(dueAt, (Math.floor(now / pollMs) + 1) * pollMs) : dueAt;
     if (at > now) await this.#pause.until(at);
     if (env.clock.monotonic() < at) return;
     this.journal.isStale = true;
-    for (const step of this.#steps.values()) step.announce(pollMs);
+    for (const step of this.work.steps.values()) step.announce(pollMs);
   }
 
   /** Usually the run has nothing more to do, and its settlement carries the entries. */
@@ -454,24 +337,24 @@ export class Activation implements StepRun, ParentRun {
     const isPlain = !kernel.hasChildren && !journal.isStale && journal.continued === undefined && !this.#repeats;
     const entries = isPlain ? waitsBegunBy(effects) : undefined;
     const unsent = entries && journal.anticipate(entries);
-    if (unsent === undefined) return void this.#act(effects);
+    if (unsent === undefined) return void executeEffects(this, effects, this.#worker.draining);
     const next = kernel.next(this.#nowMs);
-    this.#checkLimits();
+    checkLimits(this);
     const isResting = next.kind === 'waiting' && (next.untilMs ?? Infinity) > this.#nowMs + SHORT_WAIT_MS;
-    if (isResting && this.#halt === undefined) return this.#suspend(next.untilMs, unsent);
-    this.#trackWrite(journal.send(unsent));
+    if (isResting && this.work.halt === undefined) return this.#suspend(next.untilMs, unsent);
+    this.work.trackWrite(journal.send(unsent));
     return next.kind === 'effects' ? this.#advance(next, false) : undefined;
   }
 
   #suspend(untilMs: number | undefined, unsent?: JournalWrite): Promise<QueueOutcome> {
     this.#gate?.close();
-    const run = { data: this.#claim.job.data, host: this.#host, journal: this.journal, children: this.#children };
+    const run = { data: this.#claim.job.data, host: this.host, journal: this.journal, children: this.children };
     return suspend(this, { ...run, cache: this.#worker.cache, seenBefore: this.#seenBefore, untilMs, unsent });
   }
 
   #finish(finished: Progress<'finished'>): Promise<QueueOutcome> {
-    return endRun(this, this.#host, finished, (parent, outcome) =>
-      this.#children.report(parent, outcome, this.#worker.keepMs),
+    return endRun(this, this.host, finished, (parent, outcome) =>
+      this.children.report(parent, outcome, this.#worker.keepMs),
     );
   }
 
@@ -480,12 +363,12 @@ export class Activation implements StepRun, ParentRun {
    * the calls in flight may record something while it is being written.
    */
   async #paused(defect: Defect): Promise<QueueOutcome> {
-    while (this.journal.lastKind !== 'paused' || this.#writes > 0)
+    while (this.journal.lastKind !== 'paused' || this.work.writes > 0)
       await this.append({ kind: 'paused', error: defect.error!, causes: defect.causes, atMs: this.#nowMs });
-    return this.#stuck(defect);
+    return this.stuck(defect);
   }
 
-  #stuck(defect: Defect): QueueOutcome {
+  stuck(defect: Defect): QueueOutcome {
     return { ...stuckOutcome(this, defect), follows: this.journal?.follows };
   }
 }

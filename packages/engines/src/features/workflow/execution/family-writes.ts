@@ -70,12 +70,12 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
   const { journal } = run;
   if (proof === undefined) {
     for (const job of retried) await journal.persist(async () => retry(run, store, await store.job(job.id), job));
-    return persistOrPostpone(run, () => store.start(jobs));
+    return persistOrPostpone(run, () => store.starts.add(jobs));
   }
   const { seen } = journal;
   const added = new Map<NewQueueJob, Added>();
   for (let left = jobs; left.length > 0; left = left.filter((job) => !added.has(job))) {
-    const starts = await persistOrPostpone(run, () => store.start(left));
+    const starts = await persistOrPostpone(run, () => store.starts.add(left));
     await journal.checkpoint();
     if (starts.every(({ isAdded }) => isAdded) && (await isRequestStored(run, store, left))) {
       for (const job of left) added.set(job, { isRunning: true });

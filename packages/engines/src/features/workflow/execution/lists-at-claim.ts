@@ -2,7 +2,7 @@
 import type { ClaimedLists, JournalRead } from '../../../ports/journal-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
-import type { Records } from '../storage/run-store.ts';
+import type { Records } from '../storage/run-batches.ts';
 
 /**
  * A run that has waited longer for a slot reads its inbox again, because it may have been cancelled meanwhile. The time

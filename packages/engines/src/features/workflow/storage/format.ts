@@ -332,6 +332,9 @@ export const storableInput = (what: string, value: unknown): unknown =>
 export const storable = (what: string, value: unknown): unknown =>
   storedCopy(what, value, { maxBytes: VALUE_MAX_BYTES, dropsMethods: true });
 
+/** Reads the payload of a run without decoding its input. */
+export const fieldsIn = (payload: string = '{}'): Partial<Omit<RunData, 'input'>> => JSON.parse(payload) ?? {};
+
 /** The inverse of `runJob`. Fields are missing if the job is not a run. */
 export const runDataOf = (values: Values, job: { readonly data: string }, reading: Reading): Partial<RunData> =>
   values.unpack(JSON.parse(job.data) ?? {}, ['input'], reading);

@@ -1,6 +1,5 @@
 /** Reads and writes the runs of one workflow. Concurrent runs share their requests. */
 
-import { Batcher } from '@quorate/env/async';
 import { LruMap } from '@quorate/patterns/resilience';
 import type {
   InboxResult,
@@ -11,7 +10,7 @@ import type {
   JournalWrite,
   UnclaimedEnd,
 } from '../../../ports/journal-store.ts';
-import type { NewQueueJob, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { retry } from '../../../runtime/async/retry.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
@@ -20,12 +19,10 @@ import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts'
 import type { WhenUsedOptions } from '../../../runtime/identity.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { syncStoresOf } from '../../../runtime/sync-stores.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { Announcements } from '../../queue/announcements.ts';
 import { Queue } from '../../queue/queue.ts';
 import { isSeen, type Seen } from '../../queue/seen-jobs.ts';
-import { Meter } from '../../stats/meter.ts';
 import { DeadlineTimers } from './deadline-jobs.ts';
 import { FirstSignals } from './first-signals.ts';
 import {
@@ -33,30 +30,28 @@ import {
   DEFAULT_LIMITS,
   type Entry,
   failureText,
+  fieldsIn,
   isNote,
   jobIdOf,
   type Message,
   type Note,
   outcomeOf,
   queueOf,
-  type RunData,
   type RunFailure,
   type RunLimits,
   resultMessage,
-  runDataOf,
   type Signal,
   signalQueueOf,
 } from './format.ts';
-import { isObsolete, listStartsOf, startFingerprintOf } from './generations.ts';
+import { isObsolete, listStartsOf } from './generations.ts';
 import { type Behind, InboxWriter, type InboxWriterOptions, type Post, type PostResult } from './inbox-writer.ts';
 import { Receipts } from './receipts.ts';
-import { BATCH, itemsIn, itemText } from './records.ts';
+import { itemsIn, itemText } from './records.ts';
 import { Replies, type Reply } from './replies.ts';
+import { JOBS_PER_READ, type Records, RunBatches } from './run-batches.ts';
+import { RunStarts } from './run-starts.ts';
 import { UnreadSignals } from './unread-signals.ts';
 
-const JOBS_PER_READ = 100;
-/** A job with a larger input or result is read by itself. */
-const BATCHED_VALUE_MAX_BYTES = 2 ** 16;
 const SEND_ATTEMPTS = 3;
 const STORES_MAX = 1000;
 const GAP_PER_REQUEST_MS = 0.25;
@@ -69,32 +64,12 @@ function portOf({ backend }: Context<unknown>): Port {
   throw new EngineError('unsupported', message);
 }
 
-/** The records that one request has found for one read. */
-export interface Records {
-  readonly records: readonly string[];
-  readonly isComplete: boolean;
-  /** Whether the read's `keyQueue` is known to have had no job of this run. */
-  readonly isWithoutKeyJobs: boolean;
-}
-
 /** The payload of a job of the signal queue. `id` is that of the run. */
 export interface RelayedSignal extends WhenUsedOptions {
   readonly id: string;
   readonly message: Signal;
   readonly ifRunning?: boolean | undefined;
 }
-
-/** What has become of a run that was to be started. */
-export interface Start {
-  readonly isNew: boolean;
-  /** Set if the last request has added it, and no earlier attempt. */
-  readonly isAdded?: true;
-  /** Set if it exists with another input. */
-  readonly mismatch?: EngineError;
-}
-
-/** Reads the payload of a run without decoding its input. */
-const fieldsIn = (payload: string = '{}'): Partial<Omit<RunData, 'input'>> => JSON.parse(payload) ?? {};
 
 interface ItemOf {
   readonly journal: Entry | Note;
@@ -116,10 +91,8 @@ export class RunStore {
   readonly replyHints: Announcements;
   readonly firstSignals: FirstSignals;
   readonly timers: DeadlineTimers;
-  readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
-  readonly #reads: Batcher<JournalRead, Records>;
-  readonly #payloads: Batcher<string, string | undefined>;
-  readonly #relayTimes: Batcher<string, number | undefined>;
+  readonly starts: RunStarts = new RunStarts(this);
+  readonly #batches: RunBatches = new RunBatches(this);
   readonly #inboxes: InboxWriter;
   /** A second writer for the signals of transactions, for which the first writer may be waiting. */
   readonly #relays: InboxWriter;
@@ -138,22 +111,16 @@ export class RunStore {
       open: (signal) => this.port.announceReply && this.port.outputs?.(this.queue, signal),
       gapPerListenerMs: GAP_PER_REQUEST_MS,
     });
-    // With two requests in flight, the server commits one batch while this process prepares the next.
-    const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
-    this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
-    this.#reads = new Batcher({ ...batch, send: (reads) => this.#load(reads) });
-    this.#payloads = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readPayloads(ids) });
-    this.#relayTimes = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readRelayTimes(ids) });
     this.firstSignals = new FirstSignals({
       values: context.values,
       page: (id, from) => this.read({ id, list: 'inbox', from }),
-      dataOf: async (id) => fieldsIn(await this.#payloads.add(id)),
+      dataOf: async (id) => fieldsIn(await this.#batches.payloads.add(id)),
     });
     const inboxes: InboxWriterOptions = {
       env: context.env,
       timeoutMs,
       send: (writes) => this.#post(writes),
-      limitsOf: async (id) => fieldsIn(await this.#payloads.add(id)).limits ?? DEFAULT_LIMITS,
+      limitsOf: async (id) => fieldsIn(await this.#batches.payloads.add(id)).limits ?? DEFAULT_LIMITS,
     };
     this.#inboxes = new InboxWriter(inboxes);
     this.#relays = new InboxWriter(inboxes);
@@ -169,68 +136,16 @@ export class RunStore {
     return isSeen({ ...job, addedAtMs: Math.max(job.addedAtMs, fieldsIn(job.data).origin?.atMs ?? 0) }, this.seen);
   }
 
-  /** Adds the runs that do not exist. */
-  async start(jobs: readonly NewQueueJob[], tx?: unknown): Promise<Start[]> {
-    // Without a transaction, the timers go first, so that a crash leaves no run without its timer.
-    if (tx === undefined) await this.timers.add(jobs);
-    const added = await this.jobQueue.addJobs(jobs, tx);
-    const startOf = async (job: NewQueueJob): Promise<Start> => {
-      if (tx !== undefined) return this.#startOf(job, await this.port.payloadWithin!(tx, this.queue, job.id));
-      const stored = await this.send(() => this.#payloads.add(job.id), true);
-      if (stored !== undefined) await this.timers.remove(job, stored);
-      return this.#startOf(job, stored);
-    };
-    const starts = await Promise.all(
-      jobs.map(
-        async (job, at): Promise<Start> => (added[at] === undefined ? startOf(job) : { isNew: true, isAdded: true }),
-      ),
-    );
-    const fresh = jobs.filter((_, at) => starts[at]!.isNew);
-    if (tx !== undefined) await this.timers.add(fresh, tx);
-    this.#count(fresh, tx !== undefined);
-    return starts;
-  }
-
-  /** Like `start`, in a synchronous transaction. */
-  startWithin(tx: unknown, job: NewQueueJob): Start {
-    this.jobQueue.addJobsWithin(tx, [job]);
-    const start = this.#startOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
-    if (start.isNew) this.timers.addWithin(tx, job);
-    if (start.isNew) this.#count([job], true);
-    return start;
-  }
-
-  #count(jobs: readonly NewQueueJob[], isInTransaction: boolean): void {
-    const ids = jobs.map(({ id }) => id);
-    Meter.of(this.context, `workflow/${this.workflow}`)?.addedJobs(ids, isInTransaction);
-  }
-
-  /**
-   * Compares a start with the stored run. The token shows whose run that is, even if an earlier attempt of the same
-   * call has added it.
-   */
-  #startOf(job: NewQueueJob, stored: string | undefined): Start {
-    if (stored === undefined || stored === job.data) return { isNew: true };
-    const { values } = this.context;
-    const { id, input, token } = runDataOf(values, job, 'decode');
-    const existing = fieldsIn(stored);
-    const first = startFingerprintOf(values, existing);
-    if (first === undefined || first === startFingerprintOf(values, { input }))
-      return { isNew: existing.token === token };
-    const message = `run ${id} of workflow ${this.workflow} was started with another input: use a new id for new work`;
-    return { isNew: false, mismatch: new EngineError('mismatch', message) };
-  }
-
   /**
    * Returns the length of the inbox, or undefined if the claim has ended or the write does not follow what is stored.
    */
   append(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
-    return this.#appends.add({ ttlMs, ...write }, write.record.length + (write.lastRead?.record.length ?? 0));
+    return this.#batches.appends.add({ ttlMs, ...write }, write.record.length + (write.lastRead?.record.length ?? 0));
   }
 
   /** Like `append`, for a write that may have to wait for a transaction. No other run waits with it. */
   async appendAlone(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
-    return (await this.#append([{ ttlMs, ...write }]))[0];
+    return (await this.#batches.sendAppends([{ ttlMs, ...write }]))[0];
   }
 
   /** Stores the reply to a request, unless it has one. */
@@ -241,7 +156,7 @@ export class RunStore {
   }
 
   read(read: JournalRead): Promise<Records> {
-    return this.#reads.add(read);
+    return this.#batches.reads.add(read);
   }
 
   /** Yields the records of a list. It holds one page at a time. */
@@ -378,12 +293,12 @@ export class RunStore {
 
   /** Returns the payload of a job. Concurrent calls share their requests. */
   payload(id: string): Promise<string | undefined> {
-    return this.#payloads.add(id);
+    return this.#batches.payloads.add(id);
   }
 
   /** Returns when a job of the signal queue was added, if it exists. Concurrent calls share their requests. */
   relayAddedAtMs(id: string): Promise<number | undefined> {
-    return this.#relayTimes.add(id);
+    return this.#batches.relayTimes.add(id);
   }
 
   /** Returns the jobs that exist, by id. */
@@ -441,39 +356,6 @@ export class RunStore {
     const { listeners } = this.context.state(RunStores);
     for (const [index, { id }] of writes.entries()) if (results[index] === 'stored') listeners.get(id)?.();
     return results;
-  }
-
-  async #append(writes: readonly (JournalWrite & { readonly ttlMs: number })[]): Promise<(number | undefined)[]> {
-    // A run that this process has lost and claimed again may have two writes here, which must not share a request.
-    const seen = new Set<string>();
-    const count = writes.findIndex(({ id }) => seen.size === seen.add(id).size);
-    const [first, rest] = count < 0 ? [writes, []] : [writes.slice(0, count), writes.slice(count)];
-    const ttlMs = Math.max(...first.map((write) => write.ttlMs));
-    const lengths = await this.request(() => this.port.append(this.queue, first, ttlMs));
-    return [...lengths, ...(rest.length === 0 ? [] : await this.#append(rest))];
-  }
-
-  async #load(reads: readonly JournalRead[]): Promise<(Records | Promise<Records>)[]> {
-    const { records, complete, withoutKeyJobs } = await this.request(() => this.port.load(this.queue, reads));
-    return reads.map((read, index) => {
-      const found = records[index] ?? [];
-      // A long list has filled the page. The reads behind it go ahead of its next page.
-      if (index >= complete && found.length === 0) return this.read(read);
-      return { records: found, isComplete: index < complete, isWithoutKeyJobs: withoutKeyJobs?.[index] === true };
-    });
-  }
-
-  async #readPayloads(ids: readonly string[]): Promise<(string | undefined)[]> {
-    const payloads = new Map<string, string | undefined>();
-    const jobs = await this.request(() => this.port.get(this.queue, [...new Set(ids)], BATCHED_VALUE_MAX_BYTES));
-    for (const job of jobs) payloads.set(job.id, (job.isAbridged ? await this.job(job.id) : job)?.data);
-    return ids.map((id) => payloads.get(id));
-  }
-
-  async #readRelayTimes(ids: readonly string[]): Promise<(number | undefined)[]> {
-    const jobs = await this.request(() => this.port.get(this.signalQueue.name, [...new Set(ids)], 0));
-    const times = new Map(jobs.map(({ id, addedAtMs }) => [id, addedAtMs]));
-    return ids.map((id) => times.get(id));
   }
 }
 

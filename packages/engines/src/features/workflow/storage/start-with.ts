@@ -73,7 +73,7 @@ async function start(store: RunStore, { id, signal, code }: StartingSignal): Pro
     [CALLER]: { context },
     [REQUESTED_AT]: signal.isTransactional ? signal.atMs : undefined,
   };
-  const [started] = await store.start([
+  const [started] = await store.starts.add([
     runJob(store.context, store.workflow, { id, ...(await code()), input }, options),
   ]);
   return started!.isNew;

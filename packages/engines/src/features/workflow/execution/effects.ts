@@ -1,0 +1,57 @@
+/** Executes the kernel's effects: writes entries, and starts or interrupts steps and child workflows. */
+import { type WorkflowEffect, workflowCallKey } from '@quorate/patterns/workflow';
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { RELEASE } from '../../queue/attempt.ts';
+import type { Children, ParentRun } from './children.ts';
+import { cancellationOf, type Defect, type FunctionHost, type StepRequest } from './function-host.ts';
+import type { Journal } from './journal.ts';
+import { recordKept, spawnsLast } from './kept-calls.ts';
+import type { PendingWork } from './pending-work.ts';
+import { StepAttempt, type StepRun } from './steps.ts';
+
+export type Effect = WorkflowEffect<ErrorDetails>;
+
+/** A run whose function this worker is executing. */
+export interface ExecutingRun extends StepRun, ParentRun {
+  readonly journal: Journal;
+  readonly host: FunctionHost;
+  readonly children: Children;
+  readonly work: PendingWork;
+  /** Reports a defect, and returns the outcome that makes the run stuck. */
+  stuck(defect: Defect): QueueOutcome;
+}
+
+/** @param draining Aborts when the worker stops claiming. No further step starts then. */
+export function executeEffects(run: ExecutingRun, effects: readonly Effect[], draining: AbortSignal): void {
+  const { journal, host, children, work } = run;
+  if (draining.aborted && effects.some(({ kind }) => kind === 'run')) work.halt ??= () => RELEASE;
+  const spawns = [];
+  for (const effect of journal.continued === undefined ? effects : spawnsLast(effects)) {
+    if (journal.continued !== undefined && recordKept(run, journal.continued, effect)) continue;
+    if (effect.kind === 'record') void run.append(effect.entry);
+    else if (effect.kind === 'commit') work.commits.shift()!(work.reserveNow());
+    else if (effect.kind === 'interrupt') {
+      const step = work.steps.get(workflowCallKey(effect.call));
+      step?.interrupt('cancelled', cancellationOf(effect.call, effect.error));
+      if (effect.isDetached) step?.detach();
+    } else if (work.halt !== undefined) {
+      if (effect.kind === 'run') run.leave(effect.call);
+    } else if (effect.kind === 'cancel') work.track(children.cancel(effect));
+    else if (effect.kind === 'spawn') spawns.push({ ...effect, spec: host.taskOf(effect.call).child! });
+    else if (effect.kind === 'run') startAttempt(run, effect);
+  }
+  if (spawns.length > 0) work.track(children.start(spawns));
+}
+
+function startAttempt(run: ExecutingRun, request: StepRequest): void {
+  const { host, work } = run;
+  const key = workflowCallKey(request.call);
+  const task = host.taskOf(request.call);
+  const step = new StepAttempt(run, task, request);
+  work.steps.set(key, step);
+  work.track(
+    task.inContext!(() => step.run()),
+    () => work.steps.get(key) === step && work.steps.delete(key),
+  );
+}

@@ -1,0 +1,33 @@
+import { reasonOf } from '@quorate/patterns/base';
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
+import { isEngineError } from '../../../runtime/errors/engine-error.ts';
+import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
+import { KeyDeadlock } from './children.ts';
+import type { ExecutingRun } from './effects.ts';
+import { callbackOutcome, postponedOutcome } from './endings.ts';
+import { Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
+import { Terminated } from './messages.ts';
+import { isLasting, Postponed } from './persist.ts';
+
+/** Decides how a claim ends whose activation has thrown. Undefined leaves the claim to expire. */
+export function errorOutcome(
+  run: ExecutingRun,
+  claim: HeldJob,
+  error: unknown,
+  pollMs: number,
+): QueueOutcome | undefined {
+  const { context } = run.definition;
+  if (error instanceof Orphaned) return orphanOutcome(run);
+  if (error instanceof OrphanInTheWay) return { kind: 'release', delayMs: pollMs, yieldsSlot: true };
+  if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
+  // The error of a cancellation is a refusal too, and must not be taken for the refusal of an oversized write.
+  if (claim.interruption === 'cancelled') return RELEASE;
+  if (error instanceof Postponed) return postponedOutcome(run, error);
+  if (isCallbackFailure(error)) return { ...callbackOutcome(run, claim.job, error), follows: run.journal?.follows };
+  const isHandedBack = run.work.failure?.error === error || context.shutdown.closing.aborted;
+  if (isLasting(error) || error instanceof KeyDeadlock || !(isHandedBack || isEngineError(error)))
+    return run.stuck({ why: reasonOf(error), error: errorDetailsOf(error) });
+  return claim.interruption === 'lost' ? undefined : RELEASE;
+}

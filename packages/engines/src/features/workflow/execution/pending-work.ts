@@ -1,0 +1,62 @@
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { postponedOutcome } from './endings.ts';
+import type { ClaimedRun, Journal, Reservation } from './journal.ts';
+import { Postponed } from './persist.ts';
+import type { StepAttempt } from './steps.ts';
+
+type Run = Pick<ClaimedRun, 'definition' | 'id'> & { readonly journal: Journal };
+
+/** Tracks the asynchronous work that an activation has started, and wakes its loop when some of it ends. */
+export class PendingWork {
+  /** The attempts that are running, by the key of their call. */
+  readonly steps: Map<string, StepAttempt> = new Map();
+  /** The transactions that are waiting for their place in the journal, in the order of their `commit` effects. */
+  readonly commits: ((reservation: Promise<Reservation>) => void)[] = [];
+  /** The number of steps, writes and messages in flight. */
+  inFlight = 0;
+  /** The number of entries and transactions that are being written. The kernel must see them before it decides. */
+  writes = 0;
+  /** Set if any of that has failed, or the claim has ended. */
+  failure: { readonly error: unknown } | undefined;
+  /** Set once the run must start nothing more. The claim ends with it when nothing is in flight. */
+  halt: (() => QueueOutcome) | undefined;
+  readonly #run: Run;
+  readonly #wake: () => void;
+
+  constructor(run: Run, wake: () => void) {
+    this.#run = run;
+    this.#wake = wake;
+  }
+
+  track(work: Promise<unknown>, onEnd?: () => void): void {
+    this.inFlight++;
+    const end = (): void => {
+      this.inFlight--;
+      onEnd?.();
+      this.#wake();
+    };
+    work.then(end, (error: unknown) => {
+      if (error instanceof Postponed) this.halt ??= () => postponedOutcome(this.#run, error);
+      else this.failure ??= { error };
+      end();
+    });
+  }
+
+  trackWrite(written: Promise<void>): void {
+    this.writes++;
+    this.track(written, () => this.writes--);
+  }
+
+  async reserveNow(): Promise<Reservation> {
+    this.writes++;
+    const reservation = await this.#run.journal.reserve();
+    const { end } = reservation;
+    // The callers end each reservation once.
+    reservation.end = () => {
+      end();
+      this.writes--;
+      this.#wake();
+    };
+    return reservation;
+  }
+}

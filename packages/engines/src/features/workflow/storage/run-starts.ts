@@ -1,0 +1,94 @@
+/** Adds the jobs of new runs with their deadline timers, and compares a repeated start with the stored run. */
+
+import type { JournalStore } from '../../../ports/journal-store.ts';
+import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { syncStoresOf } from '../../../runtime/sync-stores.ts';
+import type { Queue } from '../../queue/queue.ts';
+import { Meter } from '../../stats/meter.ts';
+import type { DeadlineTimers } from './deadline-jobs.ts';
+import { fieldsIn, runDataOf } from './format.ts';
+import { startFingerprintOf } from './generations.ts';
+
+/** What has become of a run that was to be started. */
+export interface Start {
+  readonly isNew: boolean;
+  /** Set if the last request has added it, and no earlier attempt. */
+  readonly isAdded?: true;
+  /** Set if it exists with another input. */
+  readonly mismatch?: EngineError;
+}
+
+/** The part of a run store that starts use. */
+interface Store {
+  readonly context: Context<unknown>;
+  readonly workflow: string;
+  readonly port: JournalStore<unknown>;
+  readonly queue: string;
+  readonly jobQueue: Queue<unknown, unknown, unknown>;
+  readonly timers: DeadlineTimers;
+  payload(id: string): Promise<string | undefined>;
+  send<T>(attempt: () => Promise<T>, hasWritten: boolean): Promise<T>;
+}
+
+export class RunStarts {
+  readonly #store: Store;
+
+  constructor(store: Store) {
+    this.#store = store;
+  }
+
+  /** Adds the runs that do not exist. */
+  async add(jobs: readonly NewQueueJob[], tx?: unknown): Promise<Start[]> {
+    // Without a transaction, the timers go first, so that a crash leaves no run without its timer.
+    if (tx === undefined) await this.#store.timers.add(jobs);
+    const added = await this.#store.jobQueue.addJobs(jobs, tx);
+    const startOf = async (job: NewQueueJob): Promise<Start> => {
+      if (tx !== undefined)
+        return this.#startOf(job, await this.#store.port.payloadWithin!(tx, this.#store.queue, job.id));
+      const stored = await this.#store.send(() => this.#store.payload(job.id), true);
+      if (stored !== undefined) await this.#store.timers.remove(job, stored);
+      return this.#startOf(job, stored);
+    };
+    const starts = await Promise.all(
+      jobs.map(
+        async (job, at): Promise<Start> => (added[at] === undefined ? startOf(job) : { isNew: true, isAdded: true }),
+      ),
+    );
+    const fresh = jobs.filter((_, at) => starts[at]!.isNew);
+    if (tx !== undefined) await this.#store.timers.add(fresh, tx);
+    this.#count(fresh, tx !== undefined);
+    return starts;
+  }
+
+  /** Like `add`, in a synchronous transaction. */
+  addWithin(tx: unknown, job: NewQueueJob): Start {
+    this.#store.jobQueue.addJobsWithin(tx, [job]);
+    const start = this.#startOf(job, syncStoresOf(this.#store.context, tx).queues.payload!(this.#store.queue, job.id));
+    if (start.isNew) this.#store.timers.addWithin(tx, job);
+    if (start.isNew) this.#count([job], true);
+    return start;
+  }
+
+  #count(jobs: readonly NewQueueJob[], isInTransaction: boolean): void {
+    const ids = jobs.map(({ id }) => id);
+    Meter.of(this.#store.context, `workflow/${this.#store.workflow}`)?.addedJobs(ids, isInTransaction);
+  }
+
+  /**
+   * Compares a start with the stored run. The token shows whose run that is, even if an earlier attempt of the same
+   * call has added it.
+   */
+  #startOf(job: NewQueueJob, stored: string | undefined): Start {
+    if (stored === undefined || stored === job.data) return { isNew: true };
+    const { values } = this.#store.context;
+    const { id, input, token } = runDataOf(values, job, 'decode');
+    const existing = fieldsIn(stored);
+    const first = startFingerprintOf(values, existing);
+    if (first === undefined || first === startFingerprintOf(values, { input }))
+      return { isNew: existing.token === token };
+    const message = `run ${id} of workflow ${this.#store.workflow} was started with another input: use a new id for new work`;
+    return { isNew: false, mismatch: new EngineError('mismatch', message) };
+  }
+}
