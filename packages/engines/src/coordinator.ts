@@ -1,6 +1,6 @@
 import type { Kv } from '@quorate/cluster/kv';
 import { begin } from './api/begin.ts';
-import type { CloseOptions } from './api/close-options.ts';
+import { CoordinatorListings } from './api/listings.ts';
 import { COORDINATOR } from './api/signatures.ts';
 import { Admin } from './features/admin/admin.ts';
 import { ADMIN } from './features/admin/signatures.ts';
@@ -11,18 +11,9 @@ import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
 import { CRON_JOB } from './features/cron/signatures.ts';
 import { Ids, type IdsOptions } from './features/ids/ids.ts';
 import { IDS } from './features/ids/signatures.ts';
-import { type JobStatus, listJobs } from './features/inspection/jobs.ts';
-import { type ListOptions, timeoutIn } from './features/inspection/options.ts';
-import { listOutboxes } from './features/inspection/outboxes.ts';
-import { listQueues, type QueueStatus, type QueuesOptions } from './features/inspection/queues.ts';
-import { listSagas, type SagaListOptions, type SagaStatus } from './features/inspection/sagas.ts';
-import { listSchedules, type ScheduleStatus } from './features/inspection/schedules.ts';
-import { listWorkflows, type WorkflowStatus } from './features/inspection/workflows.ts';
 import { SharedKv } from './features/kv/shared-kv.ts';
 import { Election } from './features/lock/election.ts';
-import { type HeldLock, heldLocks } from './features/lock/held-locks.ts';
 import { Lock, type LockOptions } from './features/lock/lock.ts';
-import { type LostLock, LostLocks } from './features/lock/lost-locks.ts';
 import { MultiLock } from './features/lock/multi-lock.ts';
 import { ELECTION, HANDLE, LOCK, MULTI_LOCK } from './features/lock/signatures.ts';
 import { type OnceOptions, once } from './features/once/once.ts';
@@ -47,7 +38,6 @@ import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore
 import { SEMAPHORE } from './features/semaphore/signatures.ts';
 import type { StreamOptions } from './features/stream/options.ts';
 import { STREAM } from './features/stream/signatures.ts';
-import { listStreams, type StreamStatus } from './features/stream/status.ts';
 import { Stream } from './features/stream/stream.ts';
 import { WITHIN } from './features/transactions/signatures.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
@@ -64,17 +54,9 @@ import type { WorkflowClientOptions, WorkflowOptions } from './features/workflow
 import type { WorkflowSignals } from './features/workflow/schemas.ts';
 import type { WorkflowFunction } from './features/workflow/scope.ts';
 import type { Workflow } from './features/workflow/workflow.ts';
-import type { Backend, Guarantees } from './ports/backend.ts';
-import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
-import type { OutboxStatus } from './ports/outbox-store.ts';
-import type { EngineEnv } from './runtime/async/time.ts';
-import { Context } from './runtime/context.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
-import type { CoordinatorOptions } from './runtime/options.ts';
-import { checkCalls, checkFrom, checkName } from './runtime/validation/arguments.ts';
+import { checkCalls, checkName } from './runtime/validation/arguments.ts';
 import type { StoredInput, StoredValue } from './runtime/values/stored.ts';
-
-export type { CloseOptions };
 
 /**
  * Locks, jobs, rate limits and other features that the instances of an application share through one backend.
@@ -89,51 +71,14 @@ export type { CloseOptions };
  * await shared.prepare();
  * await shared.lock('invoices').run(() => sendInvoices());
  */
-export class Coordinator<Tx = never> implements AsyncDisposable {
+export class Coordinator<Tx = never> extends CoordinatorListings<Tx> {
   static {
     checkCalls(Coordinator, COORDINATOR);
   }
 
-  /** The underlying backend, for low-level access. */
-  readonly backend: Backend<Tx>;
-  readonly #context: Context<Tx>;
-  readonly #own: Disposable | undefined;
-
-  /**
-   * Creates a coordinator for a custom backend.
-   *
-   * @param env The clock, timers and random source, such as the result of `createNodeEnv()`.
-   * @param own A resource to dispose of when the coordinator is closed.
-   */
-  constructor(backend: Backend<Tx>, env: EngineEnv, own?: Disposable, options?: CoordinatorOptions) {
-    this.backend = backend;
-    this.#context = new Context(this.backend, env, options);
-    this.#own = own;
-  }
-
-  /** What the backend guarantees about fencing, failover and fairness. */
-  get guarantees(): Guarantees {
-    return this.backend.guarantees;
-  }
-
-  /** The optional features that the backend supports. */
-  get capabilities(): readonly Capability[] {
-    return capabilitiesOf(this.backend);
-  }
-
   /** Runs and pauses jobs, retries dead letters and resumes sagas by name, without the application's code. */
   get admin(): Admin<Tx> {
-    return ADMIN.expose(this.#context.state(Admin<Tx>));
-  }
-
-  /** The SQL that `prepare()` runs, for use with your own migration tool. Empty if the backend needs no schema. */
-  get migration(): string {
-    return this.backend.migration ?? '';
-  }
-
-  /** Creates missing tables or other resources. Idempotent: call it on deployment or on every start. */
-  async prepare(): Promise<void> {
-    await this.#context.prepare();
+    return ADMIN.expose(this.context.state(Admin<Tx>));
   }
 
   /**
@@ -145,20 +90,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * });
    */
   lock(name: string, options?: LockOptions): Lock<Tx> {
-    return LOCK.expose(Lock.open(this.#context, checkName(name), options));
-  }
-
-  /**
-   * Lists the locks that any process holds, filtered by name prefix. Includes those that semaphores, jobs, outboxes and
-   * sagas use internally.
-   */
-  async locks(prefix: string = '', options?: ListOptions): Promise<readonly HeldLock[]> {
-    return heldLocks(this.#context.env, this.backend, checkName(prefix, 'prefix'), timeoutIn(options));
-  }
-
-  /** Lists the 50 locks most recently lost while any process was using them, the latest first. */
-  async lostLocks(options?: ListOptions): Promise<readonly LostLock[]> {
-    return this.#context.state(LostLocks).list(timeoutIn(options));
+    return LOCK.expose(Lock.open(this.context, checkName(name), options));
   }
 
   /**
@@ -168,7 +100,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.lockAll([`account/${from}`, `account/${to}`]).run(() => transfer(from, to));
    */
   lockAll(names: readonly string[], options?: LockOptions): MultiLock<Tx> {
-    return MULTI_LOCK.expose(new MultiLock(this.#context, names, options));
+    return MULTI_LOCK.expose(new MultiLock(this.context, names, options));
   }
 
   /**
@@ -178,7 +110,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.readWriteLock('catalog').read.run(() => exportCatalog());
    */
   readWriteLock(name: string, options?: ReadWriteLockOptions): ReadWriteLock<Tx> {
-    return HANDLE.expose(new ReadWriteLock(this.#context, checkName(name), options));
+    return HANDLE.expose(new ReadWriteLock(this.context, checkName(name), options));
   }
 
   /**
@@ -188,7 +120,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.election('indexer').run(({ signal }) => runIndexer(signal));
    */
   election(name: string, options?: LockOptions): Election<Tx> {
-    return ELECTION.expose(new Election(this.lock(name, options), this.#context.env));
+    return ELECTION.expose(new Election(this.lock(name, options), this.context.env));
   }
 
   /**
@@ -198,7 +130,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.semaphore('exports', { size: 3 }).run(() => exportOrders());
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore<Tx> {
-    return SEMAPHORE.expose(new Semaphore(this.#context, checkName(name), options)).declare();
+    return SEMAPHORE.expose(new Semaphore(this.context, checkName(name), options)).declare();
   }
 
   /**
@@ -210,7 +142,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await limit.run(() => sendMail(message));
    */
   limit(name: string, options: RateLimiterOptions): RateLimiter {
-    return RATE_LIMITER.expose(new RateLimiter(this.#context, checkName(name), options));
+    return RATE_LIMITER.expose(new RateLimiter(this.context, checkName(name), options));
   }
 
   /**
@@ -221,12 +153,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.cron('cleanup', { cron: '0 3 * * *' }, ({ signal }) => deleteOldRows(signal));
    */
   cron(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
-    return begin(this.#context, options, () => CRON_JOB.expose(Job.start(this.#context, name, options, work)));
-  }
-
-  /** Lists every cron job that any instance has declared, with its schedule, next run and recent runs. */
-  async cronJobs(options?: ListOptions): Promise<readonly JobStatus[]> {
-    return listJobs(this.#context, timeoutIn(options));
+    return begin(this.context, options, () => CRON_JOB.expose(Job.start(this.context, name, options, work)));
   }
 
   /**
@@ -243,7 +170,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const orderId = await shared.once(`order/${requestId}`, (tx) => insertOrder(tx, order));
    */
   async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<StoredValue<T>> {
-    return once(this.#context, key, fn, options) as Promise<StoredValue<T>>;
+    return once(this.context, key, fn, options) as Promise<StoredValue<T>>;
   }
 
   /**
@@ -255,13 +182,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** @internal */
-  get context(): Context<Tx> {
-    return this.#context;
-  }
-
-  /** @internal */
   get requestKeys(): RequestKeys<Tx> {
-    return this.#context.state(RequestKeys<Tx>);
+    return this.context.state(RequestKeys<Tx>);
   }
 
   /**
@@ -272,7 +194,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const rate = await rates.get('EUR');
    */
   cache<V>(name: string, load: CacheLoader<V> | null, options: CacheOptions): Cache<StoredValue<V>, V> {
-    return CACHE.expose(new Cache(this.#context, name, load as CacheLoader<StoredValue<V>> | null, options));
+    return CACHE.expose(new Cache(this.context, name, load as CacheLoader<StoredValue<V>> | null, options));
   }
 
   /**
@@ -283,7 +205,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await flags.set({ newCheckout: true });
    */
   settings<T extends object>(name: string, defaults: T, options?: SettingsOptions<T>): Promise<Settings<T>> {
-    return begin(this.#context, options, () => SETTINGS.expose(Settings.open(this.#context, name, defaults, options)));
+    return begin(this.context, options, () => SETTINGS.expose(Settings.open(this.context, name, defaults, options)));
   }
 
   /**
@@ -294,8 +216,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const orderId = ids.next();
    */
   ids(name: string, options?: IdsOptions): Promise<Ids> {
-    const open = (): Promise<Ids> => IDS.expose(Ids.open(this.#context, name, options));
-    return begin(this.#context, options, open, (ids) => void ids.close());
+    const open = (): Promise<Ids> => IDS.expose(Ids.open(this.context, name, options));
+    return begin(this.context, options, open, (ids) => void ids.close());
   }
 
   /**
@@ -305,8 +227,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.register('api', { url: 'http://10.0.0.7:3000' });
    */
   register<V>(service: string, value: V, options?: RegisterOptions): Promise<Registration<V>> {
-    return begin(this.#context, options, () =>
-      REGISTRATION.expose(Registration.open(this.#context, service, value, options)),
+    return begin(this.context, options, () =>
+      REGISTRATION.expose(Registration.open(this.context, service, value, options)),
     );
   }
 
@@ -318,7 +240,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const urls = api.all.map(({ value }) => value.url);
    */
   instances<V = unknown>(service: string, options?: InstancesOptions<V>): Promise<Instances<V>> {
-    return begin(this.#context, options, () => INSTANCES.expose(Instances.open(this.#context, service, options)));
+    return begin(this.context, options, () => INSTANCES.expose(Instances.open(this.context, service, options)));
   }
 
   /**
@@ -331,7 +253,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * void outbox.relay(({ body }) => publish(body));
    */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
-    return OUTBOX.expose(new Outbox(this.#context, name));
+    return OUTBOX.expose(new Outbox(this.context, name));
   }
 
   /**
@@ -344,12 +266,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * emails.work((job) => send(job.data));
    */
   queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D, R>): Queue<D, R, Tx, Tx, In> {
-    return QUEUE.expose(new Queue(this.#context, name, options));
-  }
-
-  /** Lists the queues that contain jobs or are paused, sorted by name, with the number of jobs in each state. */
-  queues(options?: QueuesOptions): Promise<readonly QueueStatus[]> {
-    return listQueues(this.#context, options);
+    return QUEUE.expose(new Queue(this.context, name, options));
   }
 
   /**
@@ -362,12 +279,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * orders.consume('mail', (event) => sendMail(event.body));
    */
   stream<E = unknown, In = E>(name: string, options?: StreamOptions<In, E>): Stream<E, Tx, Tx, In> {
-    return STREAM.expose(Stream.open(this.#context, name, options));
-  }
-
-  /** Lists the streams, sorted by name, with the position and lag of each group. */
-  async streams(options?: ListOptions): Promise<readonly StreamStatus[]> {
-    return listStreams(this.#context, timeoutIn(options));
+    return STREAM.expose(Stream.open(this.context, name, options));
   }
 
   /**
@@ -375,7 +287,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * unless the backend is PostgreSQL, SQLite, Quorate or memory.
    */
   kv(): Kv {
-    return this.#context.state(SharedKv<Tx>).get();
+    return this.context.state(SharedKv<Tx>).get();
   }
 
   /**
@@ -383,7 +295,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * the wait for the write lock does not block the event loop. Rejects with `unsupported` on other than SQL backends.
    */
   transaction<T>(work: (tx: Tx) => T | Promise<T>): Promise<T> {
-    return runTransaction(this.#context, work);
+    return runTransaction(this.context, work);
   }
 
   /**
@@ -393,12 +305,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.transaction((db) => shared.within(db).add(emails, { to: order.email }));
    */
   within(tx: Tx): Within<Tx> {
-    return WITHIN.expose(new Within(this.#context, tx));
-  }
-
-  /** Lists the outboxes that contain messages. */
-  async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
-    return listOutboxes(this.#context.env, this.backend, timeoutIn(options));
+    return WITHIN.expose(new Within(this.context, tx));
   }
 
   /**
@@ -418,7 +325,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     steps: readonly Step<Tx, I, NoInfer<R>>[],
     options: SagaOptions<Tx, I, NoInfer<R>> = {},
   ): Sagas<Tx, I, R> {
-    return SAGAS.expose(new Sagas(this.#context, name, steps, options));
+    return SAGAS.expose(new Sagas(this.context, name, steps, options));
   }
 
   /** Returns the runs of a contract from `defineWorkflow()`, for a process without the function. */
@@ -447,52 +354,6 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     options?: WorkflowOptions<Tx, S, In, I>,
   ): Workflow<In, StoredValue<R>, Tx, S>;
   workflow(named: string | AnyWorkflowContract, run?: unknown, options?: object): unknown {
-    return openWorkflow(this.#context, named, run, options);
-  }
-
-  /** Lists the workflows that have runs, sorted by name, with the number of runs in each state. */
-  workflows(options?: QueuesOptions): Promise<readonly WorkflowStatus[]> {
-    return listWorkflows(this.#context, options);
-  }
-
-  /** Lists the queues and workflows that have stored schedules. */
-  schedules(options?: QueuesOptions): Promise<readonly ScheduleStatus[]> {
-    return listSchedules(this.#context, options);
-  }
-
-  /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */
-  async openSagas(name?: string, options?: SagaListOptions): Promise<readonly SagaStatus[]> {
-    return listSagas(this.#context, name === undefined ? undefined : checkName(name), options);
-  }
-
-  /**
-   * Shuts down gracefully, for example on SIGTERM. Waiting calls reject with `closed`, and the signals of lock holders
-   * abort. Locks still held after `timeoutMs` are released, which may take up to 5 more seconds. During an outage, or
-   * with a very short timeout, leases and registrations may be left to expire.
-   *
-   * Your own database client stays open. Do not await `close()` inside a job or a delivery, because it waits for them.
-   * A second call does not shorten the `jobsMs` and `requestsMs` of the first.
-   */
-  async close(options: CloseOptions = {}): Promise<void> {
-    const { timeoutMs = 10_000, requestsMs = 0, jobsMs = 0 } = options;
-    checkFrom('timeoutMs', timeoutMs, 0);
-    checkFrom('requestsMs', requestsMs, 0);
-    checkFrom('jobsMs', jobsMs, 0);
-    await this.#context.shutdown.close(timeoutMs, { requestsMs, jobsMs });
-    this.backend.disconnect?.();
-    this.#own?.[Symbol.dispose]();
-  }
-
-  /**
-   * Settles when the grace periods of `close` have ended.
-   * @internal
-   */
-  protected get grace(): Promise<unknown> | undefined {
-    return this.#context.shutdown.drained;
-  }
-
-  /** Calls `close()` with the default options. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+    return openWorkflow(this.context, named, run, options);
   }
 }

@@ -1,5 +1,6 @@
+export type { CloseOptions } from './api/close-options.ts';
 export type { TypedCoordinator } from './api/typed-coordinator.ts';
-export { type CloseOptions, Coordinator } from './coordinator.ts';
+export { Coordinator } from './coordinator.ts';
 export type { Admin, AdminOptions } from './features/admin/admin.ts';
 export type { Cache } from './features/cache/cache.ts';
 export type { CacheGetOptions, CacheLoader, CacheOptions } from './features/cache/options.ts';

@@ -1,5 +1,6 @@
 import type { Json } from '@quorate/patterns/crdt';
-import { type CloseOptions, Coordinator } from '../../coordinator.ts';
+import type { CloseOptions } from '../../api/close-options.ts';
+import { Coordinator } from '../../coordinator.ts';
 import type { ActorStore } from '../../ports/actor-store.ts';
 import type {
   Backend,
