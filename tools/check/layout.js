@@ -169,6 +169,13 @@ export const PRODUCTION_FOLDERS = {
   'packages/scenarios/src/store/measure/': 'measurements',
 };
 
+/**
+ * Folders of `patterns` that have no entry point of their own, with the family whose entry point exports their names.
+ *
+ * @type {Readonly<Record<string, string>>}
+ */
+export const PUBLISHED_WITH = { workflow: 'transactions' };
+
 /** Packages that have no third-party dependencies. */
 export const WITHOUT_DEPENDENCIES = ['patterns', 'env', 'in-process', 'sim'];
 

@@ -1,11 +1,12 @@
 import { CATALOGUE, rowsOf } from '../../docs/catalogue/rows.js';
 import { examplesIn } from '../../docs/readme-examples.js';
+import { PUBLISHED_WITH } from '../layout.js';
 
 /** @import { Row } from '../../docs/catalogue/rows.js' */
 /** @import { Problem, Repo, Rule } from '../types.ts' */
 
-/** These folders are exempt. `base` holds only shared types, and `workflow` is published with `transactions`. */
-const NOT_FAMILIES = ['base', 'workflow'];
+/** These folders are exempt. `base` holds shared types and no patterns. */
+const NOT_FAMILIES = ['base', ...Object.keys(PUBLISHED_WITH)];
 /** The root entry point, which exports the in-process functions. */
 const ENTRY = 'packages/quorate/src/index.ts';
 

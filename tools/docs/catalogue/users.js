@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { isPackageCode, PRODUCTION_FOLDERS } from '../../check/layout.js';
+import { isPackageCode, PRODUCTION_FOLDERS, PUBLISHED_WITH } from '../../check/layout.js';
 import { namesOf } from './names.js';
 
 /** @import { Repo } from '../../check/types.ts' */
@@ -70,8 +70,9 @@ class Patterns {
     /** @type {Map<string, string>} */
     const publicExports = new Map();
     for (const path of this.#repo.paths) {
-      const family = /^packages\/patterns\/src\/(.+)\/index\.ts$/.exec(path)?.[1];
-      if (family === undefined) continue;
+      const folder = /^packages\/patterns\/src\/(.+)\/index\.ts$/.exec(path)?.[1];
+      if (folder === undefined) continue;
+      const family = PUBLISHED_WITH[folder] ?? folder;
       for (const name of this.#namesIn(path).exports.keys())
         for (const declaration of this.#declared(path, name)) publicExports.set(`${family}/${name}`, declaration);
     }
