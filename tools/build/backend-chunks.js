@@ -10,7 +10,8 @@ import { reachableFrom } from './module-graph.js';
 
 const ENGINES = join(ROOT, 'packages/engines/src');
 const FEATURES = join(ENGINES, 'features');
-const COORDINATOR = join(ENGINES, 'coordinator.ts');
+/** The modules that declare the coordinator's methods. They use the features only inside functions. */
+const COORDINATOR = ['coordinator.ts', 'api/listings.ts'].map((path) => join(ENGINES, path));
 
 /** Compiling this much code that a backend does not need takes less time than opening one more file. */
 const SMALL_GROUP_BYTES = 12_000;
@@ -25,7 +26,7 @@ export const COORDINATOR_CHUNK = 'coordinator';
 export const FEATURE_PREFIX = 'feature-';
 
 /** @param {string} importer @param {string} id */
-const isDeferred = (importer, id) => importer === COORDINATOR && id.startsWith(FEATURES);
+const isDeferred = (importer, id) => COORDINATOR.includes(importer) && id.startsWith(FEATURES);
 
 /**
  * Returns the chunk of each module that a backend or a feature needs.
@@ -42,7 +43,7 @@ export function backendChunks(graph, entries, root) {
   /** @param {string} id */
   const importsOf = (id) => graph.get(id)?.imports ?? [];
   const backends = entries.map((ids) => reachableFrom(graph, ids.flatMap(importsOf), isDeferred));
-  const reached = [...reachableFrom(graph, [COORDINATOR])];
+  const reached = [...reachableFrom(graph, COORDINATOR)];
   // Only this package's code loads on demand. The others have entry points for browsers, which have no `require`.
   const pinned = reached.filter((id) => !id.startsWith(ENGINES) || backends.some((needed) => needed.has(id)));
   const common = reachableFrom(graph, pinned, isDeferred);
@@ -65,7 +66,7 @@ export function backendChunks(graph, entries, root) {
     const layer = layerOf(id, root);
     chunks.set(id, layer === 'engines' && isLeft(id) ? 'backends' : layer);
   }
-  chunks.set(COORDINATOR, COORDINATOR_CHUNK);
+  for (const id of COORDINATOR) chunks.set(id, COORDINATOR_CHUNK);
   const rest = others.filter((id) => !ofAll.has(id));
   // What is left of the layer `base` stays in the main chunk, so that `import 'quorate'` loads no further file.
   for (const layer of ['kernels', 'node', 'engines']) {
@@ -90,7 +91,9 @@ function layerOf(id, root) {
 
 /** Returns, for each folder of `features`, the modules that the coordinator needs for it. @param {ModuleGraph} graph */
 function featuresIn(graph) {
-  const imports = (graph.get(COORDINATOR)?.imports ?? []).filter((id) => isDeferred(COORDINATOR, id));
+  const imports = COORDINATOR.flatMap((importer) =>
+    (graph.get(importer)?.imports ?? []).filter((id) => isDeferred(importer, id)),
+  );
   return [...new Set(imports.map(folderOf))].map((folder) =>
     reachableFrom(
       graph,
@@ -131,7 +134,7 @@ function adoptSmallGroups(graph, groups, common, bytesMax, builtIns = []) {
       .flatMap((id) => graph.get(id) ?? [])
       .every(
         ({ imports, external }) =>
-          imports.every((id) => id !== COORDINATOR && (common.has(id) || group.includes(id))) &&
+          imports.every((id) => !COORDINATOR.includes(id) && (common.has(id) || group.includes(id))) &&
           external.every((name) => builtIns.includes(name)),
       );
   const small = new Set(groups.filter((group) => bytesOf(graph, group) < bytesMax));

@@ -74,18 +74,18 @@ export function publicMethods(repo: Repo = openRepo(ROOT)): PublicMethod[] {
     for (const item of exported) {
       if (seen.has(item.key) || [...CALLED_BY_QUORATE, WITHOUT_CALLS].some((each) => each.test(item.key))) continue;
       seen.add(item.key);
-      const add = (owner: string | undefined, name: string, node: Node): void => {
+      const add = (owner: string | undefined, name: string, node: Node, text: string): void => {
         const id = owner === undefined ? prefix + name : `${owner}.${name}`;
-        const parameters = parametersOf(item.file.text, node);
+        const parameters = parametersOf(text, node);
         const isVariadic = parameters.length < node['params'].length;
         found.set(id, { id, owner, name, parameters, isVariadic });
       };
       for (const node of item.nodes) {
-        if (node.type === 'TSDeclareFunction') add(undefined, item.name, node);
-        for (const member of membersOf(item, node)?.members ?? []) {
+        if (node.type === 'TSDeclareFunction') add(undefined, item.name, node, item.file.text);
+        for (const { file, member } of membersOf(item, node)?.members ?? []) {
           const isMethod = member['kind'] === 'method' && !member['computed'] && !member['static'];
           if (isMethod && member['accessibility'] !== 'protected')
-            add(prefix + item.name, member['key'].name, member['value'] ?? member);
+            add(prefix + item.name, member['key'].name, member['value'] ?? member, file.text);
         }
       }
     }

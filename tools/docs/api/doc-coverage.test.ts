@@ -23,9 +23,9 @@ const ENTRY_POINTS: Record<string, string[]> = {
 
 /** One documented overload is enough, because editors show its comment for the others. */
 function undocumentedMembers(item: Item): string[] {
-  const { name, file, nodes } = item;
+  const { name, nodes } = item;
   const isDocumented = new Map<string, boolean>();
-  for (const member of nodes.flatMap((node) => membersOf(item, node)?.members ?? [])) {
+  for (const { file, member } of nodes.flatMap((node) => membersOf(item, node)?.members ?? [])) {
     const key = member['key'] === undefined ? member.type : file.text.slice(member['key'].start, member['key'].end);
     isDocumented.set(key, isDocumented.get(key) === true || docOf(file, member).markdown !== '');
   }

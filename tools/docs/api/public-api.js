@@ -10,7 +10,8 @@ import { keyOf, Modules, workspaceResolver } from './origins.js';
 /**
  * A named declaration. It has several nodes if it is overloaded, or is both a type and a value. `key` identifies the
  * declaration whatever name it is exported under. `hides()` selects the members that are not for users, and
- * `mentions()` returns the declarations that the rest of its signature refers to.
+ * `mentions()` returns the declarations that the rest of its signature refers to. `part()` returns the base class, if
+ * that only serves to divide a class into several files. Its members count as those of the class.
  *
  * @typedef {{
  *   readonly name: string,
@@ -20,6 +21,7 @@ import { keyOf, Modules, workspaceResolver } from './origins.js';
  *   readonly isExported: boolean,
  *   hides(member: Node): boolean,
  *   mentions(): Item[],
+ *   part(): Item | undefined,
  * }} Item
  */
 
@@ -45,21 +47,29 @@ export function publicApi(repo, resolvePackage = workspaceResolver(repo)) {
   const exportedKeys = new Set(subpaths.flatMap(({ places }) => places.map(({ place }) => keyOf(place))));
 
   /** @param {string} name @param {Location} place @returns {Item} */
-  const item = (name, place) => {
+  const item = (name, place, isExported = exportedKeys.has(keyOf(place))) => {
     const declarations = modules.declarationsOf(place.path);
     const nodes = declarations.declared.get(place.name) ?? [];
-    const isExported = exportedKeys.has(keyOf(place));
     // A class that cannot be imported cannot be constructed either.
     const hides = (/** @type {Node} */ node) =>
       isPrivate(node) ||
       (node['key'] !== undefined && docOf(declarations, node).isInternal) ||
       (node['kind'] === 'constructor' && !isExported);
-    const mentions = () =>
-      nodes
+    const part = () => {
+      const subclass = nodes.find((node) => node['superClass']?.type === 'Identifier');
+      const found = subclass && modules.locateUse(place.path, subclass['superClass'].name);
+      if (subclass === undefined || found === undefined || exportedKeys.has(keyOf(found))) return undefined;
+      const base = item(found.name, found, isExported);
+      return base.nodes.some((node) => isPartOf(node, subclass)) ? base : undefined;
+    };
+    const mentions = () => {
+      const base = part();
+      return nodes
         .flatMap((node) => [...namesUsed(node, hides)])
         .flatMap((used) => modules.locateUse(place.path, used) ?? [])
-        .map((found) => item(found.name, found));
-    return { name, key: keyOf(place), file: declarations, nodes, isExported, hides, mentions };
+        .flatMap((found) => (keyOf(found) === base?.key ? base.mentions() : item(found.name, found)));
+    };
+    return { name, key: keyOf(place), file: declarations, nodes, isExported, hides, mentions, part };
   };
 
   return subpaths.map(({ specifier, page, places }) => ({
@@ -67,6 +77,19 @@ export function publicApi(repo, resolvePackage = workspaceResolver(repo)) {
     page,
     exported: places.map(({ name, place }) => item(name, place)),
   }));
+}
+
+/**
+ * Whether a base class is abstract, and its members can be listed with the subclass because its type parameters have
+ * the same names there.
+ *
+ * @param {Node} base
+ * @param {Node} subclass
+ */
+function isPartOf(base, subclass) {
+  const declared = base['typeParameters']?.params.map((/** @type {Node} */ each) => each['name'].name) ?? [];
+  const passed = subclass['superTypeArguments']?.params.map((/** @type {Node} */ each) => each['typeName']?.name) ?? [];
+  return base['abstract'] === true && declared.join() === passed.join();
 }
 
 /** Returns the entry points of the published package, each with its page on the site. @param {Repo} repo */
@@ -82,14 +105,17 @@ function entryPoints(repo) {
 
 /**
  * Returns the body and the visible members of a class, interface or object type, or undefined for any other
- * declaration.
+ * declaration. Each member comes with the file that declares it.
  *
  * @param {Item} item
  * @param {Node} node One of the item's nodes.
- * @returns {{ body: Node, members: Node[] } | undefined}
+ * @returns {{ body: Node, members: { file: Declarations, member: Node }[] } | undefined}
  */
-export function membersOf({ hides }, node) {
+export function membersOf(item, node) {
   const body = node['body'] ?? node['typeAnnotation'] ?? node['declarations']?.[0].id.typeAnnotation?.typeAnnotation;
   if (!/^(ClassBody|TSInterfaceBody|TSTypeLiteral)$/.test(body?.type)) return undefined;
-  return { body, members: (body.body ?? body.members).filter((/** @type {Node} */ member) => !hides(member)) };
+  const base = node['superClass'] ? item.part() : undefined;
+  const inherited = base?.nodes.flatMap((each) => membersOf(base, each)?.members ?? []) ?? [];
+  const own = /** @type {Node[]} */ (body.body ?? body.members).filter((member) => !item.hides(member));
+  return { body, members: [...inherited, ...own.map((member) => ({ file: item.file, member }))] };
 }

@@ -132,7 +132,7 @@ function declarationMarkdown(item, node) {
   const { body, members = [] } = membersOf(item, node) ?? {};
   const textBefore = (/** @type {Node} */ { start }) => textOf(file, { ...node, end: start });
   const head = body === undefined ? textOf(file, node) : `${textBefore(body)} { … }`;
-  const listed = members.map((member) => {
+  const listed = members.map(({ file, member }) => {
     const signature = textOf(file, member)
       .replace(/\s+/g, ' ')
       .replace(/^((?:protected |static )*)override /, '$1')

@@ -45,3 +45,25 @@ test('links to a type that another subpath exports instead of repeating it', () 
 test('shows the doc comment of a parameter', () => {
   expect(pages.get('docs/api/engines/memory.md')).toContain("`name`: The lock's name.");
 });
+
+test('lists the members of an unexported abstract base class with its subclass', () => {
+  const divided = repoOf({
+    'packages/quorate/src/base.ts': `
+interface Options {}
+export abstract class Base<T> {
+  constructor(value: T) {}
+  /** Closes it. */
+  close(options: Options): void {}
+}`,
+    'packages/quorate/src/index.ts': `
+import { Base } from './base.ts';
+export class Whole<T> extends Base<T> {}
+export class Special extends Base<string> {}`,
+  });
+  const page = referencePages(divided, (specifier) => specifier).get('docs/api/quorate.md')!;
+  const section = (name: string) => page.split('### ').find((each) => each.startsWith(name));
+  expect(section('Whole')).toMatch(/constructor\(value: T\).*Closes it\..*See \[`Options`\]\(#options\)\./s);
+  // Here `T` would mean nothing, so the base class keeps a section of its own.
+  expect(section('Special')).not.toContain('close');
+  expect(section('Special')).toContain('See [`Base`](#base).');
+});
