@@ -57,15 +57,12 @@ export class SessionStore extends session.Store {
   }
 
   #change(id: string, write: (done: Callback) => void, callback: Callback | undefined): void {
-    let end = (): void => {};
+    const written = Promise.withResolvers<void>();
     write((error) => {
-      end();
+      written.resolve();
       callback?.(error);
     });
-    const written = new Promise<void>((resolve) => {
-      end = resolve;
-    });
-    const changing = Promise.all([this.#changing.get(id), written]).then(() => {
+    const changing = Promise.all([this.#changing.get(id), written.promise]).then(() => {
       if (this.#changing.get(id) === changing) this.#changing.delete(id);
     });
     this.#changing.set(id, changing);

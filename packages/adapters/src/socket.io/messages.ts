@@ -47,8 +47,7 @@ function withoutBuffers(holder: object, copies: Map<object, object>): object {
     Array.isArray(holder)
       ? Array.from(holder, plain)
       : Object.fromEntries(Object.entries(holder).map(([name, part]) => [name, plain(part)]));
-  if (!copies.has(holder)) copies.set(holder, copy());
-  return copies.get(holder)!;
+  return copies.getOrInsertComputed(holder, copy);
 }
 
 /** Like `toText`, for the reader that the type of the message implies. Warns on failure. */

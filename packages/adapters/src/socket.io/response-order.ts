@@ -6,22 +6,22 @@
  */
 export interface Sequenced {
   readonly uid: string;
-  /** Number of messages that the sender has published, including this one. Older versions omit it. */
-  readonly sent?: number;
+  /** Number of messages that the sender has published, including this one. */
+  readonly sent: number;
 }
 
 /** Captured at load time. Under fake timers the callback might never run, which would block all later messages. */
 const { setImmediate } = globalThis;
 
 type Act = () => void;
-type Buffered = Required<Sequenced> & { readonly act: Act };
+type Buffered = Sequenced & { readonly act: Act };
 
 export class ResponseOrder {
   #answers: Buffered[] = [];
   #messages: Buffered[] = [];
   #isGathering = false;
 
-  answer({ uid, sent = 0 }: Sequenced, act: Act): void {
+  answer({ uid, sent }: Sequenced, act: Act): void {
     this.#answers.push({ uid, sent, act });
     this.gather();
   }
@@ -32,8 +32,8 @@ export class ResponseOrder {
     this.#isGathering = true;
   }
 
-  /** Delivers or buffers a broadcast. One without a number is delivered after all responses from the same server. */
-  message({ uid, sent = Number.POSITIVE_INFINITY }: Sequenced, act: Act): void {
+  /** Delivers or buffers a broadcast. */
+  message({ uid, sent }: Sequenced, act: Act): void {
     if (this.#isGathering) this.#messages.push({ uid, sent, act });
     else act();
   }

@@ -11,7 +11,7 @@ import {
 import { checkOptions } from '../options.ts';
 import { AckTracker } from './ack-tracker.ts';
 import { fromText, textOf } from './messages.ts';
-import { ResponseOrder } from './response-order.ts';
+import { ResponseOrder, type Sequenced } from './response-order.ts';
 import { hasEnded, type PresenceRoom, type PubSubChannel, type SharedChannels } from './shared-channels.ts';
 import { retryDelay, Subscriptions } from './subscriptions.ts';
 import { Warnings } from './warnings.ts';
@@ -135,12 +135,12 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       };
     });
     const messages = this.#subscriptions.follow(this.#all, (text) => {
-      const message = fromText(text) as ClusterMessage;
+      const message = fromText(text) as ClusterMessage & Sequenced;
       if (message.type === MessageType.ADAPTER_CLOSE && this.#awaitsAnswers) this.#order.gather();
       this.#order.message(message, () => this.#subscriptions.unlessTooDeep(() => this.#handleMessage(message)));
     });
     const answers = this.#subscriptions.follow(this.#responseChannel(this.uid), (text) =>
-      text === ECHO ? this.#markSubscribed() : this.#handleResponse(fromText(text) as ClusterResponse),
+      text === ECHO ? this.#markSubscribed() : this.#handleResponse(fromText(text) as ClusterResponse & Sequenced),
     );
     void this.#probeSubscription();
     const shown = this.#announce();
@@ -285,7 +285,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
       this.#dropAckLater(Object(message.data.packet).id, message.data.opts.flags?.timeout);
   }
 
-  #handleResponse(response: ClusterResponse): void {
+  #handleResponse(response: ClusterResponse & Sequenced): void {
     this.#order.answer(response, () => {
       if (this.#ackTracker.record(response.data.requestId, response.uid))
         this.#subscriptions.unlessTooDeep(() => this.onResponse(response));
@@ -305,7 +305,7 @@ class SharedAdapter extends ClusterAdapterWithHeartbeat {
   /** Removes a server that has left the presence room, after delivering its last responses. */
   #removeServer(uid: string): void {
     this.#presentServers.delete(uid);
-    this.#order.message({ uid }, () => {
+    this.#order.message({ uid, sent: Number.POSITIVE_INFINITY }, () => {
       if (!this.#presentServers.has(uid)) this.onMessage({ uid, type: MessageType.ADAPTER_CLOSE, nsp: this.nsp.name });
     });
   }

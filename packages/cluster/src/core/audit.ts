@@ -50,7 +50,7 @@ function shownKey(key: Uint8Array): string {
   try {
     return strict.decode(shown) + more;
   } catch {
-    return `hex:${Array.from(shown, (byte) => byte.toString(16).padStart(2, '0')).join('')}${more}`;
+    return `hex:${shown.toHex()}${more}`;
   }
 }
 

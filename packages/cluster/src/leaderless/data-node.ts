@@ -292,7 +292,7 @@ export class DataNode implements AsyncDisposable {
 
   /** A hash of the fully replicated data, equal in processes that have the same data. */
   get digest(): string {
-    return Array.from(this.#host.records.tree.hash(0, 0), (byte) => byte.toString(16).padStart(2, '0')).join('');
+    return this.#host.records.tree.hash(0, 0).toHex();
   }
 
   /** The assignment of partitions to processes, for stores with `replicas`. */

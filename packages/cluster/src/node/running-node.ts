@@ -62,8 +62,8 @@ export class RunningNode implements CoreNode {
   readonly #identity: NodeIdentity;
   /** Cleanup functions, in start order. */
   readonly #started: (() => Promise<void>)[] = [];
-  #announceFatal!: (reason: Error) => void;
-  #announceRemoved!: () => void;
+  readonly #fatal: PromiseWithResolvers<Error> = Promise.withResolvers();
+  readonly #removed: PromiseWithResolvers<void> = Promise.withResolvers();
   readonly #logWrites: Histogram = Histogram.doubling(0.001, 14);
   #transport!: NodeTransport;
   #service!: CoreService;
@@ -82,12 +82,8 @@ export class RunningNode implements CoreNode {
     this.#env = env;
     this.#config = config;
     this.#identity = identity;
-    this.fatal = new Promise((resolve) => {
-      this.#announceFatal = resolve;
-    });
-    this.removed = new Promise((resolve) => {
-      this.#announceRemoved = resolve;
-    });
+    this.fatal = this.#fatal.promise;
+    this.removed = this.#removed.promise;
   }
 
   async start(): Promise<void> {
@@ -147,7 +143,7 @@ export class RunningNode implements CoreNode {
       transport,
       remembered,
       promote: becomesVoter,
-      onRemoved: this.#announceRemoved,
+      onRemoved: this.#removed.resolve,
     });
     await this.#ranges.open();
     this.#env.log.info('node started', {
@@ -309,7 +305,7 @@ export class RunningNode implements CoreNode {
     if (this.failure !== undefined) return;
     this.failure = reason;
     this.#env.log.error('node failed', { node: this.#config.name, reason: reason.message });
-    this.#announceFatal(reason);
+    this.#fatal.resolve(reason);
     void this.stop();
   }
 

@@ -24,8 +24,6 @@ export const TXN_OPERATIONS_MAX: number = 128;
  * validated in one piece. It is checked only before the log, since old logs may have larger transactions.
  */
 export const TXN_TOTAL_OPERATIONS_MAX: number = 16_384;
-/** Maximum size of an encoded request. */
-export const REQUEST_BYTES_MAX: number = 1_572_864;
 const LEASE_TTL_SECONDS_MAX: number = 9_000_000_000;
 
 export function checkPut(request: PutRequest): CoreError | undefined {

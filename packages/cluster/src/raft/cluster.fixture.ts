@@ -53,7 +53,7 @@ export class MemoryLog implements LogStore {
   readonly damage: string | undefined = undefined;
   readonly #host: VirtualHost;
   readonly #disk: MemoryDisk;
-  #announce: (error: Error) => void = () => {};
+  readonly #failed: PromiseWithResolvers<Error> = Promise.withResolvers();
   #queue: { requests: readonly PersistRequest[]; durable: () => void }[] = [];
   #syncing = false;
   #dead = false;
@@ -62,9 +62,7 @@ export class MemoryLog implements LogStore {
     this.#host = host;
     this.#disk = disk;
     this.recovered = new Map([...disk.groups].map(([id, g]) => [id, { ...g, entries: [...g.entries] }]));
-    this.failed = new Promise((resolve) => {
-      this.#announce = resolve;
-    });
+    this.failed = this.#failed.promise;
   }
 
   persist(requests: readonly PersistRequest[], durable: () => void): void {
@@ -101,7 +99,7 @@ export class MemoryLog implements LogStore {
     world.at(world.now + this.#disk.syncMs, this.#host, () => {
       if (this.#disk.failNext !== undefined) {
         this.#dead = true;
-        this.#announce(this.#disk.failNext);
+        this.#failed.resolve(this.#disk.failNext);
         return;
       }
       this.#disk.syncs += 1;

@@ -74,7 +74,7 @@ class SegmentedLogStore implements LogStore {
   #pumping: Promise<void> | undefined;
   #freeing: Promise<void> = Promise.resolve();
   #failure: Error | undefined;
-  #announceFailure: (error: Error) => void = NOTHING;
+  readonly #failed: PromiseWithResolvers<Error> = Promise.withResolvers();
   #closing: Promise<void> | undefined;
   #sealTimer: Disposable | undefined;
   #idleSince: Instant = Instant.of(0);
@@ -91,9 +91,7 @@ class SegmentedLogStore implements LogStore {
       batchBytesMax: options.batchBytesMax ?? BATCH_BYTES_MAX,
       zeroAheadBytes: options.zeroAheadBytes ?? ZERO_AHEAD_BYTES,
     };
-    this.failed = new Promise((resolve) => {
-      this.#announceFailure = resolve;
-    });
+    this.failed = this.#failed.promise;
   }
 
   async open(): Promise<void> {
@@ -312,7 +310,7 @@ class SegmentedLogStore implements LogStore {
     const message = `the log cannot be written any more, this node must stop: ${this.#failure.message}`;
     this.#env.log.error(message);
     // Report the failure even if the truncation fails, because the failed write was never acknowledged.
-    const announce = (): void => this.#announceFailure(new StorageError('disk', message, { cause }));
+    const announce = (): void => this.#failed.resolve(new StorageError('disk', message, { cause }));
     this.#active.disown().then(announce, announce);
     after(this.#env, DISOWN_MAX_MS, announce);
   }

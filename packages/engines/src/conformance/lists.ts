@@ -55,14 +55,8 @@ export const listCases: readonly EngineCase[] = [
     name: 'a running saga is listed with its current step, and a finished saga is not listed',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        let reach = (): void => {};
-        let go = (): void => {};
-        const reached = new Promise<void>((resolve) => {
-          reach = resolve;
-        });
-        const going = new Promise<void>((resolve) => {
-          go = resolve;
-        });
+        const { promise: reached, resolve: reach } = Promise.withResolvers<void>();
+        const { promise: going, resolve: go } = Promise.withResolvers<void>();
         const pay = (): Promise<void> => {
           reach();
           return going;

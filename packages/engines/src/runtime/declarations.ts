@@ -91,8 +91,8 @@ export class Declarations {
   }
 
   #addRunning({ subject, identity }: Declaration, running: Running): void {
-    const active = this.#running.get(subject) ?? new Map<Running, readonly unknown[]>();
-    this.#running.set(subject, active.set(running, identity));
+    const active = this.#running.getOrInsertComputed(subject, () => new Map());
+    active.set(running, identity);
     const listener = {
       handleEvent: (): void => {
         offAbort(running.stopping, listener);

@@ -1,6 +1,5 @@
 import { isBytes } from '@quorate/patterns/base';
 import { SHA256 } from '@quorate/patterns/integrity';
-import { hex } from './random-id.ts';
 
 const encoder = new TextEncoder();
 
@@ -23,5 +22,5 @@ export function fingerprintOf(parts: readonly unknown[]): string {
 function digestOf(data: string | Uint8Array): string {
   if (nativeHash === undefined) nativeHash = globalThis.process?.getBuiltinModule?.('node:crypto')?.hash ?? null;
   if (nativeHash !== null && data.length <= NATIVE_MAX_BYTES) return nativeHash('sha256', data, 'hex');
-  return hex(SHA256.of(typeof data === 'string' ? encoder.encode(data) : data));
+  return SHA256.of(typeof data === 'string' ? encoder.encode(data) : data).toHex();
 }

@@ -176,7 +176,7 @@ export class SharedKeys implements Disposable {
   }
 
   #keyNamed(sealed: Uint8Array): Key | undefined {
-    const name = Buffer.from(sealed.subarray(1, 1 + NAME_BYTES)).toString('hex');
+    const name = sealed.subarray(1, 1 + NAME_BYTES).toHex();
     return this.#keys.find((key) => key.name === name);
   }
 

@@ -61,13 +61,11 @@ export class FaultyDisk implements Disk {
   #mutations = 0;
   #hangAt = Number.POSITIVE_INFINITY;
   #lastEffect: 'none' | 'half' | 'unsynced' = 'none';
-  #announceDeath: () => void = () => {};
+  readonly #died: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(inner: Disk) {
     this.#inner = inner;
-    this.died = new Promise((resolve) => {
-      this.#announceDeath = resolve;
-    });
+    this.died = this.#died.promise;
   }
 
   /** Number of mutating calls so far, including failed ones. */
@@ -137,7 +135,7 @@ export class FaultyDisk implements Disk {
     if (MUTATING.has(call)) this.#mutations += 1;
     if (this.#mutations > this.#hangAt) {
       if (this.#mutations === this.#hangAt + 1 && this.#lastEffect !== 'none') await partly?.(this.#lastEffect);
-      this.#announceDeath();
+      this.#died.resolve();
       return never();
     }
     const fault = this.#faultFor(call, path);

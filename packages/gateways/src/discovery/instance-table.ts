@@ -46,7 +46,7 @@ class Groups {
   }
 
   add(name: string, entry: RegistryEntry): void {
-    this.#groups.set(name, (this.#groups.get(name) ?? new Set<RegistryEntry>()).add(entry));
+    this.#groups.getOrInsertComputed(name, () => new Set()).add(entry);
   }
 
   delete(name: string, entry: RegistryEntry): void {

@@ -92,7 +92,7 @@ function checkOf({ key, versionstamp }: Check): KvCheck {
   if (versionstamp.length === 0) return { key, versionstamp: undefined };
   if (versionstamp.length !== VERSIONSTAMP_BYTES)
     throw invalid(`a versionstamp has 10 bytes, not ${versionstamp.length}`);
-  return { key, versionstamp: Buffer.from(versionstamp).toString('hex') };
+  return { key, versionstamp: versionstamp.toHex() };
 }
 
 function mutationOf({ key, value, mutationType, expireAtMs, sumMin, sumMax, sumClamp }: Mutation): KvMutation {

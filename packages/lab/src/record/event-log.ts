@@ -182,8 +182,7 @@ export class EventLog {
       [to, `<${from}`],
     ] as const) {
       if (!this.#nodes.includes(node) || !this.#nodes.includes(other.slice(1))) continue;
-      const closed = this.#closed.get(node) ?? new Set<string>();
-      this.#closed.set(node, closed);
+      const closed = this.#closed.getOrInsertComputed(node, () => new Set());
       if (isOpen) closed.delete(other);
       else closed.add(other);
       const isCutOff = closed.size === 2 * (this.#nodes.length - 1);

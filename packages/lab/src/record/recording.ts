@@ -216,9 +216,7 @@ export class Recording {
 }
 
 function keep<T>(lists: Map<string, T[]>, key: string, item: T): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
+  lists.getOrInsertComputed(key, () => []).push(item);
 }
 
 /** Counts the items up to and including `atMs` in a list sorted by time, by binary search. */

@@ -66,8 +66,7 @@ async function credentialsOf(given: Options['tls']): Promise<Credentials | undef
   const unknown = objectionToNames(Object.keys(asked), Object.keys(TLS_OPTIONS));
   if (unknown !== undefined) throw new CoreError('invalid-request', `tls: ${unknown}`);
   const key = JSON.stringify(asked);
-  const opened = known.get(key) ?? Credentials.open(asked);
-  known.set(key, opened);
+  const opened = known.getOrInsertComputed(key, () => Credentials.open(asked));
   try {
     return await opened;
   } catch (cause) {

@@ -33,9 +33,8 @@ export class RunStepper {
   /** Lets the run advance to `untilMs`. Resolves when it pauses there, and never if it ends earlier. */
   allow(untilMs: number): Promise<void> {
     this.#allowedMs = untilMs;
-    const stopped = new Promise<void>((resolve) => {
-      this.#hasStopped = resolve;
-    });
+    const { promise: stopped, resolve } = Promise.withResolvers<void>();
+    this.#hasStopped = resolve;
     const resume = this.#resume;
     this.#resume = undefined;
     resume?.();

@@ -180,10 +180,7 @@ export class KvWorkload {
     if (action === 'split') await ranges.split(this.#boundary(), options);
     else if (action === 'merge' && status.ranges.length > 1) {
       const { start } = this.#random.pick(status.ranges.slice(1));
-      await ranges.merge(
-        Uint8Array.from(start.match(/../g)!, (byte) => Number.parseInt(byte, 16)),
-        options,
-      );
+      await ranges.merge(Uint8Array.fromHex(start), options);
     } else if (action === 'drain' && status.nodes.length > 3) {
       // Only one node is ever drained, so that three remain for the replicas.
       const { id, isDraining } = status.nodes[0]!;

@@ -21,8 +21,7 @@ export class PlacementCheck {
 
   #saw(observer: string, { partition, epoch, owners, next, isCommitted }: PartitionAssignment): void {
     const [which, placement] = [`partition ${partition} in epoch ${epoch}`, `${owners} → ${next}`];
-    const first = this.#first.get(which) ?? { observer, placement };
-    this.#first.set(which, first);
+    const first = this.#first.getOrInsertComputed(which, () => ({ observer, placement }));
     if (first.placement !== placement)
       this.#violations.report(
         'placement',

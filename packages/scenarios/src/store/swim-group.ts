@@ -80,9 +80,7 @@ export class SwimGroup {
 
   at(ms: number, event: GroupEvent): void {
     const at = Math.max(this.#nowMs + 1, Math.ceil(ms));
-    const events = this.#events.get(at);
-    if (events === undefined) this.#events.set(at, [event]);
-    else events.push(event);
+    this.#events.getOrInsertComputed(at, () => []).push(event);
   }
 
   run(forMs: number): void {

@@ -44,8 +44,8 @@ export async function listServices<Tx>(
   for (const { service, value, lease } of await listRegistered(shared.context, timeOfList('listServices', options))) {
     const instance = instanceFromValue(value);
     if (instance === undefined) continue;
-    if (!services.has(service)) services.set(service, []);
-    services.get(service)!.push({ ...instance, status: lease === 'expired' ? 'critical' : instanceStatus(instance) });
+    const instances = services.getOrInsertComputed(service, () => []);
+    instances.push({ ...instance, status: lease === 'expired' ? 'critical' : instanceStatus(instance) });
   }
   return [...services].map(([name, instances]) => ({ name, instances })).sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -9,9 +9,7 @@ export function partitionByKey<Input>(
   const parts = new Map<string, number[]>();
   for (const [index, { input }] of operations.entries()) {
     const key = keyOf(input);
-    const part = parts.get(key);
-    if (part === undefined) parts.set(key, [index]);
-    else part.push(index);
+    parts.getOrInsertComputed(key, () => []).push(index);
   }
   return [...parts].map(([name, indices]) => ({ name, operations: indices }));
 }
@@ -40,11 +38,8 @@ export function partitionByTouchedKeys<Input>(
   for (const [index, { input }] of operations.entries()) {
     const keys = keysOf(input);
     const root = keys.length === 0 ? `\0${index}` : rootOf(keys[0] as string);
-    const part = parts.get(root) ?? [];
-    parts.set(root, part);
-    part.push(index);
-    const name = names.get(root) ?? new Set();
-    names.set(root, name);
+    parts.getOrInsertComputed(root, () => []).push(index);
+    const name = names.getOrInsertComputed(root, () => new Set());
     for (const key of keys) name.add(key);
   }
   return [...parts].map(([root, indices]) => ({ name: [...(names.get(root) ?? [])].join(', '), operations: indices }));

@@ -50,7 +50,7 @@ export class SimDisk implements Disk {
   readonly #seed: Seed;
   readonly #delays: SeededStream;
   readonly #crashes: SeededStream;
-  readonly #announceCrash: () => void;
+  readonly #crashed: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(options: SimDiskOptions = {}) {
     this.#seed = seedOf(options.seed ?? 0n);
@@ -61,11 +61,7 @@ export class SimDisk implements Disk {
     this.#completion = options.completion ?? 'immediate';
     this.#volume = new Volume(options.capacityBytes ?? 1 << 30);
     this.#mount = this.#mounted('this process', undefined);
-    let announce = (): void => {};
-    this.crashed = new Promise((resolve) => {
-      announce = resolve;
-    });
-    this.#announceCrash = announce;
+    this.crashed = this.#crashed.promise;
   }
 
   get volume(): Volume {
@@ -328,7 +324,7 @@ export class SimDisk implements Disk {
   #triggerCrash(): void {
     this.#hasCrashed = true;
     this.#mount.end();
-    this.#announceCrash();
+    this.#crashed.resolve();
   }
 }
 

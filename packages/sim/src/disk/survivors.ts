@@ -41,11 +41,6 @@ export class Survivors {
   }
 
   #namesOf(directory: DirectoryImage): Map<string, Node> {
-    let names = this.#names.get(directory);
-    if (names === undefined) {
-      names = new Map(directory.durable);
-      this.#names.set(directory, names);
-    }
-    return names;
+    return this.#names.getOrInsertComputed(directory, () => new Map(directory.durable));
   }
 }

@@ -123,12 +123,7 @@ export class World implements NodeHost {
 
   /** Returns the named node, creating it on first use. The name is also its host name. */
   node(name: string): SimNode {
-    let node = this.#nodes.get(name);
-    if (node === undefined) {
-      node = new SimNode(this, name);
-      this.#nodes.set(name, node);
-    }
-    return node;
+    return this.#nodes.getOrInsertComputed(name, () => new SimNode(this, name));
   }
 
   /** Returns a random stream for the scenario's own use. */

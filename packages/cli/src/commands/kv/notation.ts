@@ -50,7 +50,7 @@ const TAGS: Readonly<Record<string, Tag>> = {
   },
   $bytes: {
     matches: (value) => value instanceof Uint8Array,
-    format: (bytes: Uint8Array) => Buffer.from(bytes).toString('base64'),
+    format: (bytes: Uint8Array) => bytes.toBase64(),
     parse: (text: string) => Uint8Array.fromBase64(text, { alphabet: /[-_]/.test(text) ? 'base64url' : 'base64' }),
   },
   $date: {

@@ -1,5 +1,5 @@
 /** Keys as operators read and type them, on the command line and in the audit log. */
-import { binaryFromBytes, isBytes } from '@quorate/patterns/base';
+import { isBytes } from '@quorate/patterns/base';
 import type { KvKey, KvKeyPart } from './keys.ts';
 
 const PATH_PART = /^[^\s/[\p{C}][^/\p{C}]*$/u;
@@ -15,7 +15,7 @@ export function formatKey(key: KvKey): string {
 
 function jsonOf(part: KvKeyPart): unknown {
   if (typeof part === 'bigint') return { $bigint: String(part) };
-  if (isBytes(part)) return { $bytes: btoa(binaryFromBytes(part)) };
+  if (isBytes(part)) return { $bytes: part.toBase64() };
   if (Object.is(part, -0)) return { $number: '-0' };
   return typeof part === 'number' && !Number.isFinite(part) ? { $number: String(part) } : part;
 }

@@ -216,8 +216,8 @@ class Deserializer {
 
   #bigint(): bigint {
     const header = this.#in.uint(UINT32_MAX);
-    const digits = Array.from(this.#in.raw(header >>> 1), (byte) => byte.toString(16).padStart(2, '0'));
-    const magnitude = BigInt(`0x0${digits.reverse().join('')}`);
+    const littleEndian = this.#in.raw(header >>> 1);
+    const magnitude = BigInt(`0x0${littleEndian.toReversed().toHex()}`);
     return header & 1 ? -magnitude : magnitude;
   }
 

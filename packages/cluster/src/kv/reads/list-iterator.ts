@@ -1,4 +1,4 @@
-import { binaryFromBytes, shownValue } from '@quorate/patterns/base';
+import { binaryFromBytes, bytesFromBinary, shownValue } from '@quorate/patterns/base';
 import { checkLimit, checkPositiveInteger, denoOptions, invalid, unlessAborted } from '../errors.ts';
 import { KV_LIMITS, type KvStoredEntry } from '../store.ts';
 import type { KvListOptions } from '../types.ts';
@@ -105,15 +105,13 @@ function commonPrefix({ start, end }: Span): string {
 
 /** A cursor is the rest of the key in base64url, so it reveals nothing of the prefix. */
 const cursorOf = (span: Span, key: string): string =>
-  btoa(key.slice(commonPrefix(span).length))
-    .replaceAll('+', '-')
-    .replaceAll('/', '_');
+  bytesFromBinary(key.slice(commonPrefix(span).length)).toBase64({ alphabet: 'base64url' });
 
 const BASE64URL = /^(?:[\w-]{4})*(?:[\w-]{2}(?:==)?|[\w-]{3}=?)?$/;
 
 function keyOfCursor(span: Span, cursor: string): string {
   if (typeof cursor === 'string' && cursor.length <= 2 * KV_LIMITS.keyBytes && BASE64URL.test(cursor)) {
-    const key = commonPrefix(span) + atob(cursor.replaceAll('-', '+').replaceAll('_', '/'));
+    const key = commonPrefix(span) + binaryFromBytes(Uint8Array.fromBase64(cursor, { alphabet: 'base64url' }));
     if (contains(span, key) && key.length <= KV_LIMITS.keyBytes) return key;
   }
   throw invalid(`the cursor ${shownValue(cursor)} does not belong to this selector`);

@@ -99,7 +99,7 @@ export class MemoryKvStore implements KvStore {
     const wake = new AbortController();
     const listener = { handleEvent: () => wake.abort() };
     onAbort(options?.signal, listener);
-    for (const key of keys) this.#watchers.set(key, (this.#watchers.get(key) ?? new Set<AbortController>()).add(wake));
+    for (const key of keys) this.#watchers.getOrInsertComputed(key, () => new Set()).add(wake);
     await sleepUnlessAborted(this.#env, waitMs, wake.signal);
     offAbort(options?.signal, listener);
     for (const key of keys) {

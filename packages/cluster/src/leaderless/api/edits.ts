@@ -16,7 +16,6 @@ import { hashKey } from '@quorate/patterns/partitioning';
 import { drop, expiredKeysIn, put, putOff } from '../expiry/expiring-record.ts';
 import type { Scope } from '../partitions/quorum/key-order.ts';
 import { counterType, type KindName, kinds, mapType, registerType, type States, setType } from '../records/kinds.ts';
-import { fromBase64 } from './base64.ts';
 
 export interface Edit {
   readonly name: string;
@@ -107,7 +106,7 @@ function counted(count: PnCounter, actor: string, by: number): PnCounter {
 
 function receivedText(bytes: string): TextState {
   try {
-    return decodeCrdt(text, fromBase64(bytes));
+    return decodeCrdt(text, Uint8Array.fromBase64(bytes));
   } catch (error) {
     throw new TypeError('these bytes did not come from `changes` or `save` of a sharedText', { cause: error });
   }

@@ -1,7 +1,6 @@
 import { ANY, isBytes, rejects, shownValue } from '@quorate/patterns/base';
 import { encodeCrdt, text } from '@quorate/patterns/crdt';
 import type { StoreHost } from '../store-host.ts';
-import { toBase64 } from './base64.ts';
 import { checkCalls, READ, STORE, WRITE } from './signatures.ts';
 import type { ReadOptions, StoreOptions, WriteOptions } from './store-options.ts';
 import { ValueStore } from './value-store.ts';
@@ -62,6 +61,6 @@ export class TextStore extends ValueStore<'text', string> {
       throw new TypeError(
         `merge takes the bytes returned by \`changes\` or \`save\` of a sharedText, not ${shownValue(received)}`,
       );
-    await this.act(key, options, 'merge', toBase64(received));
+    await this.act(key, options, 'merge', received.toBase64());
   }
 }

@@ -66,8 +66,7 @@ export class PubSub implements Disposable {
 
   subscribe(channel: string, listener: Listener, spelling: Spelling = 'text'): Disposable {
     const { byChannel } = this.#audiences[spelling];
-    const listeners = byChannel.get(channel) ?? new Set();
-    byChannel.set(channel, listeners);
+    const listeners = byChannel.getOrInsertComputed(channel, () => new Set());
     listeners.add(listener);
     return {
       [Symbol.dispose]: () => {

@@ -120,7 +120,7 @@ export class Presences {
     const entry: StoredEntry = { member, run, id, data, atMs };
     // Validate now, because the entry is later rewritten in the background, where an error would go unnoticed.
     frozenJson(entry, 'data');
-    this.#own.set(room, (this.#own.get(room) ?? new Map<string, StoredEntry>()).set(id, entry));
+    this.#own.getOrInsertComputed(room, () => new Map()).set(id, entry);
     await this.#write(room, entry);
   }
 

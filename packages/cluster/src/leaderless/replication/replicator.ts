@@ -391,9 +391,9 @@ export class Replicator implements Disposable {
 
   /** Resolves with whether both sides now have the same data, apart from concurrent writes. */
   #compare(peer: NodeId): Promise<boolean> {
-    const compared = this.#comparing.get(peer) ?? this.#settle(peer).finally(() => this.#comparing.delete(peer));
-    this.#comparing.set(peer, compared);
-    return compared;
+    return this.#comparing.getOrInsertComputed(peer, () =>
+      this.#settle(peer).finally(() => this.#comparing.delete(peer)),
+    );
   }
 
   async #settle(peer: NodeId): Promise<boolean> {

@@ -2,7 +2,6 @@
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { enableWinsFlag, StateReader, StateWriter } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
-import { fromBase64, toBase64 } from '../api/base64.ts';
 import { fingerprintOf } from '../records/entry.ts';
 import { type ObservedState, SessionGuard } from './observed-state.ts';
 
@@ -53,7 +52,7 @@ export class Session {
   constructor(token?: string | null) {
     if (token === undefined || token === null || token === '') return;
     try {
-      this.#read(new StateReader(fromBase64(token.replaceAll('-', '+').replaceAll('_', '/'))));
+      this.#read(new StateReader(Uint8Array.fromBase64(token.replaceAll('-', '+').replaceAll('_', '/'))));
     } catch (cause) {
       throw new TypeError('this is not a valid session token: start a new session without one', { cause });
     }
@@ -73,7 +72,7 @@ export class Session {
       writer.raw(bytesFromBinary(name));
       enableWinsFlag.write(seen, writer);
     }
-    return toBase64(writer.take()).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+    return writer.take().toBase64({ alphabet: 'base64url', omitPadding: true });
   }
 
   /** Used by stores: returns what a call on this key must see, and records what it sees. */

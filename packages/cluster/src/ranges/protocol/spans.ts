@@ -1,4 +1,5 @@
 /** Keys are binary strings, with one byte per character, so that they compare natively and can key a `Map`. */
+import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { type Codec, struct } from './codec.ts';
 
 /** The keys from `start` up to `end`, exclusive. As in etcd, an empty `end` selects only `start`. */
@@ -20,11 +21,11 @@ export function keyAfter(key: string): string {
 
 /** The form in which reports show a key. */
 export function hexOf(key: string): string {
-  return Array.from(key, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+  return bytesFromBinary(key).toHex();
 }
 
 export function keyOfHex(hex: string): string {
-  return hex.replace(/../g, (digits) => String.fromCharCode(Number.parseInt(digits, 16)));
+  return binaryFromBytes(Uint8Array.fromHex(hex));
 }
 
 export function isEmptySpan({ start, end }: Span): boolean {

@@ -23,8 +23,7 @@ async function deadLettersByKey(shared: Shared, outbox: string): Promise<ByKey> 
     const letters = await store.parked(outbox, SCAN_LETTERS, BATCH_MAX_BYTES, after);
     if (letters.length === 0) return byKey;
     for (const { key, position } of letters) {
-      if (!byKey.has(key)) byKey.set(key, []);
-      byKey.get(key)!.push(position);
+      byKey.getOrInsertComputed(key, () => []).push(position);
       after = position;
     }
   }

@@ -42,7 +42,6 @@ async function readTogether(client: ConsulClient, Verb: Verb, keys: readonly str
   return outcomes.flatMap((outcome) => ('keys' in outcome ? outcome.keys : []));
 }
 
-const encoded = (value: Uint8Array): string => Buffer.from(value).toString('base64');
 const decoded = ({ Value }: ConsulKey): Uint8Array => new Uint8Array(Buffer.from(Value ?? '', 'base64'));
 const recordOf = (found: ConsulKey | undefined): StoredRecord | undefined =>
   found && { value: decoded(found), revision: BigInt(found.ModifyIndex) };
@@ -93,7 +92,7 @@ export class ConsulRecords implements RecordStore {
     const own = { Key: this.#prefix + key, Index: Number(ifRevision) };
     if (value !== undefined) {
       // A write that changes nothing keeps the key's index but reports a new one. Changing the flags prevents that.
-      const operation = { Verb: 'cas', Value: encoded(value), Flags: own.Index, ...own } as const;
+      const operation = { Verb: 'cas', Value: value.toBase64(), Flags: own.Index, ...own } as const;
       const written = await write(this.#parts, [operation], under);
       if (written !== undefined) return { stored: true, revision: BigInt(written.ModifyIndex) };
     } else if (ifRevision > 0n) {
@@ -126,7 +125,9 @@ export class ConsulLogs implements LogStore {
   }
 
   async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
-    const operations: Operation[] = [{ Verb: 'cas', Key: this.#keyOf(log, position), Value: encoded(entry), Index: 0 }];
+    const operations: Operation[] = [
+      { Verb: 'cas', Key: this.#keyOf(log, position), Value: entry.toBase64(), Index: 0 },
+    ];
     // Fails the transaction if the previous entry is missing.
     if (position > 0n) operations.unshift({ Verb: 'get', Key: this.#keyOf(log, position - 1n) });
     return (await write(this.#parts, operations, under)) !== undefined;

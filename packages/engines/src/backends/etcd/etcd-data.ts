@@ -100,7 +100,7 @@ export class EtcdData {
    */
   async page({ key, end }: DataRange, revision: bigint, limit: number): Promise<DataPage | undefined> {
     const size = limit === 0 ? { count_only: true } : { limit: String(limit) };
-    const request = { key: base64(key), range_end: base64(end), revision: String(revision), ...size };
+    const request = { key: key.toBase64(), range_end: end.toBase64(), revision: String(revision), ...size };
     const answer = (await this.#calls.ask('/v3/kv/range', request, {}, isCompacted)) as WirePage | undefined;
     if (answer === undefined) return undefined;
     return {
@@ -114,7 +114,7 @@ export class EtcdData {
   /** Returns whether any existing key in the range was written after `revision`. */
   async hasLater({ key, end }: DataRange, revision: bigint): Promise<boolean> {
     const later = { min_mod_revision: String(revision + 1n), keys_only: true, limit: '1' };
-    const request = { key: base64(key), range_end: base64(end), ...later };
+    const request = { key: key.toBase64(), range_end: end.toBase64(), ...later };
     const { kvs = [] } = (await this.#calls.ask('/v3/kv/range', request)) as WirePage;
     return kvs.length > 0;
   }
@@ -155,7 +155,9 @@ export class EtcdData {
    * connection closes; call it again with the revision after the last one received.
    */
   async *changes({ key, end }: DataRange, from: bigint, signal: AbortSignal): AsyncGenerator<DataRevision | undefined> {
-    const request = { create_request: { key: base64(key), range_end: base64(end), start_revision: String(from) } };
+    const request = {
+      create_request: { key: key.toBase64(), range_end: end.toBase64(), start_revision: String(from) },
+    };
     for await (const line of this.#calls.follow('/v3/watch', request, QUIET_MS, signal)) {
       const { result, error, message = '' } = JSON.parse(line) as WireWatch;
       if (typeof error === 'object')
@@ -174,8 +176,6 @@ export class EtcdData {
 const isCompacted = ({ grpcCode, message }: Refusal): boolean =>
   grpcCode === Code.outOfRange && /has been compacted/.test(message);
 
-const base64 = (value: Uint8Array): string =>
-  Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64');
 const bytes = (value: string = ''): Uint8Array => Buffer.from(value, 'base64');
 
 const itemOf = ({ key, value, lease = '0' }: WireItem): DataItem => ({
@@ -185,9 +185,9 @@ const itemOf = ({ key, value, lease = '0' }: WireItem): DataItem => ({
 });
 
 function operationOf(change: DataChange): object {
-  const key = base64(change.key);
+  const key = change.key.toBase64();
   if (change.kind === 'delete') return { request_delete_range: { key } };
-  return { request_put: { key, value: base64(change.value), lease: String(change.lease) } };
+  return { request_put: { key, value: change.value.toBase64(), lease: String(change.lease) } };
 }
 
 /** Splits a watch response, which contains one or more whole revisions. */

@@ -74,7 +74,6 @@ export class MemoryActors implements ActorStore {
 
   #shard(group: string, shard: number): Shard {
     const name = `${group}/${shard}`;
-    if (!this.#shards.has(name)) this.#shards.set(name, new Shard());
-    return this.#shards.get(name)!;
+    return this.#shards.getOrInsertComputed(name, () => new Shard());
   }
 }

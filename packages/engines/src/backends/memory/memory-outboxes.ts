@@ -124,8 +124,9 @@ export class MemoryOutboxes implements OutboxStore<never> {
   }
 
   #outbox(name: string): Outbox<OutboxMessage> {
-    const outbox = this.#outboxes.get(name) ?? new Outbox<OutboxMessage>({ parkedMax: Number.POSITIVE_INFINITY });
-    this.#outboxes.set(name, outbox);
-    return outbox;
+    return this.#outboxes.getOrInsertComputed(
+      name,
+      () => new Outbox<OutboxMessage>({ parkedMax: Number.POSITIVE_INFINITY }),
+    );
   }
 }

@@ -188,7 +188,7 @@ export class MemoryStreams implements StreamStore {
   }
 
   async remind(stream: string, atMs: number): Promise<void> {
-    this.#reminders.set(atMs, (this.#reminders.get(atMs) ?? new Set<string>()).add(stream));
+    this.#reminders.getOrInsertComputed(atMs, () => new Set()).add(stream);
   }
 
   async forget(stream: string, atMs: number): Promise<void> {

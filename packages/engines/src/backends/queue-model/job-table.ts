@@ -2,7 +2,7 @@
 import type { JournalRead } from '../../ports/journal-store.ts';
 import type { KeyRange } from '../support/job-index.ts';
 import { hasEnded } from '../support/queue-stages.ts';
-import { claimOrder, hex, isIdle, type Job, lineOrder, timeKey } from './job.ts';
+import { claimOrder, isIdle, type Job, lineOrder, timeKey } from './job.ts';
 
 export type JobList = JournalRead['list'];
 
@@ -54,7 +54,7 @@ export interface JobValues {
 
 export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${turn}/${encodeURIComponent(key)}/`;
 /** The key is in hexadecimal digits, which the migration of SQLite can produce. */
-const keyDigits = (key: string): string => Array.from(new TextEncoder().encode(key), (byte) => hex(byte, 2)).join('');
+const keyDigits = (key: string): string => new TextEncoder().encode(key).toHex();
 export const idlePrefix = (key: string): string => `idle/${keyDigits(key)}/`;
 /** A dead letter has no dedupe key, so that index lists it under its key. No {@link dedupePrefix} starts like this. */
 export const deadPrefix = (key: string): string => `#${keyDigits(key)}/`;

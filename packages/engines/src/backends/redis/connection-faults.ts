@@ -83,10 +83,7 @@ export class ConnectionFaults {
 
   async #raceFaults<T>(call: () => Promise<T>): Promise<T> {
     if (this.#fault !== undefined) throw this.#fault;
-    let fail: (fault: EngineError) => void = () => {};
-    const fault = new Promise<never>((_, reject) => {
-      fail = reject;
-    });
+    const { promise: fault, reject: fail } = Promise.withResolvers<never>();
     this.#waiting.add(fail);
     try {
       return await Promise.race([call(), fault]);

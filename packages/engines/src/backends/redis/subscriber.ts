@@ -109,8 +109,7 @@ const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
 export function turnsOn(subscriber: RedisSubscriber, channel: string): ReleaseSubscription {
   const subscribe = subscribeBy(subscriber, channel);
   const all = stateOf(subscriber, SubscriberState).subscriptions;
-  const turns = all.get(channel) ?? new ReleaseSubscription(subscribe);
-  all.set(channel, turns);
+  const turns = all.getOrInsertComputed(channel, () => new ReleaseSubscription(subscribe));
   // The application may have closed and reopened the connection since.
   turns.resubscribe();
   return turns;

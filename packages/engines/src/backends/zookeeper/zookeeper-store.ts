@@ -82,7 +82,7 @@ export class ZooKeeperRecords implements RecordStore {
     const found = await session.data(this.#pathOf(key));
     if (found === undefined) return undefined;
     const { data, stat } = found;
-    const child = Buffer.from(data.subarray(0, ID_BYTES)).toString('hex');
+    const child = data.subarray(0, ID_BYTES).toHex();
     return { value: data.slice(ID_BYTES), revision: stat.changedBy, version: stat.version, child };
   }
 

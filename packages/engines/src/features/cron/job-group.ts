@@ -33,8 +33,9 @@ export class JobGroup {
 
   /** One limiter per `concurrentMax`. With a common one, jobs with a larger maximum could starve the others. */
   slotsFor(concurrentMax: number): ConcurrencyLimiter {
-    const slots = this.#slots.get(concurrentMax) ?? new ConcurrencyLimiter(this.#context.env, { limit: concurrentMax });
-    this.#slots.set(concurrentMax, slots);
-    return slots;
+    return this.#slots.getOrInsertComputed(
+      concurrentMax,
+      () => new ConcurrencyLimiter(this.#context.env, { limit: concurrentMax }),
+    );
   }
 }

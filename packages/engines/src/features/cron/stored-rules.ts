@@ -11,8 +11,7 @@ export class StoredRules {
   readonly #calendars = new Map<string, Promise<Calendar>>();
 
   async of({ schedule, declared = UNDECLARED }: JobRecord): Promise<JobRules> {
-    const calendar = this.#calendars.get(schedule) ?? calendarOfText(schedule);
-    this.#calendars.set(schedule, calendar);
+    const calendar = this.#calendars.getOrInsertComputed(schedule, () => calendarOfText(schedule));
     return { ...declared, calendar: await calendar };
   }
 }

@@ -86,8 +86,7 @@ export class RelayWarnings {
   /** The health monitor does not see this as an outage while the relay's lease is still being renewed. */
   requestFailed(kind: string, sentAt: number, { message }: Error): void {
     this.#stall ??= { since: new Map(), isReported: false };
-    const since = this.#stall.since.get(kind) ?? sentAt;
-    this.#stall.since.set(kind, since);
+    const since = this.#stall.since.getOrInsert(kind, sentAt);
     if (this.#stall.isReported || this.#context.env.clock.monotonic() - since < STALLED_MS) return;
     this.#stall.isReported = true;
     this.#warn(

@@ -47,8 +47,7 @@ export class Relay<Tx, M> {
   readonly #poller: Poller;
   #state: State = { kind: 'running' };
   /** Settles when the state becomes `ended`. */
-  readonly #ended: Promise<void>;
-  #settle!: { resolve(): void; reject(error: unknown): void };
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #kernelTimer: Disposable | undefined;
   /** The positions that are waiting to be dead-lettered. The kernel repeats an effect that takes too long. */
   readonly #toDeadLetter = new Set<number>();
@@ -58,13 +57,10 @@ export class Relay<Tx, M> {
   constructor(config: RelayConfig<Tx, M>, lease: LockHandle<Tx>) {
     this.#config = config;
     this.#lease = lease;
-    this.#ended = new Promise((resolve, reject) => {
-      this.#settle = { resolve, reject };
-    });
     this.#warnings = new RelayWarnings(config.context, config.name);
     const memory = config.context.memory.readAhead.open(this);
     const release = (): number => memory.reserve(0);
-    this.#ended.then(release, release);
+    this.#ended.promise.then(release, release);
     this.#kernel = new OutboxRelay(kernelOptionsOf(config, memory));
     this.#store = new RelayStore(config, lease, this.#warnings, {
       isRunning: () => this.#isRunning,
@@ -92,7 +88,7 @@ export class Relay<Tx, M> {
     void this.#rescan(finished.signal);
     try {
       this.#step({ kind: 'start', acknowledgedTo: 0 });
-      await this.#ended;
+      await this.#ended.promise;
     } finally {
       this.#end();
       signal.removeEventListener('abort', this.#onAborted);
@@ -137,11 +133,11 @@ export class Relay<Tx, M> {
 
   #end(): void {
     this.#state = { kind: 'ended', end: this.#isStale ? 'restart' : 'stop' };
-    this.#settle.resolve();
+    this.#ended.resolve();
   }
 
   readonly #fail = (error: unknown): void => {
-    this.#settle.reject(error);
+    this.#ended.reject(error);
     this.#end();
   };
 

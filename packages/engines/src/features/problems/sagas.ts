@@ -10,8 +10,7 @@ export const sagasCheck: Check = {
   async run({ context, timeoutMs }) {
     const byName = new Map<string, SagaId[]>();
     for (const saga of await listSagaIds(context, undefined, timeoutMs)) {
-      if (!byName.has(saga.name)) byName.set(saga.name, []);
-      byName.get(saga.name)!.push(saga);
+      byName.getOrInsertComputed(saga.name, () => []).push(saga);
     }
     const findings: Finding[] = [];
     for (const [name, ids] of byName) {

@@ -6,7 +6,6 @@
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
-import { hex } from '../../runtime/random-id.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 
 const STORED_ID = /^[\da-f]{24}$/;
@@ -37,7 +36,7 @@ class JobIds {
     this.#counter = isSameTick ? (this.#counter + 1) & 0xffff : stream.below(COUNTER_START_MAX);
     this.#view.setUint16(4, (this.#counter << 12) | (this.#counter >>> 4));
     stream.fill(this.#randomPart);
-    return hex(this.#bytes);
+    return this.#bytes.toHex();
   }
 }
 

@@ -25,7 +25,7 @@ export class Batch<Tx> {
   readonly #open = new Set<Job<Tx>>();
   /** The positions that have neither joined nor left. The handler is called when there are none. */
   readonly #awaited: Set<number>;
-  #onFull!: () => void;
+  readonly #full: PromiseWithResolvers<void> = Promise.withResolvers();
   /** Created on demand, because it needs the signals of all jobs. */
   #controller: AbortController | undefined;
 
@@ -47,9 +47,7 @@ export class Batch<Tx> {
       },
     };
     this.#awaited = new Set(attempts.keys());
-    void new Promise<void>((resolve) => {
-      this.#onFull = resolve;
-    })
+    void this.#full.promise
       .then(() => context.handlers.run(run, (invoke) => this.#call(handler, invoke)))
       .catch((error: unknown) => {
         if (this.#open.size === 0) {
@@ -94,7 +92,7 @@ export class Batch<Tx> {
 
   /** Stops waiting for a job. It may have ended without joining, for example because of its rate limit. */
   leave(position: number): void {
-    if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#onFull();
+    if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#full.resolve();
   }
 
   async #call(handler: QueueBatchHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<void> {

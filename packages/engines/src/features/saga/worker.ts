@@ -144,9 +144,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
   }
 
   #join(id: string, start: () => Execution<R>): Execution<R> {
-    const execution = this.#executions.get(id) ?? start().finally(() => this.#executions.delete(id));
-    this.#executions.set(id, execution);
-    return execution;
+    return this.#executions.getOrInsertComputed(id, () => start().finally(() => this.#executions.delete(id)));
   }
 
   #openKey(id: string): string {

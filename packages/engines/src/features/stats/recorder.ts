@@ -7,7 +7,6 @@ import type { Context } from '../../runtime/context.ts';
 import { isCausedByClose, isTransient } from '../../runtime/errors/classify.ts';
 import { intercept, withTimeouts } from '../../runtime/intercept.ts';
 import { withoutAsyncContext } from '../../runtime/process/async-context.ts';
-import { hex } from '../../runtime/random-id.ts';
 import { CodecUse } from '../../runtime/values/codec-use.ts';
 import { Merging } from './merging.ts';
 import { type Part, Series } from './series.ts';
@@ -57,7 +56,7 @@ export function reportsOf({ values }: Context<unknown>, all: ReadonlyMap<Subject
 }
 
 export const newReportId = ({ env, serverClock }: Context<unknown>): string =>
-  reportIdOf(serverClock.now(), hex(env.random.stream('statistics').fill(new Uint8Array(5))));
+  reportIdOf(serverClock.now(), env.random.stream('statistics').fill(new Uint8Array(5)).toHex());
 
 export class Recorder {
   /** Changes whenever the open figures become reports, after which their tallies must not be used. */

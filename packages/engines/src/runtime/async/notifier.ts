@@ -40,8 +40,8 @@ export class Notifier<Detail = never> {
       wake();
     };
     const onAbort = (): void => listener();
-    const listeners = this.#listeners.get(name) ?? new Set();
-    this.#listeners.set(name, listeners.add(listener));
+    const listeners = this.#listeners.getOrInsertComputed(name, () => new Set());
+    listeners.add(listener);
     signal.addEventListener('abort', onAbort);
     try {
       while (!isOver()) {

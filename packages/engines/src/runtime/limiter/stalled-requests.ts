@@ -64,7 +64,7 @@ export class StalledRequests {
         timer[Symbol.dispose]();
         resolve();
       };
-      this.#waiting.set(kind, (this.#waiting.get(kind) ?? new Map()).set(request, resume));
+      this.#waiting.getOrInsertComputed(kind, () => new Map()).set(request, resume);
     }).then(() => this.#track(request, async () => send()));
   }
 
@@ -79,7 +79,7 @@ export class StalledRequests {
   }
 
   #addStalled(request: Request): void {
-    this.#stalled.set(request.kind, (this.#stalled.get(request.kind) ?? new Set<Request>()).add(request));
+    this.#stalled.getOrInsertComputed(request.kind, () => new Set()).add(request);
     this.#stalledCount++;
   }
 

@@ -40,7 +40,7 @@ export function sessionRoutes(gateway: Gateway, queries: RangeQueries, reaper: S
 
   const create = async (call: Call): Promise<ApiResponse> => {
     const { ttlMs, ...requested } = parseSession(call.request.body);
-    const id = formatUuid(Buffer.from(random.fill(new Uint8Array(16))).toString('hex'));
+    const id = formatUuid(random.fill(new Uint8Array(16)).toHex());
     await registry.sync();
     expectWritable(call.core, keyOf(id));
     const session = { ...requested, id, node: requested.node || ownNode(gateway).name };

@@ -41,8 +41,8 @@ export class TopicWatchers implements Disposable {
   /** Calls `wake` once `isDue`, which must be false now. */
   watch(topic: Topic, index: number, wake: () => void): Disposable {
     const watcher = { index, wake };
-    const watchers = this.#watchers.get(topic) ?? new Set();
-    this.#watchers.set(topic, watchers.add(watcher));
+    const watchers = this.#watchers.getOrInsertComputed(topic, () => new Set());
+    watchers.add(watcher);
     return {
       [Symbol.dispose]: () => {
         if (watchers.delete(watcher) && watchers.size === 0) this.#watchers.delete(topic);

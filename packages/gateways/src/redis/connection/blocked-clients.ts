@@ -70,11 +70,7 @@ export class BlockedClients implements Disposable {
         resolve(reply);
       },
     };
-    for (const key of keys) {
-      const blocked = this.#byKey.get(key) ?? new Set();
-      this.#byKey.set(key, blocked);
-      blocked.add(client);
-    }
+    for (const key of keys) this.#byKey.getOrInsertComputed(key, () => new Set()).add(client);
     if (timeoutMs > 0) timer = after(this.#env, timeoutMs, () => client.end(timeoutReply));
     return { reply: promise, end: (reply = timeoutReply) => client.end(reply) };
   }

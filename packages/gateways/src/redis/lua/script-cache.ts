@@ -20,7 +20,7 @@ export class ScriptCache {
   /** Returns the script's digest. Throws if it is too large or cannot be parsed. */
   load(source: Uint8Array): string {
     if (source.length > SCRIPT_BYTES_MAX) throw new ErrorReply('ERR the script exceeds 64 KB');
-    const digest = hexOf(SHA1.of(source));
+    const digest = SHA1.of(source).toHex();
     if (this.find(digest) !== undefined) return digest;
     this.#cached.set(digest, { script: parseScript(toBinary(source)), bytes: source.length });
     this.#bytes += source.length;
@@ -45,5 +45,3 @@ export class ScriptCache {
     this.#cached.delete(digest);
   }
 }
-
-const hexOf = (bytes: Uint8Array): string => [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');

@@ -78,9 +78,7 @@ function inOrder(operations: readonly Operation<Input, Output>[]): Operation<Inp
   for (const { input, output } of operations) {
     if (input.kind === 'read' || output?.revision === undefined || !output.succeeded) continue;
     if (Number.isNaN(output.revision)) continue;
-    const ofKey = revisions.get(input.key) ?? [];
-    revisions.set(input.key, ofKey);
-    ofKey.push(output.revision);
+    revisions.getOrInsertComputed(input.key, () => []).push(output.revision);
   }
   const before = new Map<string, number>();
   for (const [key, ofKey] of revisions) {

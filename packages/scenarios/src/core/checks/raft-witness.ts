@@ -118,8 +118,7 @@ export class RaftWitness {
   watch(name: string, id: NodeId, restart: RaftRestart, kernel: RaftKernel): RaftKernel {
     const { configuration } = kernel.status;
     const fresh: NodeRecord = { name, log: new LogWitness(), configuration, complete: 0, starts: 0, recovery: 'whole' };
-    const seen = this.#nodes.get(id) ?? fresh;
-    this.#nodes.set(id, seen);
+    const seen = this.#nodes.getOrInsert(id, fresh);
     seen.starts += 1;
     seen.recovery = restart.damaged ? 'damaged' : 'whole';
     seen.configuration = configuration;

@@ -82,9 +82,7 @@ export class KeyHistory {
 
   #add(change: Change): void {
     this.changes.push(change);
-    const versions = this.#versions.get(change.key);
-    if (versions === undefined) this.#versions.set(change.key, [change]);
-    else versions.push(change);
+    this.#versions.getOrInsertComputed(change.key, () => []).push(change);
   }
 }
 

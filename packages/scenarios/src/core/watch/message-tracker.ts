@@ -69,12 +69,7 @@ export class MessageTracker {
   /** Returns a message's lane. Append requests have their own, so that they do not delay urgent messages. */
   #lane(from: string, to: string, { kind }: RaftMessage): InFlight[] {
     const key = `${from} ${to} ${kind === 'append-request' ? 'bulk' : 'urgent'}`;
-    let lane = this.#lanes.get(key);
-    if (lane === undefined) {
-      lane = [];
-      this.#lanes.set(key, lane);
-    }
-    return lane;
+    return this.#lanes.getOrInsertComputed(key, () => []);
   }
 }
 

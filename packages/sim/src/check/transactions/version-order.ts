@@ -66,11 +66,7 @@ function collect(
 ): void {
   const views = new Map<number | string, OwnView>();
   for (const step of operations) {
-    let key = keys.get(step.key);
-    if (key === undefined) {
-      key = { key: step.key, appends: new Map(), reads: [], order: [] };
-      keys.set(step.key, key);
-    }
+    const key = keys.getOrInsertComputed(step.key, () => ({ key: step.key, appends: new Map(), reads: [], order: [] }));
     const view = views.get(step.key) ?? { lastAppend: undefined, appended: [], firstRead: undefined };
     views.set(step.key, view);
     if (step.kind === 'append') addAppend(key, view, index, step.element);

@@ -99,8 +99,7 @@ export class ChangeLog implements Disposable {
   }
 
   #next(namespace: string, until: Instant): Promise<void> {
-    const waiting = this.#waiting.get(namespace) ?? new Set();
-    this.#waiting.set(namespace, waiting);
+    const waiting = this.#waiting.getOrInsertComputed(namespace, () => new Set());
     return new Promise((resolve) => {
       const done = (): void => {
         timer[Symbol.dispose]();

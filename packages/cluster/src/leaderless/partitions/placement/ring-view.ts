@@ -59,7 +59,7 @@ export class RingView {
   get held(): readonly LocalPartition[] {
     return [...this.#holdings].map(({ place, records, level }) => ({
       ...place,
-      digest: Array.from(records.tree.hash(0, 0), (byte) => byte.toString(16).padStart(2, '0')).join(''),
+      digest: records.tree.hash(0, 0).toHex(),
       isWhole: level >= place.replicas - majority(place.replicas) + 1,
     }));
   }

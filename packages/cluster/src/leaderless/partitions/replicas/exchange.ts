@@ -175,9 +175,7 @@ export class Exchange implements Disposable {
         const holding = holdings.hold({ replicas, partition });
         for (const member of placement.writers) {
           if (member === rpc.self) continue;
-          const shared = peers.get(member);
-          if (shared === undefined) peers.set(member, [holding]);
-          else shared.push(holding);
+          peers.getOrInsertComputed(member, () => []).push(holding);
         }
       }
     return peers;

@@ -50,8 +50,7 @@ export class TransferThrottle {
       this.#rates.clear();
       return ask();
     }
-    const rate = this.#rates.get(member) ?? new HandoffThrottle(RATES);
-    this.#rates.set(member, rate);
+    const rate = this.#rates.getOrInsertComputed(member, () => new HandoffThrottle(RATES));
     const waitMs = rate.nextAt - now;
     rate.sent(sizeBytes, now);
     if (waitMs >= WAIT_MIN_MS) await sleep(this.#env, waitMs);

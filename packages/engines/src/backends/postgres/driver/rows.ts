@@ -43,14 +43,13 @@ export function withOriginalNames(rows: readonly Row[]): readonly Row[] {
 export const isNull = (value: unknown): boolean => value === null || value === undefined;
 
 /** Encodes bytes for `decode($1::text, 'hex')`. Clients disagree on binary parameters, and some would corrupt them. */
-export const hexOf = (value: Uint8Array): string => Buffer.from(value).toString('hex');
+export const hexOf = (value: Uint8Array): string => value.toHex();
 
 /** Converts a `bytea` column, which the client may be configured to leave as text. */
 export function bytesOf(value: unknown): Uint8Array {
   // Under jsdom, a Buffer is not an instance of the global `Uint8Array`.
   if (ArrayBuffer.isView(value)) return new Uint8Array(value as Uint8Array);
-  if (typeof value === 'string' && /^\\x(?:[0-9a-f]{2})*$/.test(value))
-    return new Uint8Array(Buffer.from(value.slice(2), 'hex'));
+  if (typeof value === 'string' && /^\\x(?:[0-9a-f]{2})*$/.test(value)) return Uint8Array.fromHex(value.slice(2));
   throw invalid(
     `client must return bytea as bytes, not ${shown(value)}: remove its binary option and any custom parser for that type`,
   );

@@ -43,8 +43,10 @@ export class FollowedRooms {
 
   /** Watches a room. `see` receives only reads that start after this call. */
   follow(name: string, see: See): Disposable {
-    const room = this.#rooms.get(name) ?? new FollowedRoom(this.#runtime, name, () => this.#read(name));
-    this.#rooms.set(name, room);
+    const room = this.#rooms.getOrInsertComputed(
+      name,
+      () => new FollowedRoom(this.#runtime, name, () => this.#read(name)),
+    );
     room.followers.add(see);
     room.poll();
     if (this.#feeds.hasSubscriber) this.#hints ??= this.#listen();

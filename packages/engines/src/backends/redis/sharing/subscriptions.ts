@@ -80,8 +80,8 @@ export class Subscriptions {
    */
   listen(channel: string, receive: Receive, failed: (error: Error) => void, begun?: () => void): Disposable {
     const listener = { receive, failed, begun };
-    const listeners = this.#listeners.get(channel) ?? new Set();
-    this.#listeners.set(channel, listeners.add(listener));
+    const listeners = this.#listeners.getOrInsertComputed(channel, () => new Set());
+    listeners.add(listener);
     this.#probing ??= setInterval(() => void this.#probe(), PROBE_MS).unref();
     this.#settle(channel);
     return {

@@ -96,7 +96,7 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
   }
 }
 
-const storedOf = (state: TextState): string => Buffer.from(encodeCrdt(text, state)).toString('base64');
+const storedOf = (state: TextState): string => encodeCrdt(text, state).toBase64();
 
 function readText(stored: unknown): TextState {
   if (stored === null || stored === undefined) return text.empty;

@@ -108,8 +108,9 @@ export class RedisStreams implements StreamStore {
   async #reply(script: Script, stream: string, args: string[]): Promise<unknown> {
     const reply = await this.#run(script, streamKeys(this.#prefix, stream), args);
     if (Array.isArray(reply) || String(reply) !== OUTDATED) return reply;
-    const upgrade = this.#upgrades.get(stream) ?? this.#upgrade(stream).finally(() => this.#upgrades.delete(stream));
-    this.#upgrades.set(stream, upgrade);
+    const upgrade = this.#upgrades.getOrInsertComputed(stream, () =>
+      this.#upgrade(stream).finally(() => this.#upgrades.delete(stream)),
+    );
     await upgrade;
     return this.#reply(script, stream, args);
   }

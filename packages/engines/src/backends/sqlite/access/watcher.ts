@@ -57,8 +57,7 @@ export class Watcher {
 
   /** Yields whenever `probe` reports something, until `signal` aborts. All listeners of a name pass the same probe. */
   async *listen(name: string, probe: Probe, signal: AbortSignal): AsyncGenerator<void, void> {
-    const topic = this.#topics.get(name) ?? { probe, listeners: 0 };
-    this.#topics.set(name, topic);
+    const topic = this.#topics.getOrInsertComputed(name, () => ({ probe, listeners: 0 }));
     topic.listeners += 1;
     // The change that the new listener waits for may have happened since it last looked.
     topic.last = undefined;

@@ -95,9 +95,7 @@ export class EventSearches {
   #scanOf(call: WorkflowCallId): Scan {
     const query = this.#host.taskOf(call).events!;
     const topic = this.#run.journal.events.topicOf(call, { stream: query.source.log.name, key: query.key });
-    const scan = this.#state.scans.get(workflowCallKey(call)) ?? new Scan(call, query, topic);
-    this.#state.scans.set(workflowCallKey(call), scan);
-    return scan;
+    return this.#state.scans.getOrInsertComputed(workflowCallKey(call), () => new Scan(call, query, topic));
   }
 
   async #searchIn(log: Log<unknown>, scans: readonly Scan[]): Promise<Map<Scan, Match | undefined>> {

@@ -74,9 +74,9 @@ export class Wakers {
 
   /** Resolves when the group exists, so that it gets all later events, and other workers can find it. */
   join(log: Log<unknown>): Promise<void> {
-    const joining = this.#joining.get(log.name) ?? this.#join(log).finally(() => this.#joining.delete(log.name));
-    this.#joining.set(log.name, joining);
-    return joining;
+    return this.#joining.getOrInsertComputed(log.name, () =>
+      this.#join(log).finally(() => this.#joining.delete(log.name)),
+    );
   }
 
   /** Wakes the runs for the events that have been committed. A later wait starts its consumer again. */

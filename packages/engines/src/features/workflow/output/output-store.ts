@@ -17,8 +17,7 @@ type TimedWrite = OutputWrite & { readonly ttlMs: number };
 const stores = new WeakMap<RunStore, OutputStore>();
 
 export function outputStoreOf(runs: RunStore): OutputStore {
-  if (!stores.has(runs)) stores.set(runs, new OutputStore(runs));
-  return stores.get(runs)!;
+  return stores.getOrInsertComputed(runs, () => new OutputStore(runs));
 }
 
 export class OutputStore {
@@ -99,8 +98,10 @@ export class OutputStore {
       for (const each of alarm.callbacks) each();
     };
     const { timers } = this.#runs.context.env;
-    const alarm = this.#alarms.get(at) ?? { callbacks: new Set<() => void>(), timer: timers.at(Instant.of(at), ring) };
-    this.#alarms.set(at, alarm);
+    const alarm = this.#alarms.getOrInsertComputed(at, () => ({
+      callbacks: new Set<() => void>(),
+      timer: timers.at(Instant.of(at), ring),
+    }));
     alarm.callbacks.add(callback);
     return {
       [Symbol.dispose]: () => {
@@ -128,8 +129,7 @@ export class OutputStore {
     const distinct = new Map<string, Promise<Records>>();
     return reads.map(({ id, from }) => {
       const key = `${id} ${from}`;
-      if (!distinct.has(key)) distinct.set(key, this.#runs.read({ id, list: 'output', from }));
-      return distinct.get(key)!;
+      return distinct.getOrInsertComputed(key, () => this.#runs.read({ id, list: 'output', from }));
     });
   }
 

@@ -91,8 +91,8 @@ export class Replies {
   /** Calls `listener` when this coordinator has stored the reply. */
   listen(jobId: string, replyTo: string, listener: () => void): Disposable {
     const key = prefixOf(jobId) + replyTo;
-    const listeners = this.#listeners.get(key) ?? new Set();
-    this.#listeners.set(key, listeners.add(listener));
+    const listeners = this.#listeners.getOrInsertComputed(key, () => new Set());
+    listeners.add(listener);
     return {
       [Symbol.dispose]: () => {
         listeners.delete(listener);
