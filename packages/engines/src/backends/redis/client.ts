@@ -3,7 +3,6 @@
  * nor `redis` is imported.
  */
 
-import { createHash } from 'node:crypto';
 import {
   asUnknown,
   EngineError,
@@ -16,6 +15,7 @@ import { tooOld } from '../support/driver-versions.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 import { type Database, NO_DATABASE, selecting } from './database.ts';
+import { orderedScriptOf, type Script, scriptOf } from './script.ts';
 
 /** A `Redis` or `Cluster` of ioredis. */
 export interface IoredisClient {
@@ -31,14 +31,6 @@ export interface NodeRedisClient {
 /** Any supported Redis client. */
 export type RedisClient = IoredisClient | NodeRedisClient;
 
-export interface Script {
-  readonly text: string;
-  /** Undefined if the script is always sent as text. */
-  readonly sha1: string | undefined;
-  /** Cached variants that select a database first, by its number. */
-  readonly selecting: Script[];
-}
-
 /**
  * Runs a script. Every operation is one, so that it is atomic and both clients route it to the right node of a cluster.
  */
@@ -46,18 +38,6 @@ export type Run = (script: Script, keys: string[], args?: string[]) => Promise<u
 
 /** Returns the function that runs the scripts for the lease or record with this name. */
 export type RunFor = (name: string) => Run;
-
-export function scriptOf(text: string): Script {
-  return { text, sha1: createHash('sha1').update(text).digest('hex'), selecting: [] };
-}
-
-/**
- * A script that keeps its order on the connection. With EVALSHA, a script that has to be resent would be overtaken by
- * cached ones.
- */
-export function orderedScriptOf(text: string): Script {
-  return { text, sha1: undefined, selecting: [] };
-}
 
 export function runOf(client: RedisClient, database: Database): Run {
   const sender = senderOf(client);
@@ -94,7 +74,7 @@ export function runOf(client: RedisClient, database: Database): Run {
 function inDatabase(database: number | undefined, script: Script): Script {
   if (database === undefined) return script;
   const make = script.sha1 === undefined ? orderedScriptOf : scriptOf;
-  script.selecting[database] ??= make(`${selecting(database)} ${script.text}`);
+  script.selecting[database] ??= make(selecting(database), script.text);
   return script.selecting[database];
 }
 

@@ -1,6 +1,9 @@
 /** Keeps a coordinator in the numbered database that its client had when the coordinator was created. */
+
+import { readFileSync } from 'node:fs';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { lacksField } from '../support/driver-versions.ts';
+import { luaOf } from './script.ts';
 
 interface Client {
   /** Private in ioredis. It has the database of the last `SELECT`, from the first attempt to connect. */
@@ -27,9 +30,10 @@ const selectedBy = ({ condition, options }: Client): number =>
 /** The code of the reply of a script that could not select its database. */
 export const NO_DATABASE = 'NODATABASE';
 
-/** Lua that selects a database, for the rest of its script only. */
-export const selecting = (database: number): string =>
-  `do local selected = redis.pcall('select', '${database}') if selected.err then return {err = '${NO_DATABASE} cannot select database ${database}: ' .. selected.err} end end`;
+const SELECT = readFileSync(new URL('./lua/select-database.lua', import.meta.url), 'utf8');
+
+/** Returns Lua that selects a database, for the rest of its script only. */
+export const selecting = (database: number): string => luaOf({ DATABASE: String(database), NO_DATABASE }, SELECT);
 
 export class Database {
   readonly #client: Client;

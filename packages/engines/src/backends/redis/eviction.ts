@@ -7,7 +7,8 @@ import { waitAtMost } from '@quorate/env/async';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
-import { codeOf, type IoredisClient, isCluster, type RedisClient, type Run, scriptOf } from './client.ts';
+import { codeOf, type IoredisClient, isCluster, type RedisClient, type Run } from './client.ts';
+import { scriptOf } from './script.ts';
 
 /** KEYS: any key, which selects the node in a cluster. */
 const MEMORY = scriptOf(`return redis.call('info', 'memory')`);

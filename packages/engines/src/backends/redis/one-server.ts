@@ -2,10 +2,12 @@
  * A proxy routes a script by its first key. If it ignores hash tags, a record could be written on one server and read
  * on another.
  */
+
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
-import { type Run, type Script, scriptOf } from './client.ts';
+import type { Run } from './client.ts';
 import type { Keys } from './keys.ts';
+import { type Script, scriptOf } from './script.ts';
 
 /** KEYS: any key. */
 export const WHO: Script = scriptOf(`return string.match(redis.call('info', 'server'), 'run_id:(%x+)')`);

@@ -4,6 +4,7 @@
  * hash of rows, and a sorted set of due times for each shard.
  */
 
+import { readFileSync } from 'node:fs';
 import type {
   ActorCommit,
   ActorKeyPage,
@@ -15,87 +16,30 @@ import type {
 } from '../../ports/actor-store.ts';
 import { SMALL_BYTES } from '../support/new-work.ts';
 import { allParts } from '../support/partial-writes.ts';
-import { isOutOfMemory, type Run, scriptOf } from './client.ts';
+import { isOutOfMemory, type Run } from './client.ts';
+import { scriptOf } from './script.ts';
 
 /** Part of the stored format. */
 const TAGS = 16;
 
-/** A full server never refuses this write, which deletes nothing, nor any that follows it in the same script. */
-const ALLOW_WHEN_FULL = `redis.call('hdel', KEYS[1], '')`;
+const ALLOW_WHEN_FULL = readFileSync(new URL('./lua/actors/allow-when-full.lua', import.meta.url), 'utf8');
 
-/** KEYS: fences. ARGV: the shard and generation of each claim. */
-const CLAIM = scriptOf(`${ALLOW_WHEN_FULL}
-local results = {}
-for i = 1, #ARGV, 2 do
-  local stored = tonumber(string.match(redis.call('hget', KEYS[1], ARGV[i]) or '0', '^%d+'))
-  local given = tonumber(ARGV[i + 1])
-  if stored < given then redis.call('hset', KEYS[1], ARGV[i], ARGV[i + 1] .. ' 0') end
-  results[#results + 1] = stored <= given and 1 or 0
-end
-return results`);
+const CLAIM = scriptOf(ALLOW_WHEN_FULL, readFileSync(new URL('./lua/actors/claim.lua', import.meta.url), 'utf8'));
 
-/** KEYS: rows. ARGV: their keys. Returns '' for a missing row. */
-const LOAD = scriptOf(`
-local values = {}
-for i = 1, #ARGV do values[i] = redis.call('hget', KEYS[1], ARGV[i]) or '' end
-return values`);
+const LOAD = scriptOf(readFileSync(new URL('./lua/actors/load.lua', import.meta.url), 'utf8'));
 
-/**
- * KEYS: fences, rows, then the due times of each commit's shard. ARGV: for each commit its shard, the fence before and
- * after, and the number of writes, followed by the key, value and due time of each. An empty value deletes the row. A
- * due time is '' to leave it unchanged, and '-' to remove it.
- *
- * The fence is written first. A full server refuses only a script's first write, so it cannot stop a commit halfway.
- */
-const COMMIT = scriptOf(`
-local results, at = {}, 1
-for commit = 1, #KEYS - 2 do
-  local shard, after, due = ARGV[at], ARGV[at + 2], KEYS[commit + 2]
-  local fence = redis.call('hget', KEYS[1], shard)
-  local following = at + 4 + 3 * tonumber(ARGV[at + 3])
-  if fence == ARGV[at + 1] then
-    fence = after
-    redis.call('hset', KEYS[1], shard, after)
-    for i = at + 4, following - 1, 3 do
-      if ARGV[i + 1] == '' then redis.call('hdel', KEYS[2], ARGV[i]) else redis.call('hset', KEYS[2], ARGV[i], ARGV[i + 1]) end
-      if ARGV[i + 2] == '-' then redis.call('zrem', due, ARGV[i])
-      elseif ARGV[i + 2] ~= '' then redis.call('zadd', due, ARGV[i + 2], ARGV[i]) end
-    end
-  end
-  results[commit] = fence == after and 1 or 0
-  at = following
-end
-return results`);
+const COMMIT = scriptOf(readFileSync(new URL('./lua/actors/commit.lua', import.meta.url), 'utf8'));
 
-/**
- * A full server must accept removals, or it could not be drained. A removed actor leaves a small row of receipts. So
- * this lets commits through that add no row, and make none larger than it is or than `SMALL_BYTES`.
- */
-const COMMIT_WHEN_FULL = scriptOf(`
-local from, grows = 1, false
-while from < #ARGV do
-  local following = from + 4 + 3 * tonumber(ARGV[from + 3])
-  for i = from + 4, following - 1, 3 do
-    local stored = redis.call('hstrlen', KEYS[2], ARGV[i])
-    grows = grows or #ARGV[i + 1] > (stored > 0 and math.max(stored, ${SMALL_BYTES}) or 0)
-  end
-  from = following
-end
-if not grows then ${ALLOW_WHEN_FULL} end
-${COMMIT.text}`);
+const COMMIT_WHEN_FULL = scriptOf(
+  ALLOW_WHEN_FULL,
+  { SMALL_BYTES },
+  readFileSync(new URL('./lua/actors/before-commit-when-full.lua', import.meta.url), 'utf8'),
+  COMMIT.text,
+);
 
-/** KEYS: the due times of each shard. ARGV: until, limit, from. Returns a list of keys and times for each shard. */
-const DUE = scriptOf(`
-local pages = {}
-for i = 1, #KEYS do pages[i] = redis.call('zrangebyscore', KEYS[i], ARGV[3], ARGV[1], 'withscores', 'limit', 0, ARGV[2]) end
-return pages`);
+const DUE = scriptOf(readFileSync(new URL('./lua/actors/due.lua', import.meta.url), 'utf8'));
 
-/** KEYS: rows. ARGV: cursor, pattern, count. Returns the next cursor, followed by the keys. */
-const SCAN = scriptOf(`
-local page = redis.call('hscan', KEYS[1], ARGV[1], 'match', ARGV[2], 'count', ARGV[3])
-local result = { page[1] }
-for i = 1, #page[2], 2 do result[#result + 1] = page[2][i] end
-return result`);
+const SCAN = scriptOf(readFileSync(new URL('./lua/actors/scan.lua', import.meta.url), 'utf8'));
 
 /** The script receives the values too, and blocks the server meanwhile. */
 const SCAN_COUNT_MAX = 250;

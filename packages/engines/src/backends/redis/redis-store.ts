@@ -3,86 +3,34 @@
  * and the second execution must not report a conflict with the first.
  */
 
+import { readFileSync } from 'node:fs';
 import type { Fence, KeyPage, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
 import { CONTINUING_PREFIXES, SMALL_BYTES } from '../support/new-work.ts';
-import { isOutOfMemory, type Run, type RunFor, scriptOf } from './client.ts';
+import { isOutOfMemory, type Run, type RunFor } from './client.ts';
 import type { Keys } from './keys.ts';
 import { NEXT_TOKEN } from './redis-leases.ts';
+import { scriptOf } from './script.ts';
 import { fromText, toText } from './stored-bytes.ts';
 
-/** A Lua condition: the fence is stale. KEYS[1] is the lease, and ARGV[1] its token, or '' for an unfenced write. */
-const LOST = `ARGV[1] ~= '' and redis.call('hget', KEYS[1], 'token') ~= ARGV[1]`;
+const FENCE = readFileSync(new URL('./lua/fence.lua', import.meta.url), 'utf8');
 
-/** Lua that sets the expiry of `added`, if given, and deletes up to `most` expired records. */
-const SWEEP = `
-local function sweep(revisions, values, index, expiry, most, added, ms)
-  local time = redis.call('time')
-  local now = time[1] * 1000 + math.floor(time[2] / 1000)
-  if added then redis.call('zadd', expiry, string.format('%.0f', now + ms), added) end
-  local over = redis.call('zrangebyscore', expiry, '-inf', string.format('%.0f', now), 'limit', 0, most)
-  for _, key in ipairs(over) do
-    redis.call('hdel', revisions, key)
-    redis.call('hdel', values, key)
-    redis.call('zrem', index, key)
-    redis.call('zrem', expiry, key)
-  end
-  return #over
-end`;
+const SWEEP = readFileSync(new URL('./lua/records/sweep.lua', import.meta.url), 'utf8');
 
 /** Each write with an expiry deletes up to this many expired records, so no backlog builds up. */
 const SWEPT = 10;
 
-/** A Lua condition: a full server may rewrite the record ARGV[2] at any size. See `REWRITABLE` in `new-work.ts`. */
-const IS_REWRITABLE = ['^actors/[^/]+/directory$', '^actors/[^/]+/process/', '^schedule/']
-  .map((pattern) => `string.find(ARGV[2], '${pattern}')`)
-  .join(' or ');
-/** Likewise: it may create the record. */
-const IS_CONTINUING = CONTINUING_PREFIXES.map((prefix) => `string.find(ARGV[2], '${prefix}', 1, true) == 1`).join(
-  ' or ',
+const PUT = scriptOf(
+  NEXT_TOKEN,
+  SWEEP,
+  FENCE,
+  { CONTINUING_PREFIXES, SMALL_BYTES, SWEPT },
+  readFileSync(new URL('./lua/records/put.lua', import.meta.url), 'utf8'),
 );
 
-/**
- * KEYS: lease, last, revisions, values, index, removal, expiry. ARGV: token, key, expected revision, write id, value or
- * '' to delete, optional TTL. Returns {result, revision}.
- *
- * A deletion's id is kept in a separate key, for longer than a client resends. A new record does not inherit its
- * predecessor's expiry. A full server accepts a script whose first write is a deletion, so a fenced write starts
- * with one: it is the result of work that has been done. So does a small update, such as a heartbeat, any
- * update of a schedule or of the membership of actors, and a record that existing work creates.
- */
-const PUT = scriptOf(`${NEXT_TOKEN}${SWEEP}
-local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
-if id == ARGV[4] then return {1, present} end
-if present ~= '0' and redis.call('hexists', KEYS[4], ARGV[2]) == 0 then present = '0' end
-if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
-if ${LOST} then return {-1, present} end
-if present ~= ARGV[3] then return {0, present} end
-if ARGV[5] == '' or (present == '0' and (ARGV[1] ~= '' or ${IS_CONTINUING})) then redis.call('zrem', KEYS[7], ARGV[2]) end
-if ARGV[5] == '' then
-  redis.call('hdel', KEYS[3], ARGV[2])
-  redis.call('hdel', KEYS[4], ARGV[2])
-  redis.call('zrem', KEYS[5], ARGV[2])
-  redis.call('set', KEYS[6], '', 'px', 600000)
-  return {1, '0'}
-end
-if present ~= '0' and (ARGV[1] ~= '' or #ARGV[5] <= ${SMALL_BYTES} or ${IS_REWRITABLE}) then redis.call('hdel', KEYS[4], ARGV[2]) end
-local revision = grown(KEYS[2])
-redis.call('hset', KEYS[3], ARGV[2], revision .. ' ' .. ARGV[4])
-redis.call('hset', KEYS[4], ARGV[2], ARGV[5])
-if present == '0' then
-  redis.call('zadd', KEYS[5], 0, ARGV[2])
-  redis.call('zrem', KEYS[7], ARGV[2])
-end
-if ARGV[6] then sweep(KEYS[3], KEYS[4], KEYS[5], KEYS[7], ${SWEPT}, ARGV[2], ARGV[6]) end
-return {1, revision}`);
-
-/** KEYS: revisions, values, index, expiry. ARGV: key, TTL. */
-const EXPIRE = scriptOf(`${SWEEP}
-return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], ${SWEPT}, ARGV[1], ARGV[2])`);
-const MAKE_ROOM = scriptOf(`${SWEEP}
-return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], 1000)`);
+const EXPIRE = scriptOf(SWEEP, { SWEPT }, readFileSync(new URL('./lua/records/expire.lua', import.meta.url), 'utf8'));
+const MAKE_ROOM = scriptOf(SWEEP, readFileSync(new URL('./lua/records/make-room.lua', import.meta.url), 'utf8'));
 
 /**
  * A full server refuses the writes that would sweep expired records, but accepts deletions. So sweep after such a
@@ -101,68 +49,23 @@ export function withSweepWhenFull(run: Run, { revisions, values, index, expiry }
     });
 }
 
-/** KEYS: revisions, values, index, expiry. ARGV: key. */
-const REMOVE_IF_OVER = scriptOf(`
-local time = redis.call('time')
-local over = redis.call('zscore', KEYS[4], ARGV[1])
-if not over or tonumber(over) > time[1] * 1000 + math.floor(time[2] / 1000) then return 0 end
-redis.call('hdel', KEYS[2], ARGV[1])
-redis.call('zrem', KEYS[3], ARGV[1])
-redis.call('zrem', KEYS[4], ARGV[1])
-return redis.call('hdel', KEYS[1], ARGV[1])`);
+const REMOVE_IF_OVER = scriptOf(readFileSync(new URL('./lua/records/remove-if-over.lua', import.meta.url), 'utf8'));
 
-/**
- * KEYS: revisions, values. ARGV: keys. Returns for each its revision and value, or an empty list. A record is missing
- * if the server has evicted either hash.
- */
-const GET = scriptOf(`
-local found = {}
-for at, key in ipairs(ARGV) do
-  local revision = redis.call('hget', KEYS[1], key)
-  local value = revision and redis.call('hget', KEYS[2], key)
-  found[at] = value and {string.match(revision, '^%d+'), value} or {}
-end
-return found`);
+const GET = scriptOf(readFileSync(new URL('./lua/records/get.lua', import.meta.url), 'utf8'));
 
 /** Bounds a listing, because the server is blocked while a script runs. */
 const PAGE = 5000;
 
-/**
- * KEYS: revisions, index. ARGV: prefix, lower bound, limit. Returns keys and revisions alternately. UTF-8 never
- * contains the byte 255.
- */
-const LIST = scriptOf(`
-local found = {}
-for _, key in ipairs(redis.call('zrangebylex', KEYS[2], ARGV[2], '(' .. ARGV[1] .. '\\255', 'limit', 0, ARGV[3])) do
-  found[#found + 1] = key
-  found[#found + 1] = string.match(redis.call('hget', KEYS[1], key), '^%d+')
-end
-return found`);
+const LIST = scriptOf(readFileSync(new URL('./lua/records/list.lua', import.meta.url), 'utf8'));
 
 /** KEYS: index. ARGV: key. */
 const FIRST = scriptOf(`return redis.call('zrangebylex', KEYS[1], '[' .. ARGV[1], '+', 'limit', 0, 1)`);
 
-/** KEYS: lease, log. ARGV: token, position, write id and entry. */
-const APPEND = scriptOf(`
-local length = redis.call('llen', KEYS[2])
-local position = tonumber(ARGV[2])
-if position < length and redis.call('lindex', KEYS[2], position) == ARGV[3] then return 1 end
-if ${LOST} then return -1 end
-if position ~= length then return 0 end
--- A full server refuses a script only until its first write, and never refuses this one, which removes nothing.
-if position > 0 then redis.call('ltrim', KEYS[2], 0, -1) end
-redis.call('rpush', KEYS[2], ARGV[3])
-return 1`);
+const APPEND = scriptOf(FENCE, readFileSync(new URL('./lua/logs/append.lua', import.meta.url), 'utf8'));
 
-/** KEYS: lease, log. ARGV: token. */
-const REMOVE = scriptOf(`if ${LOST} then return -1 end
-return redis.call('del', KEYS[2])`);
+const REMOVE = scriptOf(FENCE, readFileSync(new URL('./lua/logs/remove.lua', import.meta.url), 'utf8'));
 
-/** KEYS: logs. ARGV: first and last position. */
-const READ = scriptOf(`
-local found = {}
-for at, log in ipairs(KEYS) do found[at] = redis.call('lrange', log, ARGV[1], ARGV[2]) end
-return found`);
+const READ = scriptOf(readFileSync(new URL('./lua/logs/read.lua', import.meta.url), 'utf8'));
 
 function checkHeld(result: unknown, under: Fence | undefined): void {
   if (under !== undefined && Number(result) === -1) throw leaseLost(under);

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import type { Json } from '@quorate/patterns/crdt';
 import type { CloseOptions } from '../../api/close-options.ts';
 import { Coordinator } from '../../coordinator.ts';
@@ -26,7 +27,7 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { ShardRouter } from '../queue-shards/shard-router.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
-import { checkClient, epochOf, isCluster, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
+import { checkClient, epochOf, isCluster, type RedisClient, type Run, runOf } from './client.ts';
 import { Database } from './database.ts';
 import { RedisDue } from './due.ts';
 import type { OnEviction } from './eviction.ts';
@@ -38,6 +39,7 @@ import { RedisActors } from './redis-actors.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
 import { RedisLogs, RedisRecords, withSweepWhenFull } from './redis-store.ts';
+import { scriptOf } from './script.ts';
 import { ServerChecks } from './server-checks.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
 import { SHARING } from './sharing/signatures.ts';
@@ -80,10 +82,7 @@ export interface RedisOptions extends BackendOptions {
 /** The leases and records of caches begin with this. Whatever is evicted of them is loaded again. */
 const CACHE_NAMES = 'cache/';
 
-/** Returns the server's time in milliseconds. KEYS: any key, which selects the node in a cluster. */
-const NOW = scriptOf(`
-local time = redis.call('time')
-return string.format('%.0f', time[1] * 1000 + time[2] / 1000)`);
+const NOW = scriptOf(readFileSync(new URL('./lua/now.lua', import.meta.url), 'utf8'));
 
 /** The backend behind {@link redis}. */
 export class RedisBackend implements Backend {

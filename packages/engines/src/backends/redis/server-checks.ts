@@ -2,16 +2,18 @@
  * Decides which features a server may hold. Caches and channels work on any server. Everything else needs one that
  * evicts nothing, and accepted work also needs one that survives a restart.
  */
+
 import type { BackendUse } from '../../ports/backend.ts';
 import { Precondition } from '../../runtime/async/precondition.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
-import { codeOf, type RedisClient, type Run, scriptOf } from './client.ts';
+import { codeOf, type RedisClient, type Run } from './client.ts';
 import { type Database, NO_DATABASE } from './database.ts';
 import { clusterEvictionRefusal, evictionRefusal, type OnEviction } from './eviction.ts';
 import { keysIn } from './keys.ts';
 import { persistenceRefusal } from './persistence.ts';
+import { scriptOf } from './script.ts';
 
 /** Only selects the database. KEYS: any key, which selects the node in a cluster. */
 const NOTHING = scriptOf('return 1');

@@ -3,6 +3,9 @@
  * server would escape and parse them, which takes several times longer than storing them.
  */
 
+import { readFileSync } from 'node:fs';
+import { luaOf } from '../script.ts';
+
 /** The shortest text that is attached. For a shorter one, an argument of its own costs more than it saves. */
 const ATTACHED_MIN_LENGTH = 512;
 
@@ -15,22 +18,10 @@ export const attachingTo =
   (text) =>
     text.length < ATTACHED_MIN_LENGTH ? text : args.push(text);
 
-/** A script that calls `attach` must return `reply(value)`. */
-export const ATTACHMENTS: string = `
-local function textOf(value) return ARGV[value] or value end
-
-local attachments = {false}
-
-local function attach(text)
-  if not text or #text < ${ATTACHED_MIN_LENGTH} then return text end
-  attachments[#attachments + 1] = text
-  return {attachment = #attachments - 1}
-end
-
-local function reply(value)
-  attachments[1] = cjson.encode(value)
-  return attachments[2] and attachments or attachments[1]
-end`;
+export const ATTACHMENTS: string = luaOf(
+  { ATTACHED_MIN_LENGTH },
+  readFileSync(new URL('./lua/library/attachments.lua', import.meta.url), 'utf8'),
+);
 
 /** Parses the reply of a script, and puts its attachments in their places. */
 export function parseReply<T>(reply: unknown): T {

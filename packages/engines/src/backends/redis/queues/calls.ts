@@ -1,6 +1,8 @@
 /** Calls the scripts that start with the queue library. */
+
 import { shardNamed } from '../../queue-shards/shard-store.ts';
-import type { Run, Script } from '../client.ts';
+import type { Run } from '../client.ts';
+import type { Script } from '../script.ts';
 import { type Attach, attachingTo, parseReply } from './attachments.ts';
 import { queueKeys } from './layout.ts';
 

@@ -3,10 +3,12 @@
  * atomically with them. A name is registered after its queue has been created, and removed only if it has not been
  * registered again since its queue was found missing.
  */
+
 import { LruMap } from '@quorate/patterns/resilience';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { type Run, scriptOf } from '../client.ts';
+import type { Run } from '../client.ts';
+import { scriptOf } from '../script.ts';
 import { queueKeys } from './layout.ts';
 
 /** A name is registered again at this interval, in case the process that created the queue has crashed in between. */

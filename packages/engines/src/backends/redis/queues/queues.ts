@@ -44,7 +44,8 @@ import { CLAIM_MAX, checkCursor, invalidCursor } from '../../support/queue-limit
 import { isPlainJob } from '../../support/queue-short-paths.ts';
 import { isFinished, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
-import type { Run, Script } from '../client.ts';
+import type { Run } from '../client.ts';
+import type { Script } from '../script.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import type { Attach } from './attachments.ts';
 import { type Call, callOf, channelOf, type Input, wholeName } from './calls.ts';

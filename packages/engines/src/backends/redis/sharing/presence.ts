@@ -1,5 +1,6 @@
 /** Presence: entries that expire unless the process that created them keeps renewing them. */
 
+import { readFileSync } from 'node:fs';
 import { after, waitAtMost } from '@quorate/env/async';
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
@@ -8,16 +9,18 @@ import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { checkCalls } from '../../../runtime/validation/arguments.ts';
 import type { Values } from '../../../runtime/values/values.ts';
-import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
+import type { ConnectionEpoch, Run } from '../client.ts';
+import { orderedScriptOf, type Script } from '../script.ts';
 import type { Feeds } from './feeds.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 import { jsonIn, textOf } from './json-values.ts';
 import { KeyOrder } from './key-order.ts';
+import { NOW } from './now.ts';
 import type { View } from './rejoin-grace.ts';
 import { ROOM } from './signatures.ts';
 import type { StoreKeys } from './store-keys.ts';
 import type { StoreParts } from './stores.ts';
-import { onceOnly, type Writer } from './writer.ts';
+import { ONCE_ONLY, type Writer } from './writer.ts';
 
 /** An entry expires after this time without a renewal. */
 const TTL_MS = 10_000;
@@ -25,72 +28,16 @@ const RENEW_MS = 3000;
 /** Replaces the time of a join whose outcome is unknown. */
 const UNKNOWN = '?';
 
-const NOW = `
-local time = redis.call('time')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)`;
-
-/**
- * KEYS: data by entry, expiry times, the writer's sequence numbers. ARGV: channel, room, TTL, entry, data, '1' for a
- * renewal, and the time of the join if known.
- *
- * Returns the time of the join, followed by `new` if the entry did not exist. It has three decimals, because two joins
- * can fall within one millisecond.
- */
-const JOIN = orderedScriptOf(`${NOW}
-local function join()${onceOnly(`
-for _, over in ipairs(redis.call('zrangebyscore', KEYS[2], '-inf', now)) do
-  redis.call('zrem', KEYS[2], over)
-  redis.call('hdel', KEYS[1], over)
-end
--- A full server refuses a script only at its first write, and never refuses this one.
-if ARGV[6] == '1' then redis.call('pexpire', KEYS[2], ARGV[3]) end
-redis.call('zadd', KEYS[2], now + ARGV[3], ARGV[4])
--- A server that has lost data has no entry, or an older one.
-local had, data = string.match(redis.call('hget', KEYS[1], ARGV[4]) or '-1 ', '^(%S*) (.*)')
-if ARGV[6] ~= '1' or tonumber(had) < (tonumber(ARGV[7]) or 0) or (ARGV[7] == '${UNKNOWN}' and data ~= ARGV[5]) then
-  -- The clock may have been set back. No entry is named 'last'.
-  local last = tonumber(redis.call('hget', KEYS[1], 'last') or 0)
-  local at = tonumber(ARGV[7]) or math.max(now + time[2] % 1000 / 1000, last + 0.002)
-  local function written(ms) return string.format('%.3f', ms) end
-  redis.call('hset', KEYS[1], ARGV[4], written(at) .. ' ' .. ARGV[5], 'last', written(math.max(at, last)))
-  redis.pcall('publish', ARGV[1], ARGV[2])
-end
-for key = 1, 2 do redis.call('pexpire', KEYS[key], ARGV[3]) end`)}
-end
-local was = redis.call('hget', KEYS[1], ARGV[4]) and '' or ' new'
-join()
-return string.match(redis.call('hget', KEYS[1], ARGV[4]) or '', '^%S*') .. was`);
-
-/** KEYS: as for JOIN. ARGV: channel, room, entry. */
-const LEAVE = orderedScriptOf(
-  onceOnly(
-    `redis.call('zrem', KEYS[2], ARGV[3])
-if redis.call('hdel', KEYS[1], ARGV[3]) == 1 then redis.pcall('publish', ARGV[1], ARGV[2]) end`,
-    'pcall',
-  ),
+const JOIN = orderedScriptOf(
+  NOW,
+  ONCE_ONLY,
+  { UNKNOWN },
+  readFileSync(new URL('./lua/presence/join.lua', import.meta.url), 'utf8'),
 );
 
-/**
- * KEYS: data by entry, expiry times. Returns each entry with its time and data. With any ARGV, also returns the
- * server's replication id, or '' if this user may not read it.
- */
-const LIST = orderedScriptOf(`${NOW}
-local found = {}
-for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf')) do
-  found[#found + 1] = entry
-  found[#found + 1] = redis.call('hget', KEYS[1], entry)
-end
--- Entries cannot be renewed if the server accepts no writes, so test that. No entry has an empty name.
-if #found == 0 or #found < 2 * redis.call('zcard', KEYS[2]) then
-  local tried = redis.pcall('zrem', KEYS[2], '')
-  local why = type(tried) == 'table' and (string.match(tried.err, 'MISCONF.*') or string.match(tried.err, 'NOREPLICAS.*'))
-  if why then return redis.error_reply(why) end
-end
-if ARGV[1] then
-  local info = redis.pcall('info', 'replication')
-  found[#found + 1] = type(info) == 'string' and string.match(info, 'master_replid:(%x+)') or ''
-end
-return found`);
+const LEAVE = orderedScriptOf(ONCE_ONLY, readFileSync(new URL('./lua/presence/leave.lua', import.meta.url), 'utf8'));
+
+const LIST = orderedScriptOf(NOW, readFileSync(new URL('./lua/presence/list.lua', import.meta.url), 'utf8'));
 
 interface OwnEntry {
   readonly data: string;

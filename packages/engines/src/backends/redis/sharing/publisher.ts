@@ -2,23 +2,14 @@
  * Publishes the messages of one process, in order per channel. If the client may reorder commands, one is in flight at
  * a time, and the next carries all messages that arrived meanwhile.
  */
-import { orderedScriptOf } from '../client.ts';
+
+import { readFileSync } from 'node:fs';
+import { orderedScriptOf } from '../script.ts';
 import type { StoreKeys } from './store-keys.ts';
 import type { StoreParts } from './stores.ts';
-import { onceOnly } from './writer.ts';
+import { ONCE_ONLY } from './writer.ts';
 
-/**
- * KEYS: the writer's sequence numbers, which select the node in a cluster. ARGV: channel, messages. A replica would
- * publish only to its own clients, and only a write reveals that it is one.
- */
-const PUBLISH = orderedScriptOf(
-  onceOnly(
-    `local tried = redis.pcall('zadd', KEYS[1], 'xx', 0, '')
-if type(tried) == 'table' and string.find(tried.err, 'READONLY') then return tried end
-for message = 2, #ARGV - 2 do redis.call('publish', ARGV[1], ARGV[message]) end`,
-    'pcall',
-  ),
-);
+const PUBLISH = orderedScriptOf(ONCE_ONLY, readFileSync(new URL('./lua/publish.lua', import.meta.url), 'utf8'));
 
 /** The limits of one command, in messages and in characters. */
 const MESSAGES_MAX = 1000;

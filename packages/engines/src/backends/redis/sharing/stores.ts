@@ -1,5 +1,6 @@
 /** Shared data on Redis. Each key of a store is one Redis key, and an index lists the keys that exist. */
 
+import { readFileSync } from 'node:fs';
 import { textKey, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import type { Json } from '@quorate/patterns/crdt';
@@ -10,80 +11,41 @@ import type { PendingCalls } from '../../../runtime/limiter/pending-calls.ts';
 import { checkAbove, checkCalls } from '../../../runtime/validation/arguments.ts';
 import type { Values } from '../../../runtime/values/values.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
-import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
+import type { ConnectionEpoch, Run } from '../client.ts';
+import { type LuaPart, luaOf, orderedScriptOf, type Script } from '../script.ts';
 import type { Feeds } from './feeds.ts';
 import { jsonIn, textOf } from './json-values.ts';
 import type { KeyOrder } from './key-order.ts';
+import { NOW } from './now.ts';
 import { COUNTER, EXPIRING, MAP, REGISTER, STRING_SET } from './signatures.ts';
 import type { StoreKeys } from './store-keys.ts';
-import { announceExpired, Sweep } from './sweep.ts';
-import { onceOnly, type Writer } from './writer.ts';
+import { ANNOUNCE_EXPIRED, Sweep } from './sweep.ts';
+import { ONCE_ONLY, type Writer } from './writer.ts';
 
-/**
- * Wraps a write. KEYS: value, index, the writer's sequence numbers. ARGV: channel, key, and the write's own arguments.
- * The write stays applied if this user may not publish.
- */
-export const changeOf = (change: string): Script =>
-  orderedScriptOf(`
-local time = redis.call('time')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local function kept(ends)
-  redis.call('zadd', KEYS[2], ends or '+inf', ARGV[2])
-end
-local function gone()
-  if redis.call('exists', KEYS[1]) == 0 then redis.call('zrem', KEYS[2], ARGV[2]) end
-end
--- The value and its index entry expire together. Redis keeps a value for all of its last millisecond.
-local function keptFor(ms)
-  redis.call('pexpireat', KEYS[1], string.format('%.0f', now + ms))
-  kept(now + ms + 1)
-end
-${onceOnly(change)}
-if result ~= 0 then redis.pcall('publish', ARGV[1], ARGV[2]) end
-return result`);
+const CHANGE = luaOf(NOW, ONCE_ONLY, readFileSync(new URL('./lua/stores/change.lua', import.meta.url), 'utf8'));
 
-const SET = changeOf(`redis.call('set', KEYS[1], ARGV[3])
-kept()`);
-const ADD = changeOf(`redis.call('incrby', KEYS[1], ARGV[3])
-kept()`);
-const SET_ADD = changeOf(`redis.call('sadd', KEYS[1], ARGV[3])
-kept()`);
-const SET_REMOVE = changeOf(`redis.call('srem', KEYS[1], ARGV[3])
-gone()`);
-const MAP_SET = changeOf(`redis.call('hset', KEYS[1], ARGV[3], ARGV[4])
-kept()`);
-const MAP_REMOVE = changeOf(`redis.call('hdel', KEYS[1], ARGV[3])
-gone()`);
-/** Also announces a value that had expired, since no sweep will find it once it is out of the index. */
-const DELETE = changeOf(`result = redis.call('del', KEYS[1])
-if redis.call('zrem', KEYS[2], ARGV[2]) > result then redis.pcall('publish', ARGV[1], ARGV[2]) end`);
-/** Redis deletes expired values itself. This also removes them from the index, and announces them. */
-const SET_UNTIL = changeOf(`${announceExpired('KEYS[2]')}
-if ARGV[4] == '' then
-  redis.call('set', KEYS[1], ARGV[3])
-  kept()
-else
-  redis.call('set', KEYS[1], ARGV[3], 'px', ARGV[4])
-  keptFor(ARGV[4])
-end`);
-const TOUCH = changeOf(`if redis.call('exists', KEYS[1]) == 0 then
-  result = 0
-elseif ARGV[3] == '' then
-  redis.call('persist', KEYS[1])
-  kept()
-else
-  keptFor(ARGV[3])
-end`);
+/** Builds the script of a write. `change.lua` describes its keys and arguments. */
+export const changeOf = (...parts: readonly LuaPart[]): Script => orderedScriptOf(CHANGE, ...parts);
+
+const SET = changeOf(readFileSync(new URL('./lua/stores/set.lua', import.meta.url), 'utf8'));
+const ADD = changeOf(readFileSync(new URL('./lua/stores/add.lua', import.meta.url), 'utf8'));
+const SET_ADD = changeOf(readFileSync(new URL('./lua/stores/set-add.lua', import.meta.url), 'utf8'));
+const SET_REMOVE = changeOf(readFileSync(new URL('./lua/stores/set-remove.lua', import.meta.url), 'utf8'));
+const MAP_SET = changeOf(readFileSync(new URL('./lua/stores/map-set.lua', import.meta.url), 'utf8'));
+const MAP_REMOVE = changeOf(readFileSync(new URL('./lua/stores/map-remove.lua', import.meta.url), 'utf8'));
+const DELETE = changeOf(readFileSync(new URL('./lua/stores/delete.lua', import.meta.url), 'utf8'));
+const SET_UNTIL = changeOf(
+  ANNOUNCE_EXPIRED,
+  readFileSync(new URL('./lua/stores/set-until.lua', import.meta.url), 'utf8'),
+);
+const TOUCH = changeOf(readFileSync(new URL('./lua/stores/touch.lua', import.meta.url), 'utf8'));
 
 /** KEYS: value. */
 export const GET: Script = orderedScriptOf(`return redis.call('get', KEYS[1])`);
 const SET_GET = orderedScriptOf(`return redis.call('smembers', KEYS[1])`);
 const SET_HAS = orderedScriptOf(`return redis.call('sismember', KEYS[1], ARGV[1])`);
 const MAP_GET = orderedScriptOf(`return redis.call('hgetall', KEYS[1])`);
-/** KEYS: index. */
-const KEYS = orderedScriptOf(`
-local time = redis.call('time')
-return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(time[2] / 1000)), '+inf')`);
+const KEYS = orderedScriptOf(NOW, readFileSync(new URL('./lua/stores/keys.lua', import.meta.url), 'utf8'));
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 

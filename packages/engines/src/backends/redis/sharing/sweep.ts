@@ -2,29 +2,26 @@
  * Redis does not announce expired keys unless the whole server is configured to. So each watcher of a store polls for
  * them. The one that removes a key from the index announces it, which happens exactly once.
  */
+
+import { readFileSync } from 'node:fs';
 import { after } from '@quorate/env/async';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
-import { orderedScriptOf, type Run } from '../client.ts';
+import type { Run } from '../client.ts';
+import { luaOf, orderedScriptOf } from '../script.ts';
+import { NOW } from './now.ts';
 import type { StoreKeys } from './store-keys.ts';
 
 const POLL_MS = 5000;
 /** Per index and script, because a script blocks the server. */
 const SWEEP_MAX = 1000;
 
-/** Lua that needs `now`, and the channel in ARGV[1]. It leaves the expired keys in `ended`. */
-export const announceExpired = (index: string): string => `
-local ended = redis.call('zrangebyscore', ${index}, '-inf', '(' .. now, 'limit', 0, ${SWEEP_MAX})
-for _, key in ipairs(ended) do
-  redis.call('zrem', ${index}, key)
-  redis.pcall('publish', ARGV[1], key)
-end`;
+export const ANNOUNCE_EXPIRED: string = luaOf(
+  { SWEEP_MAX },
+  readFileSync(new URL('./lua/stores/announce-expired.lua', import.meta.url), 'utf8'),
+);
 
 /** KEYS: index. ARGV: channel. */
-const SWEEP = orderedScriptOf(`
-local time = redis.call('time')
-local now = time[1] * 1000 + math.floor(time[2] / 1000)
-${announceExpired('KEYS[1]')}
-return #ended`);
+const SWEEP = orderedScriptOf(NOW, ANNOUNCE_EXPIRED, 'return announceExpired(KEYS[1])');
 
 export class Sweep implements Disposable {
   readonly #env: EngineEnv;

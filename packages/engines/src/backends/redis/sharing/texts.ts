@@ -1,6 +1,7 @@
 /** Collaborative texts. The server cannot merge them, so an edit is computed here and stored by compare-and-set. */
 
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { type ChangedPart, changedPart, decodeCrdt, encodeCrdt, type TextState, text } from '@quorate/patterns/crdt';
 import type { SessionOption, SharedTexts } from '../../../ports/sharing.ts';
@@ -9,12 +10,7 @@ import { checkCalls } from '../../../runtime/validation/arguments.ts';
 import { TEXTS } from './signatures.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
 
-/** ARGV: the digest of the old state, the new state, and 1 if the new text is empty and only records deletions. */
-const REPLACE = changeOf(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
--- Delete first: a full server then accepts the rest of the script.
-if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) end
-redis.call('set', KEYS[1], ARGV[4])
-if ARGV[5] ~= '1' then kept() end`);
+const REPLACE = changeOf(readFileSync(new URL('./lua/stores/replace-text.lua', import.meta.url), 'utf8'));
 
 export class RedisTexts extends RedisStore<string> implements SharedTexts {
   static {

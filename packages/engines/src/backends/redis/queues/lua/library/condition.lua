@@ -1,5 +1,7 @@
-/** The Lua that checks a `JobCondition`, for the scripts that take one. `meets` is false for a missing job. */
-export const MEETS = `
+-- Checks a `JobCondition`. `meets` is false for a missing job.
+--
+-- Needs the library.
+
 local function stateOf(job)
   if job.stage == 'running' or hasEnded(job) then return job.stage end
   return job.stage == 'delayed' and job.due > now and 'delayed' or 'waiting'
@@ -14,4 +16,3 @@ local function meets(job, condition)
   end
   return false
 end
-`;

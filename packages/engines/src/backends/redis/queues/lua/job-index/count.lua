@@ -1,0 +1,5 @@
+-- Input: a `KeyRange`.
+--
+-- Needs the library.
+
+return redis.call('zlexcount', TERMS, '[' .. input.from, '(' .. input.to)

@@ -1,0 +1,194 @@
+-- Reads and writes jobs. ARGV has the wake-up channel, the queue's name, the input as JSON, and its attachments.
+--
+-- A call of `redis.call` costs more than the command itself. So writes are buffered, and `flush` sends one command for
+-- each Redis key, whatever the number of jobs.
+--
+-- Needs meta.lua, keys.lua, encode-job.lua, decode-job.lua, and from TypeScript: IS_ENDED, PART_AT, SEQ_DIGITS.
+
+-- Lua can pass about 8,000 arguments. This is even, so that no pair is split.
+local ARGUMENTS_MAX = 4000
+
+local input = cjson.decode(ARGV[3])
+local time = redis.call('time')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+position = tonumber(position) or 0
+
+-- The jobs that were read, by id. Then the changed jobs, and the other buffered writes by Redis key.
+local loaded, changed, writes = {}, {}, {}
+-- By stage, the arguments of its next command. By claim id, the number of jobs that have stopped running.
+local stageCommands, leftClaims = {}, {}
+
+local sub = string.sub
+local function idOf(ref) return sub(ref, SEQ_DIGITS + 1) end
+local function recordField(id, list, position) return id .. '/' .. list .. '/' .. position end
+local function seqOf(job) return tonumber(string.sub(job.ref, 1, SEQ_DIGITS), 16) end
+
+local function hasEnded(job) return IS_ENDED[job.stage] end
+
+-- Returns the key that has a field of a hash. The fields of a divided hash start with a job's id.
+local function keyOf(hash, field)
+  if not IS_DIVIDED[hash] then return hash end
+  local key = hash .. ':' .. string.sub(field, PART_AT + 1, PART_AT + 2)
+  IS_HASH[key] = true
+  return key
+end
+
+local function readField(hash, field) return redis.call('hget', keyOf(hash, field), field) end
+
+-- Returns the fields of a hash, by their keys.
+local function byKey(hash, fields)
+  if not IS_DIVIDED[hash] then return {[hash] = fields} end
+  local groups = {}
+  for i = 1, #fields do
+    local key = keyOf(hash, fields[i])
+    local group = groups[key]
+    if group then group[#group + 1] = fields[i] else groups[key] = {fields[i]} end
+  end
+  return groups
+end
+
+-- Sets a field of a hash or the score of a member. False removes it.
+local function write(key, field, value)
+  if IS_DIVIDED[key] then key = keyOf(key, field) end
+  local fields = writes[key]
+  if fields then fields[field] = value else writes[key] = {[field] = value} end
+end
+
+local function callInParts(command, key, list)
+  for from = 1, #list, ARGUMENTS_MAX do
+    redis.call(command, key, unpack(list, from, math.min(#list, from + ARGUMENTS_MAX - 1)))
+  end
+end
+
+-- Redis would format each number as a float, which takes longer than storing it. Most scores of a call are equal.
+local lastScore, lastText
+local function scoreText(score)
+  if score ~= lastScore then
+    lastScore, lastText = score, type(score) == 'number' and score % 1 == 0 and string.format('%d', score) or score
+  end
+  return lastText
+end
+
+-- Returns the arguments to append to. The jobs of a call nearly all move the same way, so a stage needs one command.
+local function stageCommand(stage, name)
+  local command = stageCommands[stage]
+  if command and command.name == name then return command end
+  if command then callInParts(command.name, STAGE[stage], command) end
+  command = {name = name, length = 0}
+  stageCommands[stage] = command
+  return command
+end
+
+local function enterStage(stage, ref, score)
+  local command = stageCommand(stage, 'zadd')
+  local length = command.length + 2
+  command[length - 1] = scoreText(score)
+  command[length], command.length = ref, length
+end
+
+local function leaveStage(stage, ref)
+  local command = stageCommand(stage, 'zrem')
+  local length = command.length + 1
+  command[length], command.length = ref, length
+end
+
+local function flushJobs()
+  if not next(changed) then return end
+  markFormat()
+  local records, length = {}, 0
+  for job in next, changed do
+    local id, record = idOf(job.ref), encodeJob(job)
+    if IS_DIVIDED[JOBS] then write(JOBS, id, record) else
+      length = length + 2
+      records[length - 1] = id
+      records[length] = record
+    end
+  end
+  callInParts('hset', JOBS, records)
+  changed = {}
+end
+
+-- The changed jobs need not be written yet, because a script reads each job only once.
+local function flushWrites()
+  for key, fields in pairs(writes) do
+    local isHash, puts, removals, p, r = IS_HASH[key], {}, {}, 0, 0
+    for field, value in pairs(fields) do
+      if not value then r = r + 1; removals[r] = field
+      elseif isHash then p = p + 2; puts[p - 1] = field; puts[p] = value
+      else p = p + 2; puts[p - 1] = scoreText(value); puts[p] = field end
+    end
+    callInParts(isHash and 'hset' or 'zadd', key, puts)
+    callInParts(isHash and 'hdel' or 'zrem', key, removals)
+  end
+  for stage, command in pairs(stageCommands) do callInParts(command.name, STAGE[stage], command) end
+  for claimId, count in pairs(leftClaims) do
+    markFormat()
+    if redis.call('hincrby', CLAIMS, claimId, -count) <= 0 then
+      redis.call('hdel', CLAIMS, claimId, claimId .. '/ids')
+    end
+  end
+  writes, stageCommands, leftClaims = {}, {}, {}
+end
+
+local function flush()
+  flushJobs()
+  flushWrites()
+end
+
+local function readFields(key, fields)
+  local values = {}
+  if IS_DIVIDED[key] then
+    local found = {}
+    for part, own in pairs(byKey(key, fields)) do
+      for i, value in ipairs(readFields(part, own)) do found[own[i]] = value end
+    end
+    for i = 1, #fields do values[i] = found[fields[i]] end
+    return values
+  end
+  for from = 1, #fields, ARGUMENTS_MAX do
+    local part = redis.call('hmget', key, unpack(fields, from, math.min(#fields, from + ARGUMENTS_MAX - 1)))
+    if #part == #fields then return part end
+    for i = 1, #part do values[from + i - 1] = part[i] end
+  end
+  return values
+end
+
+local function map(list, convert)
+  local converted = {}
+  for i = 1, #list do converted[i] = convert(list[i]) end
+  return converted
+end
+
+-- Returns the job for each id, or false.
+local function load(ids)
+  local jobs = readFields(JOBS, ids)
+  for i = 1, #ids do
+    local id, record = ids[i], jobs[i]
+    local job = loaded[id] or (record and decodeJob(record))
+    jobs[i], loaded[id] = job, job
+  end
+  return jobs
+end
+
+-- Returns the jobs for members of a stage. It drops members whose record the server has evicted.
+local function loadMembers(stage, refs)
+  local jobs = load(map(refs, idOf))
+  for i = #refs, 1, -1 do
+    if not jobs[i] then
+      table.remove(jobs, i)
+      leaveStage(stage, refs[i])
+    end
+  end
+  return jobs
+end
+
+local function firstUpTo(stage, score, limit)
+  return loadMembers(stage, redis.call('zrangebyscore', STAGE[stage], '-inf', score, 'limit', 0, limit))
+end
+
+local function firstScore(stage)
+  return tonumber(redis.call('zrange', STAGE[stage], 0, 0, 'withscores')[2])
+end
+
+-- A full server refuses a script only until its first write, and never refuses a deletion. Workers must go on.
+local function allowWhenFull() redis.call('hdel', META, '') end

@@ -1,0 +1,7 @@
+-- Input: `ids` and `valueMaxBytes`. Returns `now` and `found`.
+--
+-- Needs the library, describe.lua.
+
+local found = {}
+for _, job in ipairs(load(input.ids)) do found[#found + 1] = job and job.stage ~= 'expired' and describe(job) or nil end
+return reply({now = now, found = found[1] and found})

@@ -1,0 +1,46 @@
+-- Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, the scores `since` and `before`,
+-- `isLatestFirst`, `limit`, `valueMaxBytes`, and the position `after` which to start. Returns `now`, `found` and the
+-- position `next`.
+--
+-- Needs the library, describe.lua, and from TypeScript: CLAIM_MAX_BYTES.
+
+-- The number of members up to a position, which need not exist any more.
+local function rankOf(key, after, includes)
+  local low, high =
+    redis.call('zcount', key, '-inf', '(' .. after.score), redis.call('zcount', key, '-inf', after.score)
+  while low < high do
+    local middle = math.floor((low + high) / 2)
+    local member = redis.call('zrange', key, middle, middle)[1]
+    if seqOf({ref = member}) < seqOf(after) + (includes and 1 or 0) then low = middle + 1 else high = middle end
+  end
+  return low
+end
+
+local found, size, last, after = {}, 0, nil, input.after
+for _, stage in ipairs(input.stages) do
+  local key = STAGE[stage]
+  local total = redis.call('zcard', key)
+  local from, to = 0, total
+  if stage == 'delayed' then
+    local due = redis.call('zcount', key, '-inf', now)
+    if input.isDue then to = due else from = due end
+  end
+  if input.since then from = redis.call('zcount', key, '-inf', '(' .. input.since) end
+  if input.before then to = redis.call('zcount', key, '-inf', '(' .. input.before) end
+  if after and input.isLatestFirst then to = math.min(to, rankOf(key, after, false))
+  elseif after then from = math.max(from, rankOf(key, after, true)) end
+  if input.isLatestFirst then from, to = total - to, total - from end
+  after, to = nil, math.min(to, from + input.limit + 1 - #found)
+  local page =
+    from < to and redis.call(input.isLatestFirst and 'zrevrange' or 'zrange', key, from, to - 1, 'withscores') or {}
+  for i = 1, #page, 2 do
+    if #found == input.limit or size > CLAIM_MAX_BYTES then return reply({now = now, found = found, next = last}) end
+    local job = load({idOf(page[i])})[1]
+    if job then
+      local entry, valuesSize = describe(job)
+      found[#found + 1], size = entry, size + valuesSize + #(job.options or '') + #(job.progress or '')
+      last = stage .. ' ' .. page[i + 1] .. ' ' .. page[i]
+    end
+  end
+end
+return reply({now = now, found = found[1] and found})

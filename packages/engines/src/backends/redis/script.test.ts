@@ -1,0 +1,58 @@
+import { globSync, readFileSync } from 'node:fs';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { selecting } from './database.ts';
+import * as original from './script.ts';
+
+const { luaOf } = original;
+
+/** Returns the text of every script that the backend defines. */
+async function allScripts(): Promise<string[]> {
+  const texts = [selecting(1)];
+  const scriptOf: typeof original.scriptOf = (...parts) => {
+    texts.push(luaOf(...parts));
+    return original.scriptOf(...parts);
+  };
+  vi.resetModules();
+  vi.doMock('./script.ts', () => ({ luaOf, scriptOf, orderedScriptOf: scriptOf }));
+  onTestFinished(() => {
+    vi.doUnmock('./script.ts');
+    vi.resetModules();
+  });
+  await import('./redis.ts');
+  return texts;
+}
+
+/** Returns the upper-case names that a script uses before it declares them. Redis reports one only when it is reached. */
+function undeclaredIn(script: string): string[] {
+  const code = script.replace(/'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"/g, '');
+  const declared = new Set(['KEYS', 'ARGV']);
+  const undeclared = new Set<string>();
+  for (const [name, locals] of code.matchAll(/\blocal ([\w, ]+)|\b[A-Z][A-Z_]+\b/g)) {
+    if (locals !== undefined) for (const local of locals.split(',')) declared.add(local.trim());
+    else if (!declared.has(name)) undeclared.add(name);
+  }
+  return [...undeclared];
+}
+
+test('constants become Lua locals, and comment lines are removed', () => {
+  const constants = { COUNT: 3, TEXT: 'a"b', LIST: ['x', 'y'], SET: new Set(['x']) };
+  expect(luaOf(constants, '-- A comment.\n\nreturn COUNT\n')).toBe(
+    'local COUNT,TEXT,LIST,SET = 3,"a\\"b",{"x","y"},{["x"] = true}\nreturn COUNT',
+  );
+});
+
+test('a constant that is missing or declared too late is found', () => {
+  expect(undeclaredIn(luaOf({ A_MS: 1 }, "return A_MS + B_MS + LATE .. 'TEXT'", { LATE: 2 }))).toEqual([
+    'B_MS',
+    'LATE',
+  ]);
+});
+
+test('every Lua file is part of a script, and every script has the constants that it uses', async () => {
+  const scripts = await allScripts();
+  const files = globSync(`${import.meta.dirname}/**/*.lua`);
+  const isUsed = (file: string): boolean => scripts.some((text) => text.includes(luaOf(readFileSync(file, 'utf8'))));
+  expect(files).not.toEqual([]);
+  expect(files.filter((file) => !isUsed(file))).toEqual([]);
+  expect(scripts.flatMap(undeclaredIn)).toEqual([]);
+}, 30_000);
