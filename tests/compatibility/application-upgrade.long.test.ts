@@ -4,9 +4,10 @@ import { openBackend } from '@quorate/engines';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import pg from 'pg';
 import { describe, expect, test } from 'vitest';
-import { CHECKOUT, callOf, Deployment, OTHER_BACKENDS, SQL_BACKENDS } from './deployment.fixture.ts';
+import { CHECKOUT, callOf, Deployment, OTHER_BACKENDS, sqlBackends } from './deployment.fixture.ts';
 
 const release = process.env['QUORATE_RELEASE_DIR'];
+const SQL_BACKENDS = sqlBackends();
 const TIMEOUT_MS = 300_000;
 
 /** On the others, an old process can still add work in its own format, which the new ones read. */

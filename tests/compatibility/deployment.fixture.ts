@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { expect, onTestFinished, vi } from 'vitest';
 import { ProcessCluster } from '../chaos/process-cluster.ts';
-import { MysqlServer, mysqlPrograms } from '../peers/engines/mysql-server.fixture.ts';
+import { mysqlOrSkipped } from '../peers/engines/installed.fixture.ts';
+import { MysqlServer } from '../peers/engines/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from '../peers/engines/redis-server.fixture.ts';
 
@@ -43,13 +44,14 @@ export interface TestBackend {
 
 const [postgres, redis] = [postgresPrograms(), redisPrograms().at(-1)];
 
-export const SQL_BACKENDS: readonly TestBackend[] = [
+/** Also registers a skipped test for MariaDB or MySQL if it is missing. */
+export const sqlBackends = (): readonly TestBackend[] => [
   {
     name: 'PostgreSQL',
     isInstalled: postgres !== undefined,
     start: async () => `postgres://postgres@${await addressOf(PostgresServer.start(postgres!))}/postgres`,
   },
-  ...mysqlPrograms().map((programs) => ({
+  ...mysqlOrSkipped().map((programs) => ({
     name: programs.name,
     isInstalled: true,
     async start() {

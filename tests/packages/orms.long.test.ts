@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createConnection } from 'mysql2/promise';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { MysqlServer, mysqlPrograms } from '../peers/engines/mysql-server.fixture.ts';
+import { mysqlOrSkipped } from '../peers/engines/installed.fixture.ts';
+import { MysqlServer } from '../peers/engines/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
 import { REPOSITORY, tarball, temporaryProjects } from './project.fixture.ts';
 
@@ -65,7 +66,7 @@ test.skipIf(programs === undefined)('PostgreSQL: each ORM shares its transaction
   await expectAdapters('postgres', url, [...ON_BOTH, 'prisma-7', 'prisma-8', 'drizzle-postgres-js']);
 });
 
-test.each(mysqlPrograms())('$name: each ORM shares its transactions with Quorate', async (program) => {
+test.each(mysqlOrSkipped())('$name: each ORM shares its transactions with Quorate', async (program) => {
   const server = await MysqlServer.start(program);
   onTestFinished(() => server.stop());
   const connection = await createConnection({ host: server.host, port: server.port, user: 'root' });

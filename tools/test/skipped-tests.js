@@ -12,6 +12,8 @@ import { parseArgs } from 'node:util';
  */
 const MAY_BE_SKIPPED =
   /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|Deno|Traefik|Prometheus|MySQL|Kubernetes’ API server|Docker Compose|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
+/** The name that `tests/peers/engines/installed.fixture.ts` gives a test, in any suite, if Debian lacks its server. */
+const NOT_IN_DEBIAN = / is not installed \(conda-forge: [\w-]+\)$/;
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { none: { type: 'boolean' } } });
 const [file] = positionals;
@@ -21,7 +23,9 @@ const report = JSON.parse(readFileSync(file, 'utf8'));
 const skipped = report.testResults.flatMap(({ assertionResults }) =>
   assertionResults.filter(({ status }) => status !== 'passed' && status !== 'failed'),
 );
-const forbidden = skipped.filter(({ fullName }) => values.none || !MAY_BE_SKIPPED.test(fullName));
+const forbidden = skipped.filter(
+  ({ fullName }) => values.none || !(MAY_BE_SKIPPED.test(fullName) || NOT_IN_DEBIAN.test(fullName)),
+);
 for (const { fullName } of skipped) process.stdout.write(`skipped: ${fullName}\n`);
 process.stdout.write(`${skipped.length} skipped, of which ${forbidden.length} must not be\n`);
 process.exitCode = forbidden.length === 0 ? 0 : 1;

@@ -1,10 +1,11 @@
 import { mysqlCellStore } from '@quorate/services/cells';
 import { createPool, type Pool } from 'mysql2/promise';
 import { afterAll, beforeAll, describe } from 'vitest';
-import { MysqlServer, mysqlPrograms } from '../engines/mysql-server.fixture.ts';
+import { mysqlOrSkipped } from '../engines/installed.fixture.ts';
+import { MysqlServer } from '../engines/mysql-server.fixture.ts';
 import { storeCases } from './stores.fixture.ts';
 
-describe.each(mysqlPrograms().map((program) => [program.name, program] as const))('%s', (_name, program) => {
+describe.each(mysqlOrSkipped().map((program) => [program.name, program] as const))('%s', (_name, program) => {
   let server: MysqlServer;
   let pool: Pool;
   beforeAll(async () => {

@@ -127,22 +127,25 @@ async function countsExactly(database: Database): Promise<void> {
 }
 
 describe('actors fail no call and count exactly through a rolling deployment, a long SIGSTOP and kill -9', () => {
-  if (postgresPrograms() !== undefined) test('on PostgreSQL', async () => countsExactly(await onPostgres()), 180_000);
-  if (redisPrograms().length > 0) test('on Redis', async () => countsExactly(await onRedis()), 180_000);
+  test.skipIf(postgresPrograms() === undefined)(
+    'on PostgreSQL',
+    async () => countsExactly(await onPostgres()),
+    180_000,
+  );
+  test.skipIf(redisPrograms().length === 0)('on Redis', async () => countsExactly(await onRedis()), 180_000);
 });
 
-if (redisPrograms().length > 0)
-  test.each([
-    ['SIGINT', 'does not catch errors', `for (;;) await actors.counter('x').add();`],
-    ['SIGTERM', 'retries immediately', `for (;;) await actors.counter('x').add().catch(() => {});`],
-  ] as const)(
-    '%s hands the actors over while the application calls them and %s',
-    async (signal, _, work) => {
-      const database = await onRedis();
-      const host = await startHost(database, work);
-      host.kill(signal);
-      expect(await once(host, 'exit')).toEqual([null, signal]);
-      expect((await inspectActors(database.shared)).flatMap(({ processes }) => processes)).toEqual([]);
-    },
-    60_000,
-  );
+test.skipIf(redisPrograms().length === 0).each([
+  ['SIGINT', 'does not catch errors', `for (;;) await actors.counter('x').add();`],
+  ['SIGTERM', 'retries immediately', `for (;;) await actors.counter('x').add().catch(() => {});`],
+] as const)(
+  '%s hands the actors over while the application calls them and %s',
+  async (signal, _, work) => {
+    const database = await onRedis();
+    const host = await startHost(database, work);
+    host.kill(signal);
+    expect(await once(host, 'exit')).toEqual([null, signal]);
+    expect((await inspectActors(database.shared)).flatMap(({ processes }) => processes)).toEqual([]);
+  },
+  60_000,
+);

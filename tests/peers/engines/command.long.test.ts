@@ -12,7 +12,8 @@ import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Ended, quorate } from '../../chaos/quorate-command.ts';
 import { applicationWith } from './application.fixture.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { mysqlOrSkipped } from './installed.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { PgBouncer, pgbouncerProgram } from './pgbouncer.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
@@ -478,7 +479,7 @@ describe.skipIf(redisProgram === undefined)('the listing commands on Redis', () 
   });
 });
 
-test.each(mysqlPrograms())('a command stops at its --timeout while a table of $name is locked', async (program) => {
+test.each(mysqlOrSkipped())('a command stops at its --timeout while a table of $name is locked', async (program) => {
   const server = await MysqlServer.start(program);
   const address = `mysql://root@127.0.0.1:${server.port}`;
   const pool = createPool(address);

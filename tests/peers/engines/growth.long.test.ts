@@ -20,7 +20,8 @@ import { SCENES } from '../../growth/scenes.fixture.ts';
 import { EtcdProcess } from '../etcd-process.fixture.ts';
 import { type OwnServer, program } from '../own-server.fixture.ts';
 import { ConsulServer, consulProgram } from './consul-server.fixture.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { mysqlOrSkipped } from './installed.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { ZooKeeperServer, zookeeperClasses } from './zookeeper-server.fixture.ts';
 
@@ -85,7 +86,7 @@ describe('no operation costs more than its work', () => {
     expect(repeated.filter((line) => suspects.includes(operationOf(line)))).toEqual([]);
   });
 
-  test.each(mysqlPrograms().slice(0, 1))('on $name', async (mysqlProgram) => {
+  test.each(mysqlOrSkipped().slice(0, 1))('on $name', async (mysqlProgram) => {
     const { host, port } = await started(MysqlServer.start(mysqlProgram));
     const observer = createPool({ host, port, user: 'root', connectionLimit: 1 });
     async function totals(): Promise<Cost> {

@@ -6,6 +6,7 @@ import type { Coordinator } from 'quorate/engines';
 import { mysql } from 'quorate/engines/mysql';
 import { postgres } from 'quorate/engines/postgres';
 import { redis } from 'quorate/engines/redis';
+import { installedOrSkipped, mysqlOrSkipped, redisOrSkipped } from './installed.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
@@ -89,11 +90,11 @@ async function onRedis(subscribes: boolean): Promise<CountedServer> {
   return { open, stop: () => server.stop() };
 }
 
-/** The installed servers. */
-export const COUNTED_SERVERS: readonly (readonly [name: string, start: () => Promise<CountedServer>])[] = [
-  ...(postgresPrograms() === undefined ? [] : [['PostgreSQL', onPostgres] as const]),
-  ...mysqlPrograms().map(({ name }) => [name, () => onMysql(name)] as const),
-  ...(redisPrograms().length === 0
+/** Returns the installed servers, and registers a skipped test for each other. */
+export const countedServers = (): readonly (readonly [name: string, start: () => Promise<CountedServer>])[] => [
+  ...(installedOrSkipped('PostgreSQL', postgresPrograms() !== undefined) ? [['PostgreSQL', onPostgres] as const] : []),
+  ...mysqlOrSkipped().map(({ name }) => [name, () => onMysql(name)] as const),
+  ...(redisOrSkipped().length === 0
     ? []
     : [['Redis', () => onRedis(false)] as const, ['Redis with a subscriber', () => onRedis(true)] as const]),
 ];

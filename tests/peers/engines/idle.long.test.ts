@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { defineActor, startActors } from 'quorate/actors';
 import type { Coordinator } from 'quorate/engines';
 import { test } from 'vitest';
-import { COUNTED_SERVERS } from './idle.fixture.ts';
+import { countedServers } from './idle.fixture.ts';
 
 /**
  * By then the wait loop has backed off, the pools have closed idle connections, and sagas have had their first sweep.
@@ -25,7 +25,7 @@ async function startService(shared: Coordinator<unknown>): Promise<void> {
   await startActors(shared, { counter });
 }
 
-test.concurrent.for(COUNTED_SERVERS)(
+test.concurrent.for(countedServers())(
   'an idle instance on %s sends at most two statements a second',
   { timeout: 400_000 },
   async ([name, start], { expect }) => {

@@ -8,6 +8,7 @@ import {
   type RowDataPacket,
 } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { mysqlOrSkipped } from './installed.fixture.ts';
 import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
 import { prepareOn, testMysqlConformance } from './mysql-conformance.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
@@ -15,19 +16,13 @@ import { testPool } from './mysql-pool.fixture.ts';
 import { testQueues } from './mysql-queues.fixture.ts';
 import { testRequestsOnMysql } from './mysql-requests.fixture.ts';
 import { testSchema } from './mysql-schema.fixture.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
 import { testPlainAppends } from './mysql-streams.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
 import { variantsOfTier } from './variants.fixture.ts';
 
-const programs = mysqlPrograms();
-const PACKAGES = { MariaDB: 'Debian: mariadb-server-core', MySQL: 'conda-forge: mysql-server' };
-for (const [name, from] of Object.entries(PACKAGES)) {
-  if (programs.some((program) => program.name === name)) continue;
-  console.log(`skipped: ${name} is not installed (${from})`);
-  test.skipIf(true)(`${name} conforms`, () => {});
-}
+const programs = mysqlOrSkipped();
 
 describe.each(variantsOfTier(programs).map((program) => [program.name, program] as const))('%s', (_name, program) => {
   const env = createNodeEnv({ log: { level: 'silent' } });

@@ -4,7 +4,8 @@ import { PostgresBackend, postgres } from '@quorate/engines/postgres';
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { mysqlOrSkipped } from './installed.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i);
@@ -110,7 +111,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
   });
 });
 
-describe.each(mysqlPrograms())('$name', (program) => {
+describe.each(mysqlOrSkipped())('$name', (program) => {
   const options = { database: 'app' };
   let server: MysqlServer;
   let pool: Pool;
@@ -146,7 +147,7 @@ describe.each(mysqlPrograms())('$name', (program) => {
       const stale = pausingStore(() => held.release().then(() => shared.lock(name).run(() => {})));
       const call = name === 'parks' ? stale.park(name, 1, true, 'no', held) : stale.read(name, 0, 2, held, undefined);
       await expect(call).rejects.toMatchObject({ code: 'lease-lost' });
-      expect(bodiesOf(await store.readOf!(name, 0, 2, ['k']))).toEqual([0]);
+      expect(bodiesOf(await store.readOf(name, 0, 2, ['k']))).toEqual([0]);
     },
   );
 

@@ -5,8 +5,9 @@ import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
+import { redisOrSkipped } from './installed.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { RedisServer } from './redis-server.fixture.ts';
 
 const SHARDS = { shards: 12 };
 const KEYS = 200;
@@ -26,7 +27,7 @@ const clients = {
   },
 };
 
-describe.each(redisPrograms())('%s', (program) => {
+describe.each(redisOrSkipped())('%s', (program) => {
   function connectTo(node: RedisServer): Redis {
     const client = new Redis(node.port, node.host);
     onTestFinished(() => client.disconnect());

@@ -10,10 +10,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { retryIfPaused } from './awake.fixture.ts';
 import { testCases } from './cases.fixture.ts';
 import { expectBoundedAcquires } from './herd.fixture.ts';
+import { redisOrSkipped } from './installed.fixture.ts';
 import { expectPollingWithinTurn } from './missed-turn.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
 import { testQueueStorage, testQueuesWith } from './redis-queues.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { RedisServer } from './redis-server.fixture.ts';
 import { variantsOfTier } from './variants.fixture.ts';
 
 interface Opened {
@@ -65,9 +66,7 @@ const clusterDrivers: Record<string, (port: number) => Promise<Opened>> = {
   },
 };
 
-const programs = variantsOfTier(redisPrograms());
-if (programs.length === 0)
-  console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
+const programs = variantsOfTier(redisOrSkipped());
 
 const sharedBy = ({ client, subscriber }: Omit<Opened, 'close'>, options: RedisOptions): Coordinator =>
   redis(client, subscriber === undefined ? options : { ...options, subscriber });
@@ -76,7 +75,7 @@ const TTL_MS = 2500;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 // The servers are tested concurrently, because the tests mostly wait. The tests of one server run in sequence.
-describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(program), program]))(
+describe.each(programs.map((program) => [basename(program), program]))(
   '%s',
   { concurrent: true },
   (_name, program) => void describe('standalone', { concurrent: false }, () => testServer(program)),

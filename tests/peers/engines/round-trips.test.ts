@@ -2,7 +2,8 @@
 import { createPool } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, test } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { mysqlOrSkipped } from './installed.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 import { countRoundTrips, TRIP_PATHS } from './round-trips.fixture.ts';
@@ -39,7 +40,7 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
   );
 });
 
-describe.each(variantsOfTier(mysqlPrograms()))('$name', (mysql) => {
+describe.each(variantsOfTier(mysqlOrSkipped()))('$name', (mysql) => {
   let server: MysqlServer;
   beforeAll(async () => {
     server = await MysqlServer.start(mysql);

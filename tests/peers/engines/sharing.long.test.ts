@@ -8,8 +8,9 @@ import { startNode } from 'quorate';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../free-ports.ts';
+import { redisOrSkipped } from './installed.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
-import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+import { RedisServer } from './redis-server.fixture.ts';
 
 const env = createNodeEnv({ log: { level: 'silent' } });
 afterAll(() => env[Symbol.dispose]());
@@ -64,9 +65,7 @@ const drivers: Record<string, (port: number, inCluster: boolean) => Promise<Open
   },
 };
 
-const programs = redisPrograms();
-if (programs.length === 0)
-  console.log('skipped: neither Redis (Debian: redis-server) nor Valkey (conda-forge: valkey-server) is installed');
+const programs = redisOrSkipped();
 
 let count = 0;
 const subjectAt = (port: () => number, driver: string, inCluster: boolean) => async (): Promise<SharingSubject> => {
@@ -375,35 +374,32 @@ function testServer(open: () => Promise<Opened>, port: () => number): void {
   });
 }
 
-describe.skipIf(programs.length === 0).each(programs.map((program) => [basename(program), program]))(
-  'on %s',
-  (_name, program) => {
-    describe('standalone', () => {
-      let server: RedisServer;
-      beforeAll(async () => {
-        server = await RedisServer.start(program);
-      });
-      afterAll(() => server?.stop());
-      describe.each(Object.keys(drivers))('with %s', (driver) =>
-        testSharing(subjectAt(() => server.port, driver, false)),
-      );
-      describe.each(Object.keys(drivers))('server-specific behaviour with %s', (driver) =>
-        testServer(
-          () => drivers[driver]!(server.port, false),
-          () => server.port,
-        ),
-      );
+describe.each(programs.map((program) => [basename(program), program]))('on %s', (_name, program) => {
+  describe('standalone', () => {
+    let server: RedisServer;
+    beforeAll(async () => {
+      server = await RedisServer.start(program);
     });
+    afterAll(() => server?.stop());
+    describe.each(Object.keys(drivers))('with %s', (driver) =>
+      testSharing(subjectAt(() => server.port, driver, false)),
+    );
+    describe.each(Object.keys(drivers))('server-specific behaviour with %s', (driver) =>
+      testServer(
+        () => drivers[driver]!(server.port, false),
+        () => server.port,
+      ),
+    );
+  });
 
-    describe('as a cluster of three', () => {
-      let cluster: RedisCluster;
-      beforeAll(async () => {
-        cluster = await RedisCluster.start(program);
-      });
-      afterAll(() => cluster?.stop());
-      describe.each(Object.keys(drivers))('with %s', (driver) =>
-        testSharing(subjectAt(() => cluster.port, driver, true)),
-      );
+  describe('as a cluster of three', () => {
+    let cluster: RedisCluster;
+    beforeAll(async () => {
+      cluster = await RedisCluster.start(program);
     });
-  },
-);
+    afterAll(() => cluster?.stop());
+    describe.each(Object.keys(drivers))('with %s', (driver) =>
+      testSharing(subjectAt(() => cluster.port, driver, true)),
+    );
+  });
+});

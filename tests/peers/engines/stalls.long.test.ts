@@ -1,7 +1,8 @@
 import { createPool } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { mysqlOrSkipped } from './installed.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 import {
@@ -14,7 +15,7 @@ import {
   stallEachRequest,
 } from './stalls.fixture.ts';
 
-const [postgres, mysqls, [redis]] = [postgresPrograms(), mysqlPrograms(), redisPrograms()];
+const [postgres, [redis]] = [postgresPrograms(), redisPrograms()];
 
 function testStalls(server: StallServer, lacks: readonly string[]): void {
   const paths = Object.entries(PATHS).filter(([, { capability }]) => !lacks.includes(capability ?? ''));
@@ -35,11 +36,11 @@ describe.skipIf(postgres === undefined)('PostgreSQL', () => {
   testStalls({ address: () => ({ path: server.socketPath }), open: openPostgres }, []);
 });
 
-for (const program of mysqls.length > 0 ? mysqls : [undefined])
-  describe.skipIf(program === undefined)(program?.name ?? 'MySQL', () => {
+for (const program of mysqlOrSkipped())
+  describe(program.name, () => {
     let server: MysqlServer;
     beforeAll(async () => {
-      server = await MysqlServer.start(program!);
+      server = await MysqlServer.start(program);
       const pool = createPool({ host: server.host, port: server.port, user: 'root' });
       await pool.query('create database stalls').finally(() => pool.end());
     });

@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { openBackend, type StreamEvent } from '@quorate/engines';
 import { createConnection } from 'mysql2/promise';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { mysqlOrSkipped } from './installed.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
@@ -101,7 +102,7 @@ describe('withdrawals that race, with kills, never overdraw an account', { timeo
     await race(`postgres://postgres@${server.host}:${server.port}/postgres`, true);
   });
 
-  test.each(mysqlPrograms())('on $name', async (program) => {
+  test.each(mysqlOrSkipped())('on $name', async (program) => {
     const server = await MysqlServer.start(program);
     onTestFinished(() => server.stop());
     const connection = await createConnection({ host: server.host, port: server.port, user: 'root' });

@@ -6,7 +6,8 @@ import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { describe, onTestFinished, test } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { mysqlOrSkipped } from './installed.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 import { type SurvivalOptions, surviveFaults, TOTALS } from './stream-survival.fixture.ts';
@@ -36,7 +37,7 @@ describe('a stream whose consumers are killed and stopped', () => {
     },
   );
 
-  test.each(mysqlPrograms())('has an exact projection on $name', async (program) => {
+  test.each(mysqlOrSkipped())('has an exact projection on $name', async (program) => {
     const server = await MysqlServer.start(program);
     const pool = createPool({ host: server.host, port: server.port, user: 'root', connectionLimit: 1 });
     onTestFinished(() => pool.end().then(() => server.stop()));

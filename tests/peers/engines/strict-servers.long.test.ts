@@ -11,8 +11,9 @@ import { Redis } from 'ioredis';
 import { createPool, type Pool } from 'mysql2/promise';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { mysqlOrSkipped } from './installed.fixture.ts';
 import { testMysqlConformance } from './mysql-conformance.fixture.ts';
-import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
+import { MysqlServer } from './mysql-server.fixture.ts';
 import { drivers, testPostgresConformance } from './postgres-conformance.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { compareWithModel, HOUR_MS, WAIT } from './queue-store.fixture.ts';
@@ -173,7 +174,7 @@ describe.skipIf(postgresBin === undefined)('PostgreSQL at repeatable read', () =
   });
 });
 
-describe.each(mysqlPrograms().map((program) => [program.name, program] as const))(
+describe.each(mysqlOrSkipped().map((program) => [program.name, program] as const))(
   '%s with small packets',
   (name, program) => {
     let server: MysqlServer;
