@@ -191,8 +191,8 @@ describe('SQLite and the clock', () => {
       (
         await Promise.all([
           meters!.consume('bucket', 1, { perSecond: 1 / 60, burst: 1 }),
-          meters!.consumeWithin!('exact', 1, quota),
-          meters!.consumeBucketed!('bucketed', 1, quota),
+          meters!.consumeWithin('exact', 1, quota),
+          meters!.consumeBucketed('bucketed', 1, quota),
         ])
       ).map(({ waitMs }) => waitMs === 0);
     const first = await leases.acquire(request('a', 1, 60_000));

@@ -96,7 +96,7 @@ describe.skipIf(path === undefined)('etcd', () => {
     await expect(leases.acquire(request)).rejects.toThrow('no answer');
     await others.release('race', rival.attempt);
     expect(await leases.acquire(request)).toMatchObject({ kind: 'busy' });
-    expect(await leases.held!('race')).toEqual([]);
+    expect(await leases.held('race')).toEqual([]);
   });
 
   test("a revocation that the server repeats does not revoke the waiter's next lease", async () => {
@@ -116,7 +116,7 @@ describe.skipIf(path === undefined)('etcd', () => {
       await post('lease/revoke', { ID: kvs[0].lease });
       expect(taken).toEqual({ kind: 'taken', token: await leases.holder!('again') });
       expect(await releasing.release('again', attempt)).toBe(true);
-      expect(await leases.held!('again')).toEqual([]);
+      expect(await leases.held('again')).toEqual([]);
     }
   });
 

@@ -81,7 +81,7 @@ export function testSessions(port: () => number): void {
     kill();
     expect(await records.put('key', Uint8Array.of(1), 0n, held)).toMatchObject({ stored: true });
     kill();
-    await logs.remove!('log', held);
+    await logs.remove('log', held);
     expect(await logs.read('log', 0n, 1)).toEqual([]);
   });
 

@@ -176,7 +176,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
     const client = await pool.connect();
     await client.query('begin');
     const { outboxes } = new PostgresBackend(withoutStatus(client));
-    expect(await outboxes.readOf!('o', 0, 4, ['k1', 'k2'])).toHaveLength(4);
+    expect(await outboxes.readOf('o', 0, 4, ['k1', 'k2'])).toHaveLength(4);
     expect(await outboxes.read('o', 0, 2, { name: 'relay', token: 1n }, 'k1')).toHaveLength(2);
     const { rows } = await client.query(
       `select seq_tup_read + idx_tup_fetch as read from pg_stat_xact_user_tables where relname = 'quorate_outbox'`,

@@ -174,9 +174,9 @@ export async function compareWithModel(store: Store, seed: number): Promise<void
       () => both('purge dead', (each) => each.purge(queue, 'dead', 100)),
       () => both('redrive', (each) => each.redrive(queue, 100)),
       () => both('purge', (each) => each.purge(queue, 'cancelled', 100)),
-      () => both('update', (each) => each.update!(queue, [id, recent], change)),
-      () => both('update', (each) => each.update!(queue, [recent], change)),
-      () => both('delete', (each) => each.delete!(queue, [id])),
+      () => both('update', (each) => each.update(queue, [id, recent], change)),
+      () => both('update', (each) => each.update(queue, [recent], change)),
+      () => both('delete', (each) => each.delete(queue, [id])),
       () => both('expire', (each) => each.extend(queue, expiring, 0)),
       () => both('extend', (each) => each.extend(queue, extended, HOUR_MS)),
     )();

@@ -106,8 +106,8 @@ async function compareWithModel(stores: readonly Store[], seed: number): Promise
     const extended = held().map((each, index) => (index === 3 ? { ...each, progress } : each));
     return pick(
       () => both('cancel', (each) => each.cancel(queue, some)),
-      () => both('delete', (each) => each.delete!(queue, some)),
-      () => both('update', (each) => each.update!(queue, some, { priority: 9 })),
+      () => both('delete', (each) => each.delete(queue, some)),
+      () => both('update', (each) => each.update(queue, some, { priority: 9 })),
       () => both('extend', (each) => each.extend(queue, extended, HOUR_MS)),
       () => both('retain none', (each) => each.maintain(queue, { ...KEEP, keepMax: 0 })),
       () => both('get', async (each) => (await each.get(queue, some)).map((job) => [job.state, job.data, job.result])),
@@ -213,7 +213,7 @@ export function testBundles(open: OpenStore, connect: () => Promise<Client>): vo
       let splits = 0;
       const store = await open(async (method, send, keys) => {
         const isOfBundle = method === 'range' && toText(Object(keys).from ?? keys).includes(`/${prefix}`);
-        if (isOfBundle && splits++ === 0) await other.update!(`split-${name}`, [idOf(9)], { priority: 1 });
+        if (isOfBundle && splits++ === 0) await other.update(`split-${name}`, [idOf(9)], { priority: 1 });
         return send();
       });
       expect(await read(store)).toBe(count);

@@ -189,10 +189,10 @@ export function testQueues(connect: () => Promise<Client>): void {
       await claimNumbers(shared, 'journal', 1);
       const claimId = idOf(lastClaim);
       const append = (position: number) =>
-        shared.backend.queues!.append!('journal', [{ id, claimId, position, record: '1' }], HOUR_MS);
+        shared.backend.queues!.append('journal', [{ id, claimId, position, record: '1' }], HOUR_MS);
       reads = 0;
       expect([await append(0), await append(1), reads]).toEqual([[0], [0], 0]);
-      await other.post!('journal', [{ id, record: '"signal"', isUrgent: false }]);
+      await other.post('journal', [{ id, record: '"signal"', isUrgent: false }]);
       expect(await append(2)).toEqual([1]);
       await other.exchange('journal', [{ id, claimId, kind: 'release', delayMs: 0 }]);
       expect([await append(2), await append(3)]).toEqual([[undefined], [undefined]]);
@@ -216,7 +216,7 @@ export function testQueues(connect: () => Promise<Client>): void {
       const shared = await open();
       const store = shared.backend.queues!;
       const ids = await shared.queue<number>('changed').addMany(numbers(0, 3).map((data) => ({ data })));
-      await store.post!('changed', [{ id: ids[1]!, record: '"signal"', isUrgent: false }]);
+      await store.post('changed', [{ id: ids[1]!, record: '"signal"', isUrgent: false }]);
       expect(await claimNumbers(shared, 'changed', 10)).toEqual([0, 1, 2]);
       await using client = await connect();
       const stored = await client.get(`queues/queue/1/changed/job/${ids[1]}`);

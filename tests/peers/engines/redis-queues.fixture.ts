@@ -90,7 +90,7 @@ export function testQueueStorage(program: string): void {
     await client.zadd(key('blocked'), 0, `000000000002${b}`);
     await client.zadd(key('lines'), 0, `1:k000000000002${b}1`);
     await client.zadd(key('delayed'), 32_472_144_000_000, `000000000003${c}`);
-    expect((await (await open()).backend.queues!.listKey!('sample', 'k', 10)).ids).toEqual([a, b]);
+    expect((await (await open()).backend.queues!.listKey('sample', 'k', 10)).ids).toEqual([a, b]);
     await expectSampleRuns(open);
     expect(await client.hget(key('meta'), 'format')).toBe('3');
     await client.hset(key('meta'), { format: 4 });

@@ -147,9 +147,9 @@ describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
     onTestFinished(() => stop.abort());
     const announced: unknown[] = [];
     let wakeups = 0;
-    void Array.fromAsync(store.wakeups!('announced', stop.signal), (news) => (news ? announced.push(news) : wakeups++));
+    void Array.fromAsync(store.wakeups('announced', stop.signal), (news) => (news ? announced.push(news) : wakeups++));
     // The schemas share the subscriber's channel, so this makes the notifications of both arrive.
-    await twin.backend.streams!.wakeups!('announced', stop.signal)[Symbol.asyncIterator]().next();
+    await twin.backend.streams!.wakeups('announced', stop.signal)[Symbol.asyncIterator]().next();
     await expect.poll(() => wakeups, WAIT).toBeGreaterThan(0);
     const headAfter = async (numbering: unknown): Promise<number> => {
       const exchange = { numbering: numbering as never, headerVersion: 0, writes: [], wakes: false, selections: [] };

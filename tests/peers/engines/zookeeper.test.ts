@@ -142,7 +142,7 @@ describe.skipIf(classes === undefined)('ZooKeeper', () => {
     const [{ logs, records }, log] = [zookeeper({ endpoints: endpoints() }).backend, 'x'.repeat(50_000)];
     for (let position = 0n; position < 22n; position++) await logs.append(log, position, value);
     let end: unknown;
-    void Promise.allSettled([logs.remove!(log)]).then(([only]) => {
+    void Promise.allSettled([logs.remove(log)]).then(([only]) => {
       end = only;
     });
     for (let i = 0; end === undefined; i++) await records.put(`beside a log ${i}`, value, 0n);

@@ -127,8 +127,8 @@ export async function readDetails(group: StoredGroup, actor: string): Promise<Ac
 }
 
 /** Yields the keys of the messages that an actor has deferred. */
-export async function* deferredKeys(group: StoredGroup, actor: string): AsyncGenerator<string[], void> {
-  if (group.canList) yield* group.keys(deferredKey(actor, ''), DEFERRED_MAX, group.shardOf(actor));
+export function deferredKeys(group: StoredGroup, actor: string): AsyncGenerator<string[], void> {
+  return group.keys(deferredKey(actor, ''), DEFERRED_MAX, group.shardOf(actor));
 }
 
 const failuresOf = (source: Alarm | SideRow | undefined): ActorFailures => ({

@@ -53,10 +53,6 @@ export class StoredGroup {
     return this.#context.values;
   }
 
-  get canList(): boolean {
-    return this.#store.keys !== undefined;
-  }
-
   shardOf(row: string): number {
     return partitionOf(actorOfRow(row), this.shards);
   }
@@ -68,15 +64,12 @@ export class StoredGroup {
 
   /** Yields the keys with a prefix in sorted chunks of about `chunkKeys`, from one shard or from all. */
   async *keys(prefix: string, chunkKeys: number, shard?: number): AsyncGenerator<string[], void> {
-    const store = this.#store;
-    if (store.keys === undefined)
-      throw new EngineError('unsupported', `${this.#context.backend.name} cannot list actors`);
     const shards = shard === undefined ? Array.from({ length: this.shards }, (_, each) => each) : [shard];
     const chunk = new Set<string>();
     let cursor: string | undefined;
     do {
       const query = { shards, prefix, cursor, limit: PAGE_KEYS };
-      const page = await this.#request('listing actors', () => store.keys!(this.#name, query));
+      const page = await this.#request('listing actors', () => this.#store.keys(this.#name, query));
       for (const key of page.keys) chunk.add(key);
       cursor = page.next;
       if (chunk.size < chunkKeys && cursor !== undefined) continue;

@@ -92,6 +92,7 @@ describe('one type does not hold up another', () => {
       claim: (...args) => store.claim(...args),
       load: (...args) => store.load(...args),
       commit: (...args) => store.commit(...args),
+      keys: (...args) => store.keys(...args),
       due: (group, shards, until, limit) => store.due(group, shards, until, limit),
     };
     const a = await fleet.start('a', { trial, order }, { shards: 1 });

@@ -348,6 +348,7 @@ function withoutGenerationCheck(fleet: Fleet): ActorStore {
     claim: (...args) => fences.claim(...args),
     load: (...args) => rows.load(...args),
     due: (...args) => rows.due(...args),
+    keys: (...args) => rows.keys(...args),
     commit: (group, commits) => Promise.all(commits.map((each) => commit(group, each))),
   };
 }

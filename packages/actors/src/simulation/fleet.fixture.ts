@@ -138,7 +138,7 @@ export class Fleet {
       cursor: undefined,
       limit: 1e6,
     };
-    return (await this.onServer(({ actors }) => actors.keys!('default', query))).keys;
+    return (await this.onServer(({ actors }) => actors.keys('default', query))).keys;
   }
 
   async inspect(): Promise<ActorGroup> {

@@ -14,7 +14,6 @@ const isOwn = ({ name }: Pick<HeldLock, 'name'>): boolean => featureOfLease(name
 export const locksSection: Section = {
   id: 'locks',
   title: 'Locks',
-  isSupported: ({ backend }) => backend.leases.held !== undefined,
   async view(shared, params) {
     const [locks, lost] = await Promise.all([shared.locks(), shared.lostLocks()]);
     const isInternal = oneOf(params, 'show', ['own', 'internal'], 'own') === 'internal';

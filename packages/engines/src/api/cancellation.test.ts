@@ -62,7 +62,7 @@ test.each(Object.keys(takes))('%s is either held or free, whenever its signal ab
       controller.abort();
       const held = await taking;
       await sleep(env, 1000);
-      const tokens = (await shared.backend.leases.held!('')).map(({ token }) => token);
+      const tokens = (await shared.backend.leases.held('')).map(({ token }) => token);
       expect(tokens, `after ${turns} turns`).toEqual(held === undefined ? [] : [held.token]);
       await shared.close({ timeoutMs: 0 });
     }

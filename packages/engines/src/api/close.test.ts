@@ -62,7 +62,7 @@ test.each([
     const waiting = Promise.allSettled([shared.lock('x').acquire()]);
     await sleep(env, 10);
     await shared.close();
-    expect(await leases.held!('x')).toHaveLength(left);
+    expect(await leases.held('x')).toHaveLength(left);
     expect(await waiting).toMatchObject([{ reason: { code: 'closed' } }]);
   }),
 );

@@ -79,7 +79,7 @@ test('a resumed job stays active when a timed-out pause arrives later', () =>
 
 test('a rate limit grant that arrives late does not move its call closer to the next window', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeWithin!.bind(meters);
+    const consume = meters.consumeWithin.bind(meters);
     meters.consumeWithin = (...asked) => {
       meters.consumeWithin = consume;
       return consume(...asked).then((spent) => sleep(env, 3000).then(() => spent));

@@ -166,7 +166,6 @@ export const actorStoreCases: readonly EngineCase[] = [
   }),
 
   storeCase('keys are listed by prefix, in pages and across shards', async (group) => {
-    if (group.store.keys === undefined) return;
     const shards = Array.from({ length: 20 }, (_, shard) => shard);
     const prefix = 'a[*]%_\\/';
     const keysOf = (shard: number): string[] =>

@@ -28,6 +28,7 @@ const reusedTokens = (): InjectBug => {
       },
       renew: (name, _token, ttlMs) => leases.renew(name, real(name), ttlMs),
       release: (name, attempt) => leases.release(name, attempt),
+      held: (prefix) => leases.held(prefix),
     };
     return fencedBy(engine, reusing, (under) => under && { ...under, token: real(under.name) });
   };
@@ -47,7 +48,12 @@ const callersClock = (): InjectBug => {
     };
     return fencedBy(
       engine,
-      { acquire, renew: leases.renew.bind(leases), release: leases.release.bind(leases) },
+      {
+        acquire,
+        renew: leases.renew.bind(leases),
+        release: leases.release.bind(leases),
+        held: leases.held.bind(leases),
+      },
       (under) => under,
     );
   };

@@ -25,8 +25,6 @@ async function paged(read: (cursor?: string) => Promise<[items: string[], next: 
 
 export const finishTimeCases: readonly EngineCase[] = [
   storeCase('finished jobs are listed by their end, in both directions', async (worker, { queue, subject }) => {
-    if (worker.store.listsByFinish !== true)
-      return expectCode(() => queue.list('dead', { reverse: true }), 'unsupported', 'a list in reverse');
     await queue.addMany(['a', 'b', 'c', 'd', 'e'].map((data) => ({ data, key: data })));
     const [a, b, c, d, e] = await worker.expect('a b c d e', 'the jobs');
     for (const job of [c, a, e, d, b]) {
@@ -75,8 +73,6 @@ export const finishTimeCases: readonly EngineCase[] = [
     const orders = shared.workflow(queue.name, async (wf) => {
       if ((await wf.receive('end')) === 'fail') throw new Error('no stock');
     });
-    if (shared.backend.queues!.listsByFinish !== true)
-      return expectCode(() => orders.find({ orderBy: 'finished' }), 'unsupported', 'the order of the ends');
     orders.work({ pollMs: 50 });
     for (const id of ['a', 'b', 'c', 'd', 'open']) await orders.start(id, undefined, { tags: id < 'c' ? ['x'] : [] });
     const ends: Date[] = [];

@@ -55,7 +55,7 @@ const queues: Feature = async (subject, { shared }, name) => {
 };
 
 const workflows: Feature = async (subject, { shared }, name) => {
-  if (shared.backend.queues?.append === undefined) return undefined;
+  if (shared.backend.queues === undefined) return undefined;
   const workflow = shared.workflow(name, async (wf, input: string) => {
     if (input === '') return wf.restart(LARGE);
     await wf.step('first', ({ emit }) => emit(LARGE));

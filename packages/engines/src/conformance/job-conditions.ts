@@ -75,9 +75,8 @@ export const jobConditionCases: readonly EngineCase[] = [
   }),
 
   storeCase('a deletion with a condition leaves the jobs that have failed since', async (worker, world) => {
-    if (worker.store.delete === undefined) return;
     const [ids, condition] = await failedAround(worker, world);
-    const remove = (only: JobCondition) => worker.store.delete!(world.queue.name, ids, undefined, only);
+    const remove = (only: JobCondition) => worker.store.delete(world.queue.name, ids, undefined, only);
     expectEqual([await remove({ states: ['completed'] }), await remove(condition)], [0, 1], 'the deleted jobs');
     await expectStates(worker, world, ids, 'dead deleted');
   }),

@@ -180,7 +180,7 @@ export const limitCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { meters } = client!.shared.backend;
-        if (meters?.consumeWithin === undefined) return;
+        if (meters === undefined) return;
         await meters.consumeWithin('shortened', 9, { max: 10, windowMs: 86_400_000 });
         const quota = { max: 10, windowMs: 500 };
         for (let i = 0; i < 20; i++) if ((await meters.consumeWithin('shortened', 1, quota)).waitMs > 0) break;
@@ -219,9 +219,9 @@ export const limitCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { meters } = first!.shared.backend;
-        if (meters?.left === undefined || meters.reset === undefined) return;
+        if (meters === undefined) return;
         const quota = { max: 10, windowMs: 600_000 };
-        for (const rule of [{ perSecond: 0.001, burst: 10 }, ...(meters.consumeWithin === undefined ? [] : [quota])]) {
+        for (const rule of [{ perSecond: 0.001, burst: 10 }, quota]) {
           const [here, there] = [first!, second!].map(({ shared }) => shared.limit(`left ${'max' in rule}`, rule));
           expectEqual(await here!.remaining(), 10, 'remaining capacity of an unused limit');
           await here!.acquire({ amount: 7 });
@@ -253,11 +253,11 @@ export const limitCases: readonly EngineCase[] = [
       withClients(subject, 2, async (first, second) => {
         const { meters } = first!.shared.backend;
         const quota = { max: 10, windowMs: 500 };
-        if (meters?.consumeWithin === undefined)
+        if (meters === undefined)
           return expectCode(
             async () => first!.shared.limit('quota', quota),
             'unsupported',
-            'a quota on a backend without consumeWithin()',
+            'a quota on a backend without rate limits',
           );
         const limits = [first!, second!].map(({ shared }) => shared.limit('quota', quota));
         const asked: number[] = [];
@@ -303,7 +303,7 @@ export const limitCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { meters } = first!.shared.backend;
-        if (meters?.consumeBucketed === undefined) return;
+        if (meters === undefined) return;
         const keys = ['ann', '', '{a}\0\ud800', 'é'.repeat(5000), undefined];
         for (const rule of [
           { perSecond: 0.001, burst: 3 },
@@ -338,7 +338,7 @@ export const limitCases: readonly EngineCase[] = [
     name: 'a large quota admits exactly its maximum among concurrent clients',
     run: (subject) =>
       withClients(subject, 3, async (...clients) => {
-        if (clients[0]!.shared.backend.meters?.consumeBucketed === undefined) return;
+        if (clients[0]!.shared.backend.meters === undefined) return;
         const monthly = { max: 50_000, windowMs: 30 * 86_400_000, timeoutMs: 20_000 };
         const limits = clients.map(({ shared }) => shared.limit('monthly', monthly));
         let admitted = 0;
@@ -358,7 +358,7 @@ export const limitCases: readonly EngineCase[] = [
     name: 'a quota with keys releases each call one window after it was counted',
     run: (subject) =>
       withClients(subject, 2, async (...clients) => {
-        if (clients[0]!.shared.backend.meters?.consumeBucketed === undefined) return;
+        if (clients[0]!.shared.backend.meters === undefined) return;
         const { clock } = subject.env;
         const limits = clients.map(({ shared }) => shared.limit('sliding', { max: 3, windowMs: 400 }));
         const calls: { readonly startedAt: number; readonly endedAt: number }[] = [];
@@ -383,7 +383,7 @@ export const limitCases: readonly EngineCase[] = [
         const onError = (_key: string, error: unknown): void => void errors.push(String(error));
         await shared.cache(name, () => 1, { freshMs: Number.MAX_VALUE, onError }).get('k');
         expectEqual(errors, [], 'cache errors');
-        if (shared.backend.meters?.consumeWithin === undefined) return;
+        if (shared.backend.meters === undefined) return;
         const limit = shared.limit(name, { max: 1, windowMs: Number.MAX_VALUE });
         for (const taken of [true, false])
           expectEqual((await limit.tryAcquire()).taken, taken, 'whether the call was admitted');

@@ -140,7 +140,7 @@ export const queueIdentityCases: readonly EngineCase[] = [
       [9, 9],
       'the waiting jobs',
     );
-    expectThat((await worker.store.waitingMs!(queue.name)) < HOUR_MS, 'the longest wait is too long');
+    expectThat((await worker.store.waitingMs(queue.name)) < HOUR_MS, 'the longest wait is too long');
     await worker.expect('g2 a2 b1', 'a limited claim', { versions: [1, 2], limit: 3 });
     const [plain] = await worker.expect('c0', 'a claim without versions');
     await worker.settle(plain, { kind: 'release', delayMs: 0, version: VERSION_MAX });

@@ -1,4 +1,4 @@
-/** Cases for the optional parts of `QueueStore`. A store is checked for those that it offers. */
+/** Cases for the priorities, updates, deletions and limits of a `QueueStore`. */
 import { sleep } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import { HOUR_MS, KEEP, keyed, listAll, storeCase } from './queue-worker.ts';
@@ -7,20 +7,14 @@ import type { EngineCase } from './subject.ts';
 const NOW = { delayMs: 0, runAtMs: undefined };
 const LATER = { delayMs: HOUR_MS, runAtMs: undefined };
 
-/** A store that was written before these rules has none of the methods that came with them. */
-const managedCase: typeof storeCase = (name, run) =>
-  storeCase(name, async (worker, world) => {
-    if (worker.store.update !== undefined) await run(worker, world);
-  });
-
 export const queueManagementCases: readonly EngineCase[] = [
-  managedCase('an unordered key gives its slots by priority', async (worker, { queue }) => {
+  storeCase('an unordered key gives its slots by priority', async (worker, { queue }) => {
     const tenant = { key: 'a', keyConcurrentMax: 2 };
     await queue.addMany([...keyed('a1 a2', 2)]);
     const [a1, a2] = await worker.expect('a1 a2', 'the first jobs');
     const [, , raised] = await queue.addMany([{ data: 'low', priority: -1, ...tenant }, ...keyed('a3 a4', 2)]);
     await queue.add('urgent', { priority: 9, ...tenant });
-    await worker.store.update!(queue.name, [raised!], { priority: 5 });
+    await worker.store.update(queue.name, [raised!], { priority: 5 });
     await worker.settle(a1);
     const [urgent] = await worker.expect('urgent', 'the job for the first free slot');
     await worker.settle(a2);
@@ -29,7 +23,7 @@ export const queueManagementCases: readonly EngineCase[] = [
     await worker.expect('a3', 'the job behind a postponed one');
   }),
 
-  managedCase('paging skips no job that gets its slot meanwhile', async (worker, { queue }) => {
+  storeCase('paging skips no job that gets its slot meanwhile', async (worker, { queue }) => {
     const [blocker] = await queue.addMany(keyed('a0 a1 a2 b1 c1 d1 e1'));
     let pages = 0;
     const listed = await listAll(queue, 'waiting', 2, async () => {
@@ -44,7 +38,7 @@ export const queueManagementCases: readonly EngineCase[] = [
     );
   }),
 
-  managedCase('a job that is released before it starts gets its dedupe key back', async (worker, { queue }) => {
+  storeCase('a job that is released before it starts gets its dedupe key back', async (worker, { queue }) => {
     const dedupeKey = 'd';
     const id = await queue.add('stale', { dedupeKey });
     await worker.settle((await worker.expect('stale', 'the first claim'))[0], {
@@ -59,8 +53,8 @@ export const queueManagementCases: readonly EngineCase[] = [
     expectEqual(await queue.add('again', { dedupeKey }), successor, 'the job that has the key');
   }),
 
-  managedCase('the delay and the priority of a queued job can be changed', async (worker, { queue }) => {
-    const update = worker.store.update!.bind(worker.store, queue.name);
+  storeCase('the delay and the priority of a queued job can be changed', async (worker, { queue }) => {
+    const update = worker.store.update.bind(worker.store, queue.name);
     const [a, b, , late] = await queue.addMany([
       ...[...'abc'].map((data) => ({ data })),
       { data: 'late', delayMs: HOUR_MS },
@@ -75,7 +69,6 @@ export const queueManagementCases: readonly EngineCase[] = [
   }),
 
   storeCase('concurrent claims respect the limit of the queue', async (worker, { queue }) => {
-    if (worker.store.limitsRunning !== true) return;
     await queue.addMany([...'abcdefgh'].map((data) => ({ data })));
     const limited = { limit: 2, runningMax: 3 };
     const claimed = (await Promise.all([1, 2, 3].map(() => worker.claim(limited)))).flat();
@@ -91,10 +84,10 @@ export const queueManagementCases: readonly EngineCase[] = [
     expectEqual(jobs.length, 1, 'the number of jobs in exchange for one');
   }),
 
-  managedCase('finished jobs are deleted by id and by count', async (worker, { queue }) => {
+  storeCase('finished jobs are deleted by id and by count', async (worker, { queue }) => {
     const ids = await queue.addMany([...'abcde'].map((data) => ({ data })));
     for (const job of await worker.expect('a b c d', 'the claim', { limit: 4 })) await worker.settle(job);
-    expectEqual(await worker.store.delete!(queue.name, ids.slice(3)), 1, 'the number of deleted jobs');
+    expectEqual(await worker.store.delete(queue.name, ids.slice(3)), 1, 'the number of deleted jobs');
     await worker.store.maintain(queue.name, { ...KEEP, keepMax: 2, keepDeadMax: 0 });
     expectEqual(
       [await listAll(queue, 'completed', 10), await listAll(queue, 'waiting', 10)],
@@ -103,7 +96,7 @@ export const queueManagementCases: readonly EngineCase[] = [
     );
   }),
 
-  managedCase('values come back whole, unless they are left out on request', async (worker, { queue }) => {
+  storeCase('values come back whole, unless they are left out on request', async (worker, { queue }) => {
     const text = (length: number): string => JSON.stringify('x'.repeat(length));
     const ids = await queue.addMany([...'abc'].map((data) => ({ data })));
     const results = [text(10), text(64_000), text(100_000)];
@@ -124,7 +117,6 @@ export const queueManagementCases: readonly EngineCase[] = [
   }),
 
   storeCase('the age of the oldest waiting job is reported for any priority', async (worker, { queue, subject }) => {
-    if (worker.store.waitingMs === undefined) return;
     await queue.add('delayed', { delayMs: HOUR_MS });
     expectEqual(await worker.store.waitingMs(queue.name), 0, 'the age without waiting jobs');
     await queue.add('old', { priority: -5 });

@@ -1,6 +1,6 @@
 /** Cases for what operators and scripts do with job queues, through the public API. */
 import { sleep } from '../runtime/async/time.ts';
-import { expectCode, expectEqual, expectThat } from './expect.ts';
+import { expectEqual, expectThat } from './expect.ts';
 import { queueCase } from './queue-case.ts';
 import { HOUR_MS, KEEP, keyed, listAll, storeCase } from './queue-worker.ts';
 import type { EngineCase } from './subject.ts';
@@ -8,14 +8,6 @@ import type { EngineCase } from './subject.ts';
 const QUICK = { pollMs: 50, retryDelayMs: () => 0 };
 
 const entries = (payloads: string): { data: string }[] => [...payloads].map((data) => ({ data }));
-
-/** A store that was written before these operations must refuse them. */
-const managedCase: typeof queueCase = (name, run) =>
-  queueCase(name, (world) =>
-    world.client.shared.backend.queues!.update === undefined
-      ? expectCode(() => world.queue.runNow('x'), 'unsupported', 'runNow() on a store without update()')
-      : run(world),
-  );
 
 export const queueOperationCases: readonly EngineCase[] = [
   storeCase('an urgent job with a new key passes a backlog of other keys', async (worker, { queue }) => {
@@ -44,7 +36,7 @@ export const queueOperationCases: readonly EngineCase[] = [
     expectEqual([await listed('waiting'), await listed('delayed')], ['a1 a2 a3 a4 a5', 'a6'], 'the jobs of the key');
     expectEqual(await queue.cancelAll({ key: 'a', state: 'delayed' }), 1, 'the cancelled delayed jobs');
     expectEqual(await queue.cancelAll({ key: 'a' }), 5, 'the other cancelled jobs');
-    expectEqual((await client.shared.backend.queues!.listKey?.(queue.name, 'a', 10))?.ids ?? [], [], 'the index');
+    expectEqual((await client.shared.backend.queues!.listKey(queue.name, 'a', 10)).ids, [], 'the index');
   }),
 
   queueCase('jobs are cancelled by state and by key', async ({ queue }) => {
@@ -71,7 +63,7 @@ export const queueOperationCases: readonly EngineCase[] = [
     expectThat(!(await client.shared.backend.queues!.names()).includes(queue.name), 'the queue is still listed');
   }),
 
-  managedCase('a chosen id adds its job once, until the job is deleted', async ({ queue, client }) => {
+  queueCase('a chosen id adds its job once, until the job is deleted', async ({ queue, client }) => {
     // The second looks like a generated id.
     const ids = ['order 17/é', '0123456789abcdef01234567'];
     expectEqual(
@@ -96,23 +88,20 @@ export const queueOperationCases: readonly EngineCase[] = [
     expectEqual((await other.get(await other.add('own', { id: ids[0] })))?.data, 'own', 'the same id in another queue');
   }),
 
-  managedCase(
-    'a handler postpones its job without an attempt, and an operator runs it now',
-    async ({ queue, until }) => {
-      const attempts: number[] = [];
-      const id = await queue.add('x', { attemptsMax: 1 });
-      queue.work(
-        ({ attempt, postpone }) => (attempts.push(attempt) === 1 ? postpone({ delayMs: HOUR_MS }) : 'done'),
-        QUICK,
-      );
-      await until('the postponement', async () => (await queue.get(id))?.state === 'delayed');
-      expectEqual(await queue.runNow(id), true, 'runNow()');
-      expectEqual([await queue.result(id), attempts], ['done', [1, 1]], 'the result and the attempts');
-      expectEqual(await queue.update(id, { priority: 1 }), false, 'changing a finished job');
-    },
-  ),
+  queueCase('a handler postpones its job without an attempt, and an operator runs it now', async ({ queue, until }) => {
+    const attempts: number[] = [];
+    const id = await queue.add('x', { attemptsMax: 1 });
+    queue.work(
+      ({ attempt, postpone }) => (attempts.push(attempt) === 1 ? postpone({ delayMs: HOUR_MS }) : 'done'),
+      QUICK,
+    );
+    await until('the postponement', async () => (await queue.get(id))?.state === 'delayed');
+    expectEqual(await queue.runNow(id), true, 'runNow()');
+    expectEqual([await queue.result(id), attempts], ['done', [1, 1]], 'the result and the attempts');
+    expectEqual(await queue.update(id, { priority: 1 }), false, 'changing a finished job');
+  }),
 
-  managedCase('workers share the concurrency and the rate of a queue', async ({ queue, subject, until }) => {
+  queueCase('workers share the concurrency and the rate of a queue', async ({ queue, subject, until }) => {
     await queue.addMany(entries('abcdefgh'));
     const counted = { running: 0, most: 0, started: 0 };
     const options = { ...QUICK, queueConcurrentMax: 2, queueRateLimit: { max: 5, windowMs: HOUR_MS } };
@@ -130,7 +119,7 @@ export const queueOperationCases: readonly EngineCase[] = [
     expectThat(counted.most <= 2 && counted.started === 5, `${counted.started} jobs started, ${counted.most} at once`);
   }),
 
-  managedCase('hooks see each outcome, and retention deletes jobs as they finish', async ({ queue }) => {
+  queueCase('hooks see each outcome, and retention deletes jobs as they finish', async ({ queue }) => {
     await queue.addMany([{ data: 'good' }, { data: 'bad', attemptsMax: 2 }, { data: 'bad', attemptsMax: 2 }]);
     const calls: string[] = [];
     const worker = queue.work(({ data }) => (data === 'bad' ? Promise.reject(new RangeError('no')) : 42), {
@@ -144,7 +133,7 @@ export const queueOperationCases: readonly EngineCase[] = [
     expectEqual({ completed, dead }, { completed: 0, dead: 1 }, 'what is kept');
   }),
 
-  managedCase('the log and the error of each attempt are kept', async ({ queue }) => {
+  queueCase('the log and the error of each attempt are kept', async ({ queue }) => {
     const id = await queue.add('x', { attemptsMax: 2 });
     const failInHandler = ({ attempt, log }: { attempt: number; log(line: string): void }): never => {
       log(`try ${attempt} é\0`);

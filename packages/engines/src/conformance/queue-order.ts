@@ -19,11 +19,8 @@ export const queueOrderCases: readonly EngineCase[] = [
       await queue.work(handle, ONCE).stopWhenEmpty({ includeDelayed: true });
       return done.splice(0);
     };
-    const { listDeadOfKey } = client.shared.backend.queues!;
     const deadOf = async (key: string): Promise<readonly string[]> =>
-      listDeadOfKey === undefined
-        ? (await queue.list('dead', { key })).jobs.map(({ id }) => id)
-        : (await client.shared.backend.queues!.listDeadOfKey!(queue.name, key, 10)).ids;
+      (await client.shared.backend.queues!.listDeadOfKey(queue.name, key, 10)).ids;
     const [a1, , b1] = await queue.addMany([...keyed('a1 a2 b1 b2'), ...keyed('c1 c2', 2)]);
     expectEqual(await drain(), ['c2'], 'the jobs beside the dead letters');
     const dead = (await queue.list('dead')).jobs.map(({ data, holdsKey }) => `${data} ${holdsKey}`);

@@ -43,7 +43,7 @@ export const registryCases: readonly EngineCase[] = [
         first!.link.set('pass');
         await until(subject, 'the instance to register again', () => instances.all.length === 1);
         const hasId = async (): Promise<boolean> =>
-          (await second!.shared.backend.leases.held?.('instances/registry/'))?.length !== 0;
+          (await second!.shared.backend.leases.held('instances/registry/')).length !== 0;
         // The old lease may still exist and expire just before the instance acquires a new one, so check twice.
         for (let left = 100; !((await hasId()) && (await hasId())); left--) {
           expectThat(left > 0, 'the instance must reacquire the lease on its id');

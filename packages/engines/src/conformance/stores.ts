@@ -146,11 +146,10 @@ export const storeCases: readonly EngineCase[] = [
             [['stays'], [], ['0', '1', '2']],
             'logs read together',
           );
-        if (logs.remove === undefined) return;
         const former = { name: 'log', token: 1n };
-        await expectCode(() => logs.remove!('log', former), 'lease-lost', 'removal under a lease that was never held');
+        await expectCode(() => logs.remove('log', former), 'lease-lost', 'removal under a lease that was never held');
         await first!.shared.lock('log').run(async () => {
-          await expectCode(() => logs.remove!('log', { name: 'log', token: 0n }), 'lease-lost', 'removal with token 0');
+          await expectCode(() => logs.remove('log', { name: 'log', token: 0n }), 'lease-lost', 'removal with token 0');
         });
         await logs.remove('log');
         expectEqual((await logs.read('log', 0n, 9)).length, 0, 'entries after the removal');

@@ -14,7 +14,7 @@ class Lists {
   readonly #world: QueueWorld;
 
   constructor(world: QueueWorld) {
-    this.store = world.client.shared.backend.queues as JournalStore<unknown>;
+    this.store = world.client.shared.backend.queues!;
     this.#world = world;
   }
 
@@ -64,7 +64,7 @@ export function workflowCase(name: string, run: (world: QueueWorld) => Promise<v
     async run(subject) {
       let isSupported = false;
       await withClients(subject, 1, async ({ shared }) => {
-        isSupported = shared.backend.queues?.append !== undefined;
+        isSupported = shared.backend.queues !== undefined;
         if (!isSupported)
           await expectCode(async () => shared.workflow('x', async () => {}), 'unsupported', 'workflow()');
       });

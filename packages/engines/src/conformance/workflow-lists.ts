@@ -114,7 +114,7 @@ const restartCases: readonly EngineCase[] = [
     const [again] = await worker.expect('again', 'the claim after that');
     expectEqual(await lists.append([again, 1, 1]), [1], 'the next record');
     await worker.settle(again, { kind: 'fail', error: 'stuck', keepsSlot: true });
-    expectEqual(await worker.store.delete!(queue.name, [id], 'completed'), 0, 'deleting it in another state');
+    expectEqual(await worker.store.delete(queue.name, [id], 'completed'), 0, 'deleting it in another state');
     expectEqual(
       [await reopen('"a1"', '"x"'), await reopen('"again"', '"last"')],
       [false, true],
@@ -179,7 +179,7 @@ const outputCases: readonly EngineCase[] = [
     expectEqual([await read(0), await read(3)], [[2, 3], [3]], 'the reads after dropping');
     await worker.settle(a);
     expectEqual(await append(emit(a, 4, 4)), [false], 'a write after the claim');
-    expectEqual(await worker.store.delete!(queue.name, [a!.id], 'completed'), 1, 'the deletion');
+    expectEqual(await worker.store.delete(queue.name, [a!.id], 'completed'), 1, 'the deletion');
     expectEqual([await read(0), await lists.read(b!.id, 'output')], [[], [large]], 'the outputs afterwards');
   }),
 ];
@@ -251,7 +251,7 @@ const indexCases: readonly EngineCase[] = [
     await worker.store.redrive(queue.name, [ids[0]!]);
     await store.reopen(queue.name, { id: ids[2]!, before: '2', data: '2' });
     await worker.store.cancel(queue.name, [ids[2]!]);
-    await worker.store.delete!(queue.name, [ids[4]!]);
+    await worker.store.delete(queue.name, [ids[4]!]);
     expectEqual(await phases(), ['0', '', '1', '6', '3', '52'], 'the phases at the end');
     expectEqual(await found({ term: 't:0', isReversed: true }), '620', 'the jobs with a term');
   }),

@@ -99,9 +99,6 @@ export interface ActorStore {
     limit: number,
     from?: number,
   ): Promise<readonly DueActorRow[]>;
-  /**
-   * Lists the keys of rows, for inspection. A row that exists throughout the listing appears at least once. Without
-   * this method, actors and their deferred messages cannot be listed.
-   */
-  keys?(group: string, query: ActorKeyQuery): Promise<ActorKeyPage>;
+  /** Lists the keys of rows, for inspection. A row that exists throughout the listing appears at least once. */
+  keys(group: string, query: ActorKeyQuery): Promise<ActorKeyPage>;
 }

@@ -130,7 +130,7 @@ export interface LeaseStore {
    */
   hadWaiters?(name: string): boolean | undefined;
   /** Lists the held leases whose names start with `prefix`, sorted by name. For inspection only. */
-  held?(prefix: string): Promise<readonly HeldLease[]>;
+  held(prefix: string): Promise<readonly HeldLease[]>;
   /**
    * A paginated form of `held`, for backends that need many requests. Results may be unordered and may repeat. `from`
    * is the `next` of the previous page.
@@ -198,10 +198,10 @@ export interface RateLimitStore {
     withUsage?: boolean,
   ): Promise<ConsumeResult>;
   /**
-   * Like `consume`, for a sliding window. Without this method, only `perSecond` limits are supported. The backend calls
-   * `again` when it has counted nothing yet and repeats its request.
+   * Like `consume`, for a sliding window. The backend calls `again` when it has counted nothing yet and repeats
+   * its request.
    */
-  consumeWithin?(
+  consumeWithin(
     name: string,
     amount: number,
     quota: Quota,
@@ -212,18 +212,18 @@ export interface RateLimitStore {
    * Like `consumeWithin`, in constant space and with separate state. A call may stay counted for up to 1% longer than
    * the window, but never shorter. An `amount` of 0 only reads. It serves quotas with keys, and those above 10,000.
    */
-  consumeBucketed?(
+  consumeBucketed(
     name: string,
     amount: number,
     quota: Quota,
     again?: () => void,
   ): Promise<ConsumeResult & RateLimitUsage>;
   /** Restores the full capacity of a quota that `consumeBucketed` counts. */
-  resetBucketed?(name: string): Promise<void>;
+  resetBucketed(name: string): Promise<void>;
   /** Returns the amount available now, without consuming any. It may be fractional or negative. */
-  left?(name: string, limit: TokenBucket | Quota): Promise<number>;
+  left(name: string, limit: TokenBucket | Quota): Promise<number>;
   /** Restores the full capacity of a limit. */
-  reset?(name: string): Promise<void>;
+  reset(name: string): Promise<void>;
 }
 
 /** Operations that join a transaction of the application. `Tx` is the driver's transaction type. */

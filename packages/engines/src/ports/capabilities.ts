@@ -7,7 +7,7 @@ import type { Backend } from './backend.ts';
  * - `expiry`: `records.expire`, for `keepMs`.
  * - `rate-limits`: `meters`.
  * - `queues`, `streams`, `outboxes`, `actors`, `kv`: the member of that name.
- * - `workflows`: the methods of `JournalStore` in `queues`.
+ * - `workflows`: `queues`, which include a `JournalStore`.
  * - `guard`: `joined`, for fencing and writes in a transaction that the application has begun.
  * - `transactions`: `transactions` and `joined`, for asynchronous callbacks that Quorate runs in a transaction.
  * - `sync-transactions`: `syncTransactions`, for synchronous callbacks and `shared.within()`.
@@ -29,7 +29,7 @@ const IS_PROVIDED: Readonly<Record<Capability, <Tx>(backend: Backend<Tx>) => boo
   expiry: ({ records }) => records.expire !== undefined,
   'rate-limits': ({ meters }) => meters !== undefined,
   queues: ({ queues }) => queues !== undefined,
-  workflows: ({ queues }) => queues?.append !== undefined,
+  workflows: ({ queues }) => queues !== undefined,
   streams: ({ streams }) => streams !== undefined,
   outboxes: ({ outboxes }) => outboxes !== undefined,
   actors: ({ actors }) => actors !== undefined,

@@ -158,8 +158,8 @@ export interface ClaimedLists {
  * claim can extend, and an inbox, which anyone can. They are deleted with the job. A job occurs once at most in a
  * write.
  *
- * A store with these methods must also honour the `terms` of a new job, and `follows`, `inboxSeen`, `record`,
- * `restart`, `isAbandoned` and `hasFailed` in a `QueueOutcome`.
+ * The store must also honour the `terms` of a new job, and `follows`, `inboxSeen`, `record`, `restart`,
+ * `isAbandoned` and `hasFailed` in a `QueueOutcome`.
  */
 export interface JournalStore<Tx = never> extends JobIndex {
   /**

@@ -64,10 +64,8 @@ export interface OutboxStore<Tx> {
     readTo?: number,
     sizeMax?: number,
   ): Promise<readonly NumberedMessage[]>;
-  /**
-   * Reads several keys in one query, without assigning positions. Without this method, failed keys catch up one by one.
-   */
-  readOf?(
+  /** Reads several keys in one query, without assigning positions. */
+  readOf(
     outbox: string,
     position: number,
     limit: number,
@@ -97,7 +95,7 @@ export interface OutboxStore<Tx> {
    */
   parked(outbox: string, limit: number, sizeMax?: number, after?: number): Promise<readonly AsideMessage[]>;
   /** Lists the outboxes that contain messages, sorted by name. */
-  list?(): Promise<readonly OutboxStatus[]>;
+  list(): Promise<readonly OutboxStatus[]>;
   /**
    * Unblocks a key. Its dead letters are requeued in order, or deleted if `drops` is set. Returns their number.
    *

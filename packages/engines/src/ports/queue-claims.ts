@@ -13,7 +13,7 @@ export interface QueueClaimRequest {
   readonly ttlMs: number;
   /** Whether the first job may be a suspect, one with two crashes or more. No other job may ever be one. */
   readonly acceptsSuspect: boolean;
-  /** No job is claimed while this many of the queue are running. Set only for stores with `limitsRunning`. */
+  /** No job is claimed while this many of the queue are running. */
   readonly runningMax?: number | undefined;
   /**
    * The distinct versions that the worker can run. The jobs of other versions must not slow the claim down. A worker

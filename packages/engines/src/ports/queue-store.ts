@@ -79,7 +79,7 @@ export interface NewQueueJob {
    * keeps its place if it is due.
    */
   readonly waitMaxMs?: number | undefined;
-  /** Puts the job into the index, with at least one term. Set only for a {@link JournalStore}. */
+  /** Puts the job into the index, with at least one term. Set only for a workflow. */
   readonly terms?: JobIndexEntry['terms'] | undefined;
 }
 
@@ -112,13 +112,13 @@ export interface QueueClaim {
  * - `release`: the attempt does not count. The job keeps its key's slot. Without a delay it goes back to the front.
  */
 export type QueueOutcome = {
-  /** Set only for a {@link JournalStore}. */
+  /** Set only for a workflow. */
   readonly follows?: ListLengths | undefined;
 } & (
   | {
       readonly kind: 'complete';
       readonly result: string | undefined;
-      /** The job ends as `cancelled`, with its result. Set only for a {@link JournalStore}. */
+      /** The job ends as `cancelled`, with its result. Set only for a workflow. */
       readonly isAbandoned?: boolean | undefined;
       /** With `isAbandoned`: its phase in the index is `failed`. */
       readonly hasFailed?: boolean | undefined;
@@ -143,14 +143,14 @@ export type QueueOutcome = {
       readonly version?: number | undefined;
       /** The job has never started, so it gets this dedupe key back, unless another job has it by now. */
       readonly dedupeKey?: string | undefined;
-      /** The delay is ignored if the job's inbox has more records than this. Set only for a {@link JournalStore}. */
+      /** The delay is ignored if the job's inbox has more records than this. Set only for a workflow. */
       readonly inboxSeen?: number | undefined;
       /**
        * A record of up to 2,048 characters, which is stored as by `append` at the position `follows.journal`, and no
-       * later than the release. Set only for a {@link JournalStore}, and never with `restart`.
+       * later than the release. Set only for a workflow, and never with `restart`.
        */
       readonly record?: string | undefined;
-      /** Applied atomically with the release. Set only for a {@link JournalStore}, and together with `follows`. */
+      /** Applied atomically with the release. Set only for a workflow, and together with `follows`. */
       readonly restart?: JobRestart | undefined;
     }
 );
@@ -281,11 +281,7 @@ export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly i
  * The storage of job queues. Each call concerns one queue, so that its data can live in one partition. Each change of a
  * job is atomic. Only `add` must also be atomic as a whole.
  */
-export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
-  /** True if claims respect `runningMax`. */
-  readonly limitsRunning?: boolean;
-  /** True if `list` respects its `range`. */
-  readonly listsByFinish?: boolean;
+export interface QueueStore<Tx = never> extends JournalStore<Tx> {
   /** True if other programs can add jobs to the queue `quorate/intake/<name>`, which workers must then drain. */
   readonly hasIntake?: boolean;
   /** Returns the ids that begin with one of `prefixes`, in the order of their jobs. Required with `hasIntake`. */
@@ -349,9 +345,9 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   /** Deletes up to `limit` of the oldest jobs in a state, and returns their number. Long lists may make it fewer. */
   purge(queue: string, state: EndedJobState, limit: number): Promise<number>;
   /** Changes those of the jobs that are waiting or delayed, and returns their number. */
-  update?(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number>;
+  update(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number>;
   /** Deletes those of the jobs that have finished or expired, or only those in `state`. Returns their number. */
-  delete?(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number>;
+  delete(queue: string, ids: readonly string[], state?: FinishedJobState, condition?: JobCondition): Promise<number>;
   /** Stops or resumes claims for all workers. */
   setPaused(queue: string, isPaused: boolean): Promise<void>;
   /**
@@ -366,8 +362,7 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    *
    * @param cursor The `next` of the previous page.
    * @param valueMaxBytes As for `get`.
-   * @param range Passed only for a finished state, and to stores with `listsByFinish`. The jobs outside it must not
-   * add to the cost.
+   * @param range Passed only for a finished state. The jobs outside it must not add to the cost.
    */
   list(
     queue: string,
@@ -379,22 +374,22 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   ): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }>;
   /**
    * Reads one page of the unfinished jobs of a key, at a cost that does not depend on other keys. A job that stays in
-   * its state appears on at least one page. Without this method, the jobs of all keys are listed.
+   * its state appears on at least one page.
    */
-  listKey?(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
+  listKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
   /** Like `listKey`, for the dead letters of a key. The job that was added last comes first. */
-  listDeadOfKey?(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
+  listDeadOfKey(queue: string, key: string, limit: number, cursor?: string): Promise<KeyedJobs>;
   /** Counts the jobs in each state, stopping at `limit`. */
   counts(queue: string, limit: number): Promise<QueueCounts>;
   /** Returns for how many milliseconds the longest-waiting job has been due, or 0 if no job is waiting. */
-  waitingMs?(queue: string): Promise<number>;
+  waitingMs(queue: string): Promise<number>;
   /** Lists the queues that contain jobs or are paused, in any order. */
   names(): Promise<readonly string[]>;
   /**
    * Yields when jobs may have become claimable, until `signal` aborts. These are hints, and workers also poll. A worker
    * keeps the stream open for as long as it runs, so the store may set resources aside for it.
    */
-  wakeups?(queue: string, signal: AbortSignal): AsyncIterable<void>;
+  wakeups(queue: string, signal: AbortSignal): AsyncIterable<void>;
   /** For a store in whose server a claim can wait. A worker that gets a waiter does not call `wakeups`. */
   claimWaiter?(queue: string, listener: WakeupListener): ClaimWaiter | undefined;
   /**

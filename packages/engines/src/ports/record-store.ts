@@ -117,6 +117,6 @@ export interface LogStore {
   read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]>;
   /** Like `read` from position `0n`, for each of several logs, in one request. */
   readEach?(logs: readonly string[], limit: number): Promise<readonly (readonly Uint8Array[])[]>;
-  /** Deletes a log, so that its next position is `0n`. Without this method, the journals of finished sagas stay. */
-  remove?(log: string, under?: Fence): Promise<void>;
+  /** Deletes a log, so that its next position is `0n`. */
+  remove(log: string, under?: Fence): Promise<void>;
 }

@@ -292,7 +292,7 @@ export interface StreamStore<Tx = never> {
   reminders(): Promise<{ readonly nowMs: number; readonly earliest: readonly StreamReminder[] }>;
   /** Yields when there may be new events, until `signal` aborts. These are hints, and consumers also poll. */
   // biome-ignore lint/suspicious/noConfusingVoidType: most stores yield nothing
-  wakeups?(stream: string, signal: AbortSignal): AsyncIterable<StreamNews | void>;
+  wakeups(stream: string, signal: AbortSignal): AsyncIterable<StreamNews | void>;
 }
 
 /** Returns ranges that cover exactly these numbers, in their order. */

@@ -36,8 +36,8 @@ export interface SyncStores {
     /** Stores messages in order. */
     append(outbox: string, messages: readonly OutboxMessage[]): void;
   };
-  /** The writes of `StreamStore`, if the backend has one. */
-  readonly streams?: {
+  /** The writes of `StreamStore`. */
+  readonly streams: {
     /** Stores events in order. */
     append(stream: string, append: StreamAppend): StreamRefusal | undefined;
     /** Changes a record. Returns false unless it has the expected version. */
@@ -49,10 +49,10 @@ export interface SyncStores {
     add(queue: string, jobs: readonly NewQueueJob[]): AddedIds;
     /** Completes a job. Returns false if the claim has ended. */
     complete(queue: string, claim: QueueClaim, result: string | undefined): boolean;
-    /** Stores a record of a job's journal, like `appendWithin`. Required if the store has journals. */
-    append?(queue: string, write: JournalWrite): boolean;
-    /** Returns the payload of a job, like `payloadWithin`. Required if the store has journals. */
-    payload?(queue: string, id: string): string | undefined;
+    /** Stores a record of a job's journal, like `appendWithin`. */
+    append(queue: string, write: JournalWrite): boolean;
+    /** Returns the payload of a job, like `payloadWithin`. */
+    payload(queue: string, id: string): string | undefined;
   };
 }
 

@@ -49,7 +49,7 @@ export interface Transactions<Tx> {
    */
   run<T>(work: TransactionWork<Tx, T>): Promise<T>;
   /** Recognises the driver's errors for a conflict between transactions, and for a server that is full or gone. */
-  faultOf?(error: unknown): 'conflict' | 'outage' | undefined;
+  faultOf(error: unknown): 'conflict' | 'outage' | undefined;
   /** Locks `name` until the transaction ends. Never waits: returns false if another transaction has it. */
   claim(tx: Tx, name: string): Promise<boolean>;
   /**

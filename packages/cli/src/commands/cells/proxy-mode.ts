@@ -88,7 +88,7 @@ function recordsOnly(name: string, opened: () => Promise<Backend>): Backend {
       list: async (prefix) => (await opened()).records.list(prefix),
       put: async (...parameters) => (await opened()).records.put(...parameters),
     },
-    leases: { acquire: refuse, renew: refuse, release: refuse },
-    logs: { append: refuse, read: refuse },
+    leases: { acquire: refuse, renew: refuse, release: refuse, held: refuse },
+    logs: { append: refuse, read: refuse, remove: refuse },
   };
 }

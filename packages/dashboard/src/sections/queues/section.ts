@@ -93,7 +93,7 @@ async function listView(shared: Shared, params: Params): Promise<View> {
   for (const name of items) {
     const counts = await countsOf(name);
     const cells = STATE_NAMES.map((state) => countOf(counts, state, LIST_COUNT_MAX));
-    const waitingMs = counts.waiting === 0 ? undefined : await shared.backend.queues!.waitingMs?.(name);
+    const waitingMs = counts.waiting === 0 ? undefined : await shared.backend.queues!.waitingMs(name);
     const title = group(link(name, { queue: name }), ...badgesOf(counts));
     rows.push({
       id: name,

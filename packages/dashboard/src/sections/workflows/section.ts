@@ -27,7 +27,7 @@ const QUEUE_PREFIX = queueOfWorkflow('');
 export const workflowsSection: Section = {
   id: 'workflows',
   title: TITLE,
-  isSupported: ({ backend }) => backend.queues?.append !== undefined,
+  isSupported: ({ backend }) => backend.queues !== undefined,
   async view(shared, params) {
     if (params['workflow'] === undefined) return listView(shared, params);
     return params['run'] === undefined ? workflowView(shared, params) : runView(shared, params);

@@ -47,7 +47,7 @@ test('another kind of server is recognised', async () => {
 test('a load balancer without members is not mistaken for another kind of server', async () => {
   const server = createServer((_request, response) => response.writeHead(503).end('<h1>Service Unavailable</h1>'));
   const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).backend;
-  await expect(leases.held!('')).rejects.toMatchObject({ code: 'unavailable', retryable: true });
+  await expect(leases.held('')).rejects.toMatchObject({ code: 'unavailable', retryable: true });
   server.close();
 });
 
@@ -74,7 +74,7 @@ test.each(['grpc: received message larger than max (15000008 vs. 2097152)', 'etc
       response.writeHead(429).end(JSON.stringify({ error, code: 8 })),
     );
     const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).backend;
-    await expect(leases.held!('')).rejects.toMatchObject({
+    await expect(leases.held('')).rejects.toMatchObject({
       code: 'refused',
       message: expect.stringContaining('store less data'),
     });
@@ -114,7 +114,7 @@ describe('with users', () => {
     server.close();
     return outcome;
   }
-  const held = (shared: ReturnType<typeof etcd>): Promise<unknown> => shared.backend.leases.held!('');
+  const held = (shared: ReturnType<typeof etcd>): Promise<unknown> => shared.backend.leases.held('');
 
   test('a token issued before a change of users is replaced, even if they keep changing', async () => {
     expect(await asked(held, (token) => (token < 3 ? old : undefined))).toEqual([]);

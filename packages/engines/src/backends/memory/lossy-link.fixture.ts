@@ -3,6 +3,7 @@ import type { SimNode } from '@quorate/sim/world';
 import type { Backend } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { lostWakeups } from './lost-wakeups.fixture.ts';
 import type { MemoryBackend } from './memory-engine.ts';
 
 /** A simulated link that delays requests and responses, and loses some. */
@@ -62,6 +63,7 @@ export class LossyLink {
           }),
         renew: (name, token, ttlMs) => this.ask(() => leases.renew(name, token, ttlMs)),
         release: (...parameters) => this.ask(() => leases.release(...parameters)),
+        held: (prefix) => this.ask(() => leases.held(prefix)),
       },
     } satisfies Backend & Pick<MemoryBackend, 'outboxes'>;
     return ports;
@@ -72,7 +74,8 @@ export class LossyLink {
       get: (_target, name) => {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'watch' || name === 'wakeups' || name === 'endings') return undefined;
+        if (name === 'wakeups') return lostWakeups;
+        if (name === 'watch' || name === 'endings') return undefined;
         return (...parameters: unknown[]) => this.ask(() => method.apply(port, parameters));
       },
     });

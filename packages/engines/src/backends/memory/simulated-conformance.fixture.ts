@@ -9,6 +9,7 @@ import type { EngineCase } from '../../conformance/index.ts';
 import type { AcquireRequest, Backend } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { lostWakeups } from './lost-wakeups.fixture.ts';
 import type { MemoryBackend } from './memory-engine.ts';
 import { MemorySubject } from './subject.fixture.ts';
 
@@ -93,7 +94,8 @@ function carried(engine: MemoryBackend, carry: Carry, hasHints: boolean): Backen
       get(_target, name) {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'released' || name === 'watch' || name === 'wakeups' || name === 'endings')
+        if (name === 'wakeups') return hasHints ? method.bind(port) : lostWakeups;
+        if (name === 'released' || name === 'watch' || name === 'endings')
           return hasHints ? method.bind(port) : undefined;
         return (...parameters: unknown[]) => carry(String(name), parameters, () => method.apply(port, parameters));
       },

@@ -131,7 +131,7 @@ test.each([
   ['by postgres.kebab', { name: 'x', token: '5', since: 1, 'left-ms': 7 }],
 ])('columns are found however postgres.js renames them: %s', async (_how, row) => {
   const client = { unsafe: async () => Object.assign([row], { count: 1 }) };
-  expect(await postgres(client).backend.leases.held!('')).toEqual([{ name: 'x', token: 5n, since: 1, leftMs: 7 }]);
+  expect(await postgres(client).backend.leases.held('')).toEqual([{ name: 'x', token: 5n, since: 1, leftMs: 7 }]);
 });
 
 test.each([

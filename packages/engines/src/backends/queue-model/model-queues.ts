@@ -36,8 +36,6 @@ import type { QueueModel } from './queue-model.ts';
 
 /** A queue store that runs {@link QueueModel}. A subclass supplies the tables, and makes each call atomic. */
 export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
-  readonly limitsRunning: boolean = true;
-  readonly listsByFinish: boolean = true;
   /** The notifiers reach only the listeners of this store object, and no other process. */
   readonly #queued = new Notifier();
   readonly #finished = new Notifier();

@@ -1,6 +1,5 @@
 /** What a backend provides so that its queues can have shards. See docs/internals/queues.md#shards. */
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
-import type { JournalStore } from '../../ports/journal-store.ts';
 import type {
   FinishedJobState,
   FinishRange,
@@ -58,14 +57,10 @@ export interface FinishedPosition {
   readonly seq: number;
 }
 
-/** The store of the shards themselves. It takes names from {@link shardName} too. */
-export type ShardQueues = QueueStore &
-  JournalStore &
-  Required<Pick<QueueStore, 'update' | 'delete' | 'waitingMs' | 'listKey' | 'listDeadOfKey'>>;
-
 /** A backend's operations on shards. In each method, `home` and `shard` are the name of a shard. */
 export interface ShardStore {
-  readonly queues: ShardQueues;
+  /** The store of the shards themselves. It takes names from {@link shardName} too. */
+  readonly queues: QueueStore;
   due(queries: readonly DueQuery[]): Promise<readonly (DueAnswer | undefined)[]>;
   /**
    * Permanently stores the number of shards of a queue, unless it has one or is in use without shards. Returns the

@@ -1,6 +1,6 @@
 /** The queue port for one queue with shards. Each method passes the call on to the shards that it concerns. */
 import type { JournalPage, JournalRead } from '../../ports/journal-store.ts';
-import type { QueueCounts, QueueJobState, QueueRetention } from '../../ports/queue-store.ts';
+import type { QueueCounts, QueueJobState, QueueRetention, QueueStore } from '../../ports/queue-store.ts';
 import { MAINTAIN_MAX } from '../support/queue-limits.ts';
 import { isFinished } from '../support/queue-stages.ts';
 import { ShardedAdd } from './adding.ts';
@@ -8,24 +8,14 @@ import { ShardedClaims } from './claims.ts';
 import { deleteUnusedForwards, locate, type Missing } from './forwards.ts';
 import { listFinished, listUnfinished } from './listing.ts';
 import { type ShardSet, sumOf } from './shard-set.ts';
-import type { ShardQueues } from './shard-store.ts';
 
 /** Wake-ups carry the name of the whole queue, and a backend with shards has no transactions. */
-type Unrouted =
-  | 'names'
-  | 'wakeups'
-  | 'endings'
-  | 'outputs'
-  | 'announceReply'
-  | 'limitsRunning'
-  | 'listsByFinish'
-  | 'declareShards'
-  | 'claimWaiter';
+type Unrouted = 'names' | 'wakeups' | 'endings' | 'outputs' | 'announceReply' | 'declareShards' | 'claimWaiter';
 type Transactional = 'completeWithin' | 'pin' | 'appendWithin' | 'payloadWithin' | 'jobsOfKey' | 'idsWithPrefix';
 
 /** The requests of the port that concern one queue, without their first parameter. */
 export type ShardedQueue = {
-  readonly [Method in keyof Omit<ShardQueues, Unrouted | Transactional>]: ShardQueues[Method] extends (
+  readonly [Method in keyof Omit<QueueStore, Unrouted | Transactional>]: QueueStore[Method] extends (
     queue: string,
     ...parameters: infer Rest
   ) => infer Result

@@ -38,14 +38,14 @@ async function dueInMsOf(
   now: number,
   query: DueQuery,
 ): Promise<number | undefined> {
-  if (query.kind === 'outbox' && outboxes?.list !== undefined)
+  if (query.kind === 'outbox' && outboxes !== undefined)
     return (await outboxes.list()).some(({ name, waiting }) => name === query.name && waiting > 0) ? 0 : Infinity;
   if (query.kind === 'stream' && streams !== undefined) {
     const state = await streams.load(query.name, [{ set: query.set }]);
     const versions = state.records.reduce((sum, { version }) => sum + version, 0);
     return state.head === query.head && versions === query.versions && !state.hasUnsequenced ? Infinity : 0;
   }
-  if (query.kind === 'lease' && leases.held !== undefined)
+  if (query.kind === 'lease')
     return (await leases.held(query.name)).find(({ name }) => name === query.name)?.leftMs ?? 0;
   if (query.kind === 'alarms' && actors !== undefined) {
     const horizon = now + query.withinMs;

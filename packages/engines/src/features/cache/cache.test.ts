@@ -162,7 +162,7 @@ describe('a cache', () => {
       const get = () => shared.cache('x', load, { freshMs: 600_000, loadMs: 60_000 }).get('a');
       expect(await Promise.all([get(), get(), get()])).toEqual([1, 1, 1]);
       await sleep(env, 500_000);
-      expect([await get(), await shared.backend.leases.held!('')]).toEqual([1, []]);
+      expect([await get(), await shared.backend.leases.held('')]).toEqual([1, []]);
       await sleep(env, 101_000);
       expect(await get()).toBe(2);
     }));
@@ -315,7 +315,7 @@ describe('a cache', () => {
     withInstances(1, async (_env, first) => {
       const { shared } = first!;
       await shared.cache('a', () => 1, { freshMs: 1000 }).invalidate('x');
-      expect([await shared.backend.records.list('cache/a/'), await shared.backend.leases.held!('')]).toEqual([[], []]);
+      expect([await shared.backend.records.list('cache/a/'), await shared.backend.leases.held('')]).toEqual([[], []]);
     }));
 
   test.each([100, 500, 10_000])(

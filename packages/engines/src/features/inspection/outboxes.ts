@@ -12,6 +12,6 @@ export async function listOutboxes(
   timeoutMs: number = TIMEOUT_MS,
 ): Promise<readonly OutboxStatus[]> {
   const { outboxes } = backend;
-  if (outboxes?.list === undefined) throw new EngineError('unsupported', `${backend.name} does not support outboxes`);
-  return withTimeout(env, timeoutMs, 'listing outboxes', () => outboxes.list!());
+  if (outboxes === undefined) throw new EngineError('unsupported', `${backend.name} does not support outboxes`);
+  return withTimeout(env, timeoutMs, 'listing outboxes', () => outboxes.list());
 }

@@ -48,7 +48,7 @@ export async function listQueues<Tx>(
     ...(await request(() => store.counts(name, max))),
   }));
   return readEach(counted, async (queue) => {
-    const oldestWaitingMs = queue.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(queue.name));
+    const oldestWaitingMs = queue.waiting === 0 ? undefined : await request(() => store.waitingMs(queue.name));
     const isHealthy = queue.dead + queue.delayed === 0 && (oldestWaitingMs ?? 0) < UNDRAINED_MS;
     if (isHealthy && queue.name.startsWith(INTAKE_PREFIX)) return undefined;
     return { ...queue, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) };

@@ -35,7 +35,7 @@ export async function listSchedules<Tx>(context: Context<Tx>, options: QueuesOpt
     return { queue, timers, waiting, delayed, running };
   });
   return readEach(counted, async ({ queue, timers, waiting, delayed, running }): Promise<ScheduleStatus> => {
-    const overdueMs = waiting === 0 ? 0 : ((await request(async () => store.waitingMs?.(timers))) ?? 0);
+    const overdueMs = waiting === 0 ? 0 : await request(() => store.waitingMs(timers));
     const isWorkflow = queue.startsWith(QUEUE_PREFIX);
     return {
       kind: isWorkflow ? 'workflow' : 'queue',

@@ -1,7 +1,6 @@
 import { allHeld } from '../../ports/all-held.ts';
 import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 
 /** Caches use leases to mark a value as fresh. No process holds these as locks. */
@@ -23,13 +22,12 @@ export interface HeldLock {
 
 export async function heldLocks(
   env: EngineEnv,
-  { name, leases }: Backend<never>,
+  { leases }: Backend<never>,
   prefix: string,
   timeoutMs?: number,
 ): Promise<readonly HeldLock[]> {
-  if (leases.held === undefined) throw new EngineError('unsupported', `${name} cannot list held locks`);
   const timed = withTimeouts(env, leases, timeoutMs);
-  const held = await (leases.heldPart === undefined ? timed.held!(prefix) : allHeld(timed, prefix));
+  const held = await (leases.heldPart === undefined ? timed.held(prefix) : allHeld(timed, prefix));
   return held
     .filter((lease) => !CACHES.test(lease.name))
     .map(({ name, token, since, leftMs, waiting }) => ({

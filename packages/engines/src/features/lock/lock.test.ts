@@ -173,7 +173,12 @@ describe('a lock', () => {
           await sleep(env, 0.5);
           return answer;
         };
-      const silent = { acquire: far(leases.acquire), renew: far(leases.renew), release: far(leases.release) };
+      const silent = {
+        acquire: far(leases.acquire),
+        renew: far(leases.renew),
+        release: far(leases.release),
+        held: far(leases.held),
+      };
       const waits: number[] = [];
       const endsAt = env.clock.monotonic() + 20_000;
       const want = async (): Promise<void> => {
@@ -196,6 +201,7 @@ describe('a lock', () => {
       const full = {
         acquire: leases.acquire.bind(leases),
         release: leases.release.bind(leases),
+        held: leases.held.bind(leases),
         renew: () => new Promise<never>(() => {}),
         unavailableReason: 'no connection is free',
       };

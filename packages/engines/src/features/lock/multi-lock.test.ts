@@ -63,7 +63,7 @@ describe('the locks of lockAll', () => {
     simulated(async ([first, second], env) => {
       const { leases } = first!.backend;
       const lose = async (name: string): Promise<void> => {
-        const { token } = (await leases.held!(name))[0]!;
+        const { token } = (await leases.held(name))[0]!;
         await leases.renew(name, token, 1);
       };
       const bob = await second!.lock('bob').acquire();

@@ -54,9 +54,9 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
     Object.assign(leases, { isTimeFixed: true, renew: away });
     leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
     await Promise.allSettled([hold(shared), sleep(env, 15_000)]);
-    expect(await leases.held!('')).toHaveLength(1);
+    expect(await leases.held('')).toHaveLength(1);
     await shared.close();
-    expect(await leases.held!('')).toEqual([]);
+    expect(await leases.held('')).toEqual([]);
   }),
 );
 

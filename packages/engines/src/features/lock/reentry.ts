@@ -7,7 +7,7 @@ import type { Fence } from '../../ports/backend.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
 import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { EngineError, invalid, leaseLost, shown } from '../../runtime/errors/engine-error.ts';
+import { invalid, leaseLost, shown } from '../../runtime/errors/engine-error.ts';
 import { holderOf } from './holder.ts';
 import { handlesNamed, LockHandle } from './lock-handle.ts';
 
@@ -91,10 +91,5 @@ async function isHolder<Tx>({ backend, env }: Context<Tx>, { name, token, timeou
   const holder = await withTimeout(env, timeoutMs, `looking up the holder of ${name}`, () =>
     holderOf(backend.leases, name),
   );
-  if (holder === 'unknown')
-    throw new EngineError(
-      'unsupported',
-      `${backend.name} cannot look up the holder of ${name}: re-enter the lock in the process that holds it`,
-    );
   return holder === token;
 }

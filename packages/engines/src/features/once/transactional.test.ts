@@ -17,6 +17,7 @@ function withPool(env: EngineEnv, backend: MemoryBackend, connectionsMax: number
       return work({}).finally(() => open.now--);
     },
     claim: async () => true,
+    faultOf: () => undefined,
   };
   Object.assign(backend, { transactions, joined: { records: () => backend.records } });
   Object.assign(backend.meters, { pool: { minInFlight: 4, connectionsMax } });

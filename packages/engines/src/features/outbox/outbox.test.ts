@@ -69,7 +69,7 @@ describe('an outbox', () => {
       const outbox = shared.outbox<number>();
       const messages = Array.from({ length: keys * rounds }, (_, body) => ({ key: `k${body % keys}`, body }));
       await outbox.send(undefined as never, ...messages);
-      const search = outboxes.readOf!.bind(outboxes);
+      const search = outboxes.readOf.bind(outboxes);
       const searches = vi
         .spyOn(outboxes as Required<typeof outboxes>, 'readOf')
         .mockImplementation(async (...parameters) => {

@@ -6,7 +6,7 @@ import { ReadSize } from './read-size.ts';
 
 /** Slows reads down like a network link. Returns the duration of each read that finds messages. */
 function behindLink(env: EngineEnv, { outboxes }: MemoryBackend, delayMs: number, bytesPerMs: number): number[] {
-  const [times, read] = [[] as number[], outboxes.readOf!.bind(outboxes)];
+  const [times, read] = [[] as number[], outboxes.readOf.bind(outboxes)];
   outboxes.readOf = async (...given) => {
     const found = await read(...given);
     const ms = delayMs + found.reduce((sum, { body }) => sum + body.length, 0) / bytesPerMs;

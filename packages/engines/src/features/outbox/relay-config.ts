@@ -40,7 +40,7 @@ const KEYS_PER_READ = 1000;
 type KernelOptions = NonNullable<ConstructorParameters<typeof OutboxRelay<NumberedMessage>>[0]>;
 
 export function kernelOptionsOf<Tx>(
-  { context, name, store, sendMs, options }: RelayConfig<Tx>,
+  { context, name, sendMs, options }: RelayConfig<Tx>,
   memory: MemoryAccount,
 ): KernelOptions {
   const { attemptsMax = ATTEMPTS_MAX, delayMs: customDelayMs } = options;
@@ -67,6 +67,6 @@ export function kernelOptionsOf<Tx>(
       of: ({ body }) => body.length,
     },
     acknowledges: 'each',
-    keysMax: store.readOf === undefined ? 1 : KEYS_PER_READ,
+    keysMax: KEYS_PER_READ,
   };
 }

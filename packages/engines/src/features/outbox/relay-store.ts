@@ -61,7 +61,7 @@ export class RelayStore<Tx> {
     const rows = Math.min(limit, size.rows);
     const onlyKeys = key === undefined ? keys : [key];
     const found = await this.#tryRequest(onlyKeys === undefined ? 'reading' : 'reading keys of', () =>
-      onlyKeys === undefined || store.readOf === undefined
+      onlyKeys === undefined
         ? store.read(name, after, rows, this.#lease, key, this.#readTo, size.bytes)
         : store.readOf(name, after, rows, onlyKeys, size.bytes),
     );

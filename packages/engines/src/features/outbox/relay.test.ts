@@ -207,7 +207,7 @@ test('the delivered messages of a key are deleted before its next message is dea
       if (body === 'bad') throw Object.assign(new Error('too large'), { retryable: false });
     });
     await sleep(env, 1000);
-    expect(await engine.outboxes.list?.()).toEqual([{ name: 'x', waiting: 0, parked: 1 }]);
+    expect(await engine.outboxes.list()).toEqual([{ name: 'x', waiting: 0, parked: 1 }]);
     await shared.close();
   }));
 
@@ -231,7 +231,7 @@ test('a restarted relay dead-letters nothing that its predecessor had queued', (
       throw Object.assign(new Error('refused'), { retryable: false });
     });
     await sleep(env, 1000);
-    expect(await engine.outboxes.list?.()).toEqual([]);
+    expect(await engine.outboxes.list()).toEqual([]);
     await shared.close();
   }));
 

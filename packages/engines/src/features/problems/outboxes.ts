@@ -4,7 +4,7 @@ import { type Check, type Finding, LATE, LATE_MS, symptom, tally } from './check
 
 export const outboxesCheck: Check = {
   feature: 'outbox',
-  isSupported: ({ outboxes }) => outboxes?.list !== undefined,
+  isSupported: ({ outboxes }) => outboxes !== undefined,
   async run(inspection) {
     const { env, backend } = inspection.context;
     const outboxes = await listOutboxes(env, backend as Backend<never>, inspection.timeoutMs);

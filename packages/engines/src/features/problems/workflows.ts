@@ -23,7 +23,7 @@ const PAGES = [10, 1000, 1000, 1000];
 
 export const workflowsCheck: Check = {
   feature: 'workflow',
-  isSupported: ({ queues }) => queues?.append !== undefined,
+  isSupported: ({ queues }) => queues !== undefined,
   async run(inspection) {
     const prefixes = [QUEUE_PREFIX, signalQueueOf('')];
     const queues = await countQueues(inspection, (name) => prefixes.some((prefix) => name.startsWith(prefix)));

@@ -20,6 +20,3 @@ export function declareShards<Tx>(context: Context<Tx>, queue: string, shards: n
 
 export const noTransactions = <Tx>({ backend }: Context<Tx>): EngineError =>
   new EngineError('unsupported', `queues on ${backend.name} cannot take part in a transaction`);
-
-export const lacks = <Tx>({ backend }: Context<Tx>, what: string): EngineError =>
-  new EngineError('unsupported', `${backend.name} does not support ${what}`);

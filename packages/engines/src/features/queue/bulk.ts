@@ -142,7 +142,7 @@ export class BulkChange {
     for await (const ids of this.idsIn('running', condition)) left += ids.length;
     for (const state of FINISHED)
       for await (const ids of this.idsIn(state, condition)) {
-        const count = ids.length === 0 ? 0 : await this.#request(() => store.delete!(name, ids, state, condition));
+        const count = ids.length === 0 ? 0 : await this.#request(() => store.delete(name, ids, state, condition));
         this.#report(count);
         left += ids.length - count;
       }

@@ -1,6 +1,4 @@
-import type { Context } from '../../runtime/context.ts';
 import { storedIdsOf } from '../queue-jobs/job-ids.ts';
-import { lacks } from '../queue-jobs/store.ts';
 import type { Target } from './keyed-jobs.ts';
 
 /** `delete()` delays its job for this long, to keep workers away. */
@@ -12,23 +10,21 @@ const DELETION_MS = 60_000;
  * @param adopt Moves the job into the queue, if it was added from SQL.
  */
 export async function deleteJob(
-  context: Context<unknown>,
   { name, store, request }: Target,
   id: string,
   adopt: () => Promise<unknown>,
 ): Promise<boolean> {
-  if (store.delete === undefined || store.update === undefined) throw lacks(context, 'deleting a job');
   const ids = storedIdsOf(name, id);
   await adopt();
   const [job] = await request(() => store.get(name, ids, 0));
   // The job is gone, but retention may have kept its id.
-  if (job === undefined) return (await request(() => store.delete!(name, ids))) > 0;
+  if (job === undefined) return (await request(() => store.delete(name, ids))) > 0;
   if (job.state === 'running') return false;
   // A worker may claim the job at any time, and must then be left to run it. Only an unclaimed job can be delayed.
   const due = { delayMs: DELETION_MS, runAtMs: job.runAtMs };
-  const isCancelled = (await request(() => store.update!(name, [job.id], { due }))) > 0;
+  const isCancelled = (await request(() => store.update(name, [job.id], { due }))) > 0;
   if (isCancelled) await request(() => store.cancel(name, [job.id]));
-  if ((await request(() => store.delete!(name, [job.id]))) > 0) return true;
+  if ((await request(() => store.delete(name, [job.id]))) > 0) return true;
   // A worker with `keepMs: 0` may have been quicker.
   return isCancelled && (await request(() => store.get(name, [job.id], 0))).length === 0;
 }

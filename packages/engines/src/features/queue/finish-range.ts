@@ -1,8 +1,6 @@
 /** The conditions on the time at which a job or a run has finished. */
 import type { FinishRange, StoredQueueJob } from '../../ports/queue-store.ts';
-import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { lacks, queueStoreOf } from '../queue-jobs/store.ts';
 import type { QueueListFilter } from './options.ts';
 
 /** Far in the future, and within the range of every store's timestamps. */
@@ -33,9 +31,3 @@ export const isInRange = (
   { sinceMs = 0, untilMs = Number.POSITIVE_INFINITY }: FinishRange,
   { finishedAtMs }: StoredQueueJob,
 ): boolean => finishedAtMs !== undefined && finishedAtMs >= sinceMs && finishedAtMs < untilMs;
-
-/** A store without the capability would ignore a range, and return the wrong jobs. */
-export function expectListsByFinish<Tx>(context: Context<Tx>): void {
-  if (queueStoreOf(context).listsByFinish !== true)
-    throw lacks(context, 'finding jobs by the time at which they finished');
-}

@@ -166,7 +166,7 @@ export class Intake {
     const moves = await Promise.allSettled(rows.map((row) => this.#move(row)));
     const ids = rows.filter((_, index) => moves[index]!.status === 'fulfilled').map(({ id }) => id);
     await request(() => store.cancel(this.#name, ids));
-    await request(() => store.delete!(this.#name, ids));
+    await request(() => store.delete(this.#name, ids));
     for (const move of moves) if (move.status === 'rejected' && !isRejection(move.reason)) throw move.reason;
     return rows.length - ids.length;
   }

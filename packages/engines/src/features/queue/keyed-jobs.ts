@@ -47,8 +47,8 @@ async function keyedPage(
 ): Promise<KeyedJobs> {
   const { key, isDead } = filter;
   const method = isDead ? 'listDeadOfKey' : 'listKey';
-  if (key !== undefined && store[method] !== undefined) return request(() => store[method]!(name, key, limit, cursor));
-  // A store without that index is read state by state.
+  if (key !== undefined) return request(() => store[method](name, key, limit, cursor));
+  // Dedupe keys have no index, so the jobs are read state by state.
   const states = isDead ? (['dead'] as const) : UNFINISHED;
   const part = Number(cursor?.[0] ?? 0);
   const { jobs, next } = await request(() => store.list(name, states[part]!, limit, cursor?.slice(1) || undefined, 0));

@@ -1,10 +1,9 @@
 /** Reads one page of `queue.list()`. */
 import type { QueueJobState, QueueStore } from '../../ports/queue-store.ts';
-import type { Context } from '../../runtime/context.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { checkInteger, checkName } from '../../runtime/validation/arguments.ts';
 import { FINISHED, PAGE_MAX } from './bulk.ts';
-import { checkReverse, expectListsByFinish, finishRangeOf } from './finish-range.ts';
+import { checkReverse, finishRangeOf } from './finish-range.ts';
 import { KEYED_STATES, listKeyed, selectionOf, type Target } from './keyed-jobs.ts';
 import { checkState, type QueueListFilter, type QueueListOptions } from './options.ts';
 
@@ -19,8 +18,7 @@ function checkPage({ limit, cursor, valueMaxBytes }: QueueListOptions): Paramete
   };
 }
 
-export function listJobs<Tx>(
-  context: Context<Tx>,
+export function listJobs(
   target: Target,
   state: QueueJobState,
   options: QueueListOptions & QueueListFilter,
@@ -36,7 +34,6 @@ export function listJobs<Tx>(
     if (isEarliestFirst) throw invalid('reverse cannot be combined with key or dedupeKey');
     return listKeyed(target, { ...selection, state, range }, page);
   }
-  if (range !== undefined) expectListsByFinish(context);
   const { name, store, request } = target;
   return request(() => store.list(name, state, page.limit, page.cursor, page.valueMaxBytes, range));
 }

@@ -14,7 +14,7 @@ import { checkAbove, checkFrom, checkFunction, checkInteger, checkName } from '.
 import { storedIdsOf } from '../queue-jobs/job-ids.ts';
 import { checkPriority, dueOf } from '../queue-jobs/new-jobs.ts';
 import { checkSchema, type QueueSchema } from '../queue-jobs/schema.ts';
-import { declareShards, lacks, queueStoreOf } from '../queue-jobs/store.ts';
+import { declareShards, queueStoreOf } from '../queue-jobs/store.ts';
 import { Schedules } from '../schedule/schedules.ts';
 import { statsOf } from '../stats/stats.ts';
 import type { Stats, StatsOptions } from '../stats/types.ts';
@@ -277,8 +277,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const due = (update?.delayMs ?? update?.runAt) === undefined ? undefined : dueOf(update);
     const priority = update?.priority === undefined ? undefined : checkPriority(update.priority);
     if ((due ?? priority) === undefined) throw invalid('update() needs delayMs, runAt or priority');
-    if (this.#store.update === undefined) throw lacks(this.#context, 'changing a job');
-    return this.#changeOne(id, (ids) => this.#store.update!(this.name, ids, { priority, due }));
+    return this.#changeOne(id, (ids) => this.#store.update(this.name, ids, { priority, due }));
   }
 
   /** Ends the delay of a job, also that before a retry. Returns false unless it is waiting or delayed. */
@@ -291,7 +290,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * running job, cancel it and wait until it has stopped.
    */
   delete(id: string): Promise<boolean> {
-    return deleteJob(this.#context, this.#target, id, () => this.#adopt(id));
+    return deleteJob(this.#target, id, () => this.#adopt(id));
   }
 
   /**
@@ -394,7 +393,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     state: QueueJobState,
     options: QueueListOptions & QueueListFilter = {},
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
-    const { jobs, next } = await listJobs(this.#context, this.#target, state, options);
+    const { jobs, next } = await listJobs(this.#target, state, options);
     return { jobs: jobs.map((job) => infoOf(this.#context.values, job)), next };
   }
 

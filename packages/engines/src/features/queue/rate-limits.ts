@@ -64,7 +64,7 @@ export class RateLimits {
   async #consume(option: string, name: string, quota: Quota): Promise<number> {
     const { env, backend, warnings } = this.#context;
     const earlier = { name: QUEUE_LIMIT_PREFIX + name, quota, isBucketed: false };
-    const count = (left: Quota) => backend.meters!.consumeWithin!(withNumbers(earlier.name, quota), 1, left);
+    const count = (left: Quota) => backend.meters!.consumeWithin(withNumbers(earlier.name, quota), 1, left);
     const consume = () => this.#context.state(EarlierCounts).consume(earlier, 1, count);
     try {
       return (await withTimeout(env, REQUEST_TIMEOUT_MS, `rate limit of queue ${this.#queue}`, consume)).waitMs;

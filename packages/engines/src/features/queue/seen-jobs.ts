@@ -9,7 +9,7 @@ import type { Context } from '../../runtime/context.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { queueStoreOf } from '../queue-jobs/store.ts';
 import { BulkChange, type BulkTarget, PAGE_MAX } from './bulk.ts';
-import { expectListsByFinish, finishRangeOf } from './finish-range.ts';
+import { finishRangeOf } from './finish-range.ts';
 import type { QueueListFilter } from './options.ts';
 import { storeKeepMs } from './retention.ts';
 
@@ -37,7 +37,6 @@ export class SeenJobs {
   /** @param period Narrows a list of finished jobs. One that has finished again since fails the condition. */
   constructor(context: Context<unknown>, queue: string, seen: Seen, period: QueueListFilter = {}) {
     this.#range = finishRangeOf(period);
-    if (this.#range !== undefined) expectListsByFinish(context);
     this.#target = targetOf(context, queue);
     this.#seen = seen;
   }

@@ -1,12 +1,11 @@
 /** Starts a worker, after checking that the backend supports its settings. */
 import { OwnContext } from '@quorate/patterns/base';
 import { expectUsable } from '../../runtime/durability.ts';
-import { invalid } from '../../runtime/errors/engine-error.ts';
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { outsideAll } from '../../runtime/process/lock-scopes.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { refuseReserved } from '../../runtime/validation/reserved-names.ts';
 import type { Companion } from '../queue-jobs/companion-queues.ts';
-import { lacks } from '../queue-jobs/store.ts';
 import type { WorkerConfig } from './attempt.ts';
 import { withCompanions } from './companions.ts';
 import type { QueueWorkOptions } from './options.ts';
@@ -22,13 +21,11 @@ export function startWorker<Tx, In, R>(
   hasShards: boolean,
   companions: () => Companion[],
 ): QueueWorker {
-  const { context, name, store, handler, settings, isOwnHandler } = config;
+  const { context, name, handler, settings, isOwnHandler } = config;
   if (!isOwnHandler) refuseReserved('queue', name);
   for (const option of ['keyRateLimit', 'queueRateLimit'] as const)
-    if (settings[option] !== undefined && context.backend.meters?.consumeWithin === undefined)
-      throw lacks(context, option);
-  if (settings.queueConcurrentMax !== undefined && store.limitsRunning !== true)
-    throw lacks(context, 'queueConcurrentMax');
+    if (settings[option] !== undefined && context.backend.meters === undefined)
+      throw new EngineError('unsupported', `${context.backend.name} does not support ${option}`);
   if (settings.queueConcurrentMax !== undefined && hasShards)
     throw invalid(`queue ${name} has shards, so it cannot enforce queueConcurrentMax`);
   context.shutdown.closing.throwIfAborted();

@@ -130,10 +130,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   /** Whether a newcomer would overtake others. It costs a request only after this process has put a waiter there. */
   async isBusy({ key, slots }: Line<Stage>): Promise<boolean> {
     if (this.#busy.get(key) === undefined) return false;
-    const page = await this.#request(async () =>
-      queueStoreOf(this.#context).listKey?.(this.#options.queue, key, slots),
-    );
-    const count = page?.ids.length ?? 0;
+    const page = await this.#request(() => queueStoreOf(this.#context).listKey(this.#options.queue, key, slots));
+    const count = page.ids.length;
     if (count === 0) this.#busy.delete(key);
     return count >= slots;
   }

@@ -66,7 +66,7 @@ export class WaitingClaim<Tx> {
     const couldWait = settings.isInternal !== true && settings.queueConcurrentMax === undefined;
     this.#waiter = couldWait ? store.claimWaiter?.(name, listener) : undefined;
     if (this.#waiter === undefined) {
-      void followWakeups(context.env, { ...listener, open: () => store.wakeups?.(name, listener.signal) });
+      void followWakeups(context.env, { ...listener, open: () => store.wakeups(name, listener.signal) });
       return;
     }
     const workers = context.state(WaitingWorkers);

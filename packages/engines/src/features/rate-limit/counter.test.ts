@@ -7,7 +7,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('a large amount that is always slow to count is admitted while small ones are fast', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeWithin!.bind(meters);
+    const consume = meters.consumeWithin.bind(meters);
     meters.consumeWithin = (name, amount, quota) => consume(name, amount, quota).finally(() => sleep(env, amount));
     let hasPassed = false;
     const acquiring = shared
@@ -33,7 +33,7 @@ test('the outcome is unknown if a recount fails', () =>
 
 test('every late grant is recounted if fast ones came in between', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeWithin!.bind(meters);
+    const consume = meters.consumeWithin.bind(meters);
     const delays: number[] = [];
     meters.consumeWithin = (name, amount, quota) =>
       consume(name, amount, quota).finally(() => sleep(env, delays.pop() ?? 0));
@@ -48,7 +48,7 @@ test('every late grant is recounted if fast ones came in between', () =>
 
 test('a slow limit that is created per call admits its second call while another limit is fast', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeWithin!.bind(meters);
+    const consume = meters.consumeWithin.bind(meters);
     meters.consumeWithin = (name, amount, quota) =>
       consume(name, amount, quota).finally(() => sleep(env, name.startsWith('slow') ? 1200 : 0));
     for (const taken of [false, true]) {
@@ -61,7 +61,7 @@ test('a slow limit that is created per call admits its second call while another
 describe('a quota whose backend takes 1.2 s to count', () => {
   const slow = (work: (shared: Coordinator, env: EngineEnv) => Promise<void>): Promise<void> =>
     simulated((shared, env, { meters }) => {
-      const consumeWithin = meters.consumeWithin!.bind(meters);
+      const consumeWithin = meters.consumeWithin.bind(meters);
       meters.consumeWithin = (...requests) =>
         consumeWithin(...requests).then((result) => sleep(env, result.waitMs === 0 ? 1200 : 0).then(() => result));
       return work(shared, env);
@@ -95,7 +95,7 @@ describe('a quota whose backend takes 1.2 s to count', () => {
 
 test('a late grant for a key is counted once', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeBucketed!.bind(meters);
+    const consume = meters.consumeBucketed.bind(meters);
     meters.consumeBucketed = (...request) => consume(...request).finally(() => sleep(env, 1500));
     const limit = shared.limit('api', { max: 1, windowMs: 60_000 });
     expect(await limit.tryAcquire({ key: 'ann' })).toMatchObject({ taken: true });
@@ -104,7 +104,7 @@ test('a late grant for a key is counted once', () =>
 test('preparatory statements do not make a grant late', () =>
   simulated(async (shared, env, backend) => {
     const meters: RateLimitStore = backend.meters;
-    const consumeWithin = meters.consumeWithin!.bind(meters);
+    const consumeWithin = meters.consumeWithin.bind(meters);
     meters.consumeWithin = async (name, amount, quota, again) => {
       await sleep(env, 1200);
       again?.();

@@ -4,7 +4,7 @@ import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { EarlierCounter } from './earlier-counts.ts';
 import { storedNameOf, withNumbers } from './keys.ts';
-import { EXACT_MAX, type Policy, unsupported } from './policy.ts';
+import { EXACT_MAX, type Policy } from './policy.ts';
 import { DENIAL_TTL_MS } from './recent-denials.ts';
 import type { RateLimitState } from './state.ts';
 
@@ -50,7 +50,7 @@ export class Counter {
   readonly #key: unknown;
 
   constructor(state: RateLimitState, policy: Policy, name: string, key: unknown) {
-    const { rule, store } = policy;
+    const { rule } = policy;
     this.hasKey = key !== undefined;
     this.#name = name;
     this.#key = key;
@@ -59,8 +59,7 @@ export class Counter {
     this.policy = policy;
     this.#state = state;
     this.#what = `request for ${name}`;
-    const prefersBuckets = 'max' in rule && (this.hasKey || rule.max > EXACT_MAX);
-    this.#bucketed = prefersBuckets && store.consumeBucketed !== undefined ? rule : undefined;
+    this.#bucketed = 'max' in rule && (this.hasKey || rule.max > EXACT_MAX) ? rule : undefined;
   }
 
   async consume(request: CounterRequest): Promise<CounterResponse> {
@@ -74,13 +73,11 @@ export class Counter {
 
   async remaining(timeoutMs: number): Promise<number> {
     const [{ rule, store }, quota] = [this.policy, this.#bucketed];
-    if (quota === undefined && store.left === undefined)
-      throw unsupported(`${this.#state.backendName} cannot report the remaining capacity of a rate limit`);
     return this.#send({ timeoutMs, failsOpen: false }, async () => {
       const left =
         quota === undefined
-          ? await store.left!(this.storedName, rule)
-          : (await store.consumeBucketed!(this.storedName, 0, quota)).remaining;
+          ? await store.left(this.storedName, rule)
+          : (await store.consumeBucketed(this.storedName, 0, quota)).remaining;
       return 'max' in rule ? left - (await this.#state.earlier.used(this.#earlier(rule))) : left;
     });
   }
@@ -88,9 +85,8 @@ export class Counter {
   async reset(timeoutMs: number): Promise<void> {
     const { rule, store } = this.policy;
     const method = this.#bucketed === undefined ? 'reset' : 'resetBucketed';
-    if (store[method] === undefined) throw unsupported(`${this.#state.backendName} cannot reset rate limits`);
     await this.#send({ timeoutMs, failsOpen: false }, async () => {
-      await store[method]!(this.storedName);
+      await store[method](this.storedName);
       if ('max' in rule) await this.#state.earlier.reset(this.#earlier(rule));
     });
   }
@@ -107,9 +103,8 @@ export class Counter {
    */
   async sleepUnlessReset(until: number, amount: number, stop: AbortSignal): Promise<boolean> {
     const [state, { env }] = [this.#state, this.#state];
-    const canPoll = this.policy.store.left !== undefined;
     // Leave time for a pause and a poll that times out, so that an outage cannot delay the waiter.
-    for (let dueInMs = 0; canPoll && until - env.clock.monotonic() > 2 * DENIAL_TTL_MS;) {
+    for (let dueInMs = 0; until - env.clock.monotonic() > 2 * DENIAL_TTL_MS;) {
       const roundMs = ++state.pollers * POLL_SPACING_MS;
       dueInMs = (dueInMs > 0 ? Math.min(dueInMs, roundMs) : roundMs) - DENIAL_TTL_MS;
       await sleepUnlessAborted(env, DENIAL_TTL_MS, stop);
@@ -144,8 +139,8 @@ export class Counter {
     const count = (left: Quota): Promise<ConsumeResult> => {
       noteSent();
       return this.#bucketed === undefined
-        ? store.consumeWithin!(this.storedName, request.amount, left, noteSent, request.needsUsage)
-        : store.consumeBucketed!(this.storedName, request.amount, left, noteSent);
+        ? store.consumeWithin(this.storedName, request.amount, left, noteSent, request.needsUsage)
+        : store.consumeBucketed(this.storedName, request.amount, left, noteSent);
     };
     const send = (): Promise<ConsumeResult> =>
       state.earlier.appliesTo(quota)

@@ -55,10 +55,8 @@ export class EarlierCounts {
     if (!this.#mayHold(earlier)) return 0;
     this.#learnSince();
     const [{ name, quota, isBucketed }, meters] = [earlier, this.#context.backend.meters!];
-    const left = isBucketed
-      ? (await meters.consumeBucketed!(name, 0, quota)).remaining
-      : await meters.left?.(name, quota);
-    const used = Math.max(0, quota.max - Math.round(left ?? quota.max));
+    const left = isBucketed ? (await meters.consumeBucketed(name, 0, quota)).remaining : await meters.left(name, quota);
+    const used = Math.max(0, quota.max - Math.round(left));
     if (used === 0) this.#empty.set(idOf(earlier), true);
     return used;
   }

@@ -68,12 +68,3 @@ test('traces and metrics carry the name of the limit, and not the key', () =>
     observer[Symbol.dispose]();
     expect(new Set(calls).size).toBe(1);
   }));
-
-test('a custom backend without bucketed windows counts keys exactly, and rejects large quotas', () =>
-  simulated(async (shared, _env, { meters }) => {
-    Object.assign(meters, { consumeBucketed: undefined });
-    const limit = shared.limit('api', RULE);
-    await limit.acquire({ key: 'ann' });
-    expect([await limit.remaining({ key: 'ann' }), await limit.remaining({ key: 'bob' })]).toEqual([2, 3]);
-    expect(() => shared.limit('large', { ...RULE, max: 10_001 })).toThrow('from 1 to 10000');
-  }));

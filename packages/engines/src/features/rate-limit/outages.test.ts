@@ -11,7 +11,7 @@ const FAIL_OPEN = { max: 1, windowMs: 3_600_000, onFailure: 'allow' } as const;
 
 test('calls pass promptly after three timeouts, and are counted again after the recovery', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeBucketed!.bind(meters);
+    const consume = meters.consumeBucketed.bind(meters);
     const limit = shared.limit('api', FAIL_OPEN);
     meters.consumeBucketed = () => new Promise(() => {});
     const waits: number[] = [];
@@ -31,7 +31,7 @@ test.each([100, 5000])('a burst over many keys lets no exhausted key pass, with 
     const limit = shared.limit('api', { ...FAIL_OPEN, timeoutMs });
     const keys = Array.from({ length: 100 }, (_, key) => ({ key }));
     for (const key of keys) await limit.acquire(key);
-    const consume = meters.consumeBucketed!.bind(meters);
+    const consume = meters.consumeBucketed.bind(meters);
     let queued = 0;
     meters.consumeBucketed = (...all) => sleep(env, 200 * ++queued).then(() => consume(...all));
     const results = await Promise.all(keys.map((key) => limit.tryAcquire(key)));
@@ -42,7 +42,7 @@ test.each([100, 5000])('a burst over many keys lets no exhausted key pass, with 
 test('a full pool denies tryAcquire, and makes acquire wait', () =>
   simulated(async (shared, env, { meters }) => {
     const limit = shared.limit('api', FAIL_OPEN);
-    const consume = meters.consumeWithin!.bind(meters);
+    const consume = meters.consumeWithin.bind(meters);
     meters.consumeWithin = () => Promise.reject(new EngineError('unavailable', 'full', { reason: 'overloaded' }));
     expect(await limit.tryAcquire()).toMatchObject({ taken: false, retryAfterMs: 1000 });
     await expect(limit.acquire({ waitMaxMs: 2500 })).rejects.toMatchObject({ code: 'rate-limited' });
@@ -61,7 +61,7 @@ test('a pause of this process does not let a call pass', async () => {
     const backend = new MemoryBackend(env);
     const limit = new Coordinator(backend, env).limit('api', FAIL_OPEN);
     await limit.acquire();
-    const consume = backend.meters.consumeWithin!.bind(backend.meters);
+    const consume = backend.meters.consumeWithin.bind(backend.meters);
     // The second delay starts after the pause, so the response arrives long after the timeout.
     backend.meters.consumeWithin = (...all) =>
       sleep(env, 200)

@@ -12,7 +12,7 @@ const QUOTA_MAX = 1e14;
 export class Policy {
   readonly store: RateLimitStore;
   readonly rule: TokenBucket | Quota;
-  /** The largest amount that is available at once. */
+  /** The QUOTA_MAX amount that is available at once. */
   readonly capacity: number;
   /** Undefined for a sliding window. */
   readonly perSecond: number | undefined;
@@ -46,20 +46,15 @@ function ruleOf({ name, meters }: Backend<unknown>, options: RateLimiterOptions)
   const { perSecond, burst, max, windowMs } = options ?? {};
   if ((perSecond === undefined) === (max === undefined) || (max === undefined) !== (windowMs === undefined))
     throw invalid('a limit needs either perSecond, or both max and windowMs');
-  if (meters === undefined) throw unsupported(`${name} does not support rate limits`);
+  if (meters === undefined)
+    throw new EngineError('unsupported', `${name} does not support rate limits: use another backend for this limit`);
   if (perSecond !== undefined) {
     checkAbove('perSecond', perSecond, 0);
     return { perSecond, burst: checkAbove('burst', burst ?? Math.max(1, Math.floor(perSecond)), 0) };
   }
   if (burst !== undefined)
     throw invalid('burst applies only to perSecond: with max, the whole quota can be used at once');
-  const largest = meters.consumeBucketed === undefined ? EXACT_MAX : QUOTA_MAX;
-  if (!Number.isInteger(max) || max! < 1 || max! > largest)
-    throw invalid(`max must be an integer from 1 to ${largest}, not ${shown(max)}`);
-  if (meters.consumeWithin === undefined)
-    throw unsupported(`${name} supports only limits with perSecond, not with max`);
+  if (!Number.isInteger(max) || max! < 1 || max! > QUOTA_MAX)
+    throw invalid(`max must be an integer from 1 to ${QUOTA_MAX}, not ${shown(max)}`);
   return { max: max!, windowMs: clampDuration(checkAbove('windowMs', windowMs!, 0)) };
 }
-
-export const unsupported = (why: string): EngineError =>
-  new EngineError('unsupported', `${why}: use another backend for this limit`);

@@ -18,7 +18,7 @@ function pooled(env: Env, backend: MemoryBackend) {
     onAnswer() {},
     ...metered({}, async () => {}).pool,
   };
-  const consume = backend.meters.consumeWithin!.bind(backend.meters);
+  const consume = backend.meters.consumeWithin.bind(backend.meters);
   Object.assign(backend.meters, { pool }).consumeWithin = async (...all) => {
     pool.sent += 1;
     for (let i = 0; i < pool.statements; i++) {

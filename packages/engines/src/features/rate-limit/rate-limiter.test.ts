@@ -4,6 +4,7 @@ import { Coordinator } from '../../coordinator.ts';
 import type { ConsumeResult } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { type Send, wrapRequests } from '../../runtime/intercept.ts';
 
 test.each([
   { perSecond: 1, burst: 3 },
@@ -28,10 +29,8 @@ describe('a limit', () => {
         await sleep(env, 2);
         return result;
       };
-      const busy = new Coordinator({ name, guarantees, leases, records, logs, meters: { consume } }, env).limit(
-        'x',
-        rule,
-      );
+      const slow = wrapRequests(meters, (method, send) => (method === 'consume' ? (consume as Send) : send));
+      const busy = new Coordinator({ name, guarantees, leases, records, logs, meters: slow }, env).limit('x', rule);
       let isServed = false;
       const others = [1, 2, 3].map(async () => {
         while (!isServed) await busy.acquire();

@@ -11,7 +11,6 @@ const DENIED_RECOUNTS_MAX = 1000;
 /** What the rate limiters of one coordinator share. An application may create a `RateLimiter` for every call. */
 export class RateLimitState {
   readonly env: EngineEnv;
-  readonly backendName: string;
   readonly guard: RequestGuard;
   readonly earlier: EarlierCounts;
   readonly poolQueue: PoolQueue | undefined;
@@ -34,7 +33,6 @@ export class RateLimitState {
     const { env, backend, health } = context;
     const pool = backend.meters?.pool;
     this.env = env;
-    this.backendName = backend.name;
     this.guard = health.guard('meters');
     this.earlier = context.state(EarlierCounts);
     this.poolQueue = pool && PoolQueue.of(env, pool);

@@ -9,7 +9,7 @@ describe.each([1, 20])('with a backend latency of %i ms', (latencyMs) => {
   const withLatency: typeof simulated = (run) =>
     simulated((shared, env, backend) => {
       const { meters } = backend;
-      const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
+      const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin.bind(meters)];
       meters.consume = (...all) => sleep(env, latencyMs).then(() => consume(...all));
       meters.consumeWithin = (...all) => sleep(env, latencyMs).then(() => within(...all));
       return run(shared, env, backend);
@@ -171,7 +171,7 @@ test('a thousand limits with waiters poll for a reset 100 times per second in to
     await sleep(env, 30_000);
     expect(left.mock.calls.length).toBeLessThan(4000);
     const resetAt = env.clock.monotonic();
-    for (const { name } of limits) await meters.reset!(`${name}@1/${HOUR.windowMs}`);
+    for (const { name } of limits) await meters.reset(`${name}@1/${HOUR.windowMs}`);
     await waiting;
     expect(env.clock.monotonic() - resetAt).toBeLessThan(11_000);
   }));

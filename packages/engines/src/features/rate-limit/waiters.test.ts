@@ -91,7 +91,7 @@ test('priority, waitMaxMs and tryAcquire work behind a backlog caused by latency
 
 test('every non-waiting call beyond a quota gets the time until the next window', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeWithin!.bind(meters);
+    const consume = meters.consumeWithin.bind(meters);
     meters.consumeWithin = (...all) => consume(...all).finally(() => sleep(env, 15));
     const limit = shared.limit('mail', { max: 10, windowMs: 60_000 });
     const calls = Array.from({ length: 100 }, (_, i) =>
@@ -112,7 +112,7 @@ test('calls of one batch resume in order, with and without a signal', () =>
 
 test('no call overtakes an earlier one of the same or a smaller amount while the limit refills', () =>
   simulated(async (shared, env, { meters }) => {
-    const consume = meters.consumeWithin!.bind(meters);
+    const consume = meters.consumeWithin.bind(meters);
     meters.consumeWithin = (...all) => consume(...all).finally(() => sleep(env, 3));
     const limit = shared.limit('mail', { max: 10, windowMs: 20 });
     const amounts = Array.from({ length: 100 }, (_, i) => 1 + ((i * 7) % 9));
@@ -138,7 +138,7 @@ test.each([
   [{ max: 1000, windowMs: 60_000 }, 400, 1000],
 ])('in a flood, %j decides tryAcquire within a few round trips, with amounts up to %i', (rule, most, passedMax) =>
   simulated(async (shared, env, { meters }) => {
-    const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
+    const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin.bind(meters)];
     meters.consume = (...all) => consume(...all).finally(() => sleep(env, 2));
     meters.consumeWithin = (...all) => within(...all).finally(() => sleep(env, 2));
     const limit = shared.limit('door', rule);
@@ -185,7 +185,7 @@ test.each([
   { max: 1, windowMs: 100 },
 ])('%j is fully used by calls that cancel, despite high latency', (rule) =>
   simulated(async (shared, env, { meters }) => {
-    const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
+    const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin.bind(meters)];
     meters.consume = (...all) => consume(...all).finally(() => sleep(env, 20));
     meters.consumeWithin = (...all) => within(...all).finally(() => sleep(env, 20));
     const limit = shared.limit('bank', rule);

@@ -33,15 +33,12 @@ export async function listRegistered<Tx>(
   const records = withTimeouts(env, backend.records, timeoutMs);
   const keys = (await records.list(INSTANCES)).map(({ key }) => key).filter((key) => VALUE_KEY.test(key));
   // An instance acquires its lease before it writes its record, so the leases are read second.
-  const held =
-    backend.leases.held &&
-    new Set((await heldLocks(env, backend as never, INSTANCES, timeoutMs)).map(({ name }) => name));
+  const held = new Set((await heldLocks(env, backend as never, INSTANCES, timeoutMs)).map(({ name }) => name));
   return [...(await readRecords(records, keys))].flatMap(([key, stored]): RegistryEntry[] => {
     const registered = registeredIn(values, stored);
     if (registered === undefined) return [];
     const [, service, id] = VALUE_KEY.exec(key)!;
-    const lease =
-      registered.ttlMs === Number.POSITIVE_INFINITY ? 'none' : held?.has(key) === false ? 'expired' : 'held';
+    const lease = registered.ttlMs === Number.POSITIVE_INFINITY ? 'none' : held.has(key) ? 'held' : 'expired';
     return [{ service: service!, id: id!, value: registered.value, lease }];
   });
 }

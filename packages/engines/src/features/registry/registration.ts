@@ -260,7 +260,7 @@ export class Registration<V> implements AsyncDisposable {
     const holder = await withTimeout(env, this.#ttlMs, `looking up the holder of ${name}`, () =>
       holderOf(backend.leases, name),
     );
-    return holder !== 'unknown' && holder !== token;
+    return holder !== token;
   }
 
   async #publish(term: LockHandle<unknown>, seen: () => void): Promise<void> {

@@ -148,9 +148,8 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     return this.#request(`writing ${log}`, write, entry.length);
   }
 
-  /** Does nothing if the backend cannot delete logs. */
   async deleteLog(log: string): Promise<void> {
-    await this.#request(`removing ${log}`, async () => this.#context.backend.logs.remove?.(log, this.#lease));
+    await this.#request(`removing ${log}`, () => this.#context.backend.logs.remove(log, this.#lease));
   }
 
   getStored(key: string): Promise<StoredRecord | undefined> {

@@ -87,7 +87,7 @@ test('a saga continues from its journal after a failover has lost the last entri
     const did: string[] = [];
     const failOver = async (): Promise<void> => {
       const kept = await engine.logs.read('saga/s/log/x', 0n, 2);
-      await engine.logs.remove!('saga/s/log/x');
+      await engine.logs.remove('saga/s/log/x');
       for (const [at, entry] of kept.entries()) await engine.logs.append('saga/s/log/x', BigInt(at), entry);
     };
     const steps = ['reserve', 'pay', 'ship'].map((name) => ({

@@ -191,7 +191,7 @@ export class ScheduleStore<Tx> {
   /** If this fails, the timer ends when it is due. */
   async #discard(timers: readonly string[]): Promise<void> {
     await this.#request(() => this.#port.cancel(this.#timerQueue, timers))
-      .then(() => this.#request(async () => this.#port.delete?.(this.#timerQueue, timers)))
+      .then(() => this.#request(() => this.#port.delete(this.#timerQueue, timers)))
       .catch(() => {});
   }
 

@@ -173,7 +173,6 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   appendWithin(tx: Tx, entries: readonly StreamEntry<In>[], options: Omit<StreamAppendOptions, 'tx'> = {}): void {
     const { log, upkeep } = this.#handle;
     const { streams } = syncStoresOf(this.#context, tx);
-    if (streams === undefined) throw noTransactions(this.#context);
     const { events, expectedVersion } = this.#callOf(entries, options);
     if (events.length === 0) return;
     if (this.#schema !== undefined)

@@ -8,7 +8,6 @@ import { expect } from 'vitest';
 import { MemoryBackend } from '../../backends/memory/index.ts';
 import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
-import type { JournalStore } from '../../ports/journal-store.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { WorkflowRunInfo } from './run-info.ts';
 import type { WorkflowAttempt, WorkflowScope } from './scope.ts';
@@ -26,7 +25,7 @@ const FINISHED_BY_MS = 40_000;
 /** A deliberate bug in the store. */
 export type Bug = 'no fence' | 'lost wake-up';
 
-type Queues = MemoryBackend['queues'] & JournalStore;
+type Queues = MemoryBackend['queues'];
 
 const BUGS: Readonly<Record<Bug, (queues: Queues) => void>> = {
   'no fence'(queues) {

@@ -128,7 +128,7 @@ test('a child that has told its parent a result is not cancelled afterwards', ()
     const parts = shared.workflow('parts', (wf) => wf.step('make', () => 'made'));
     const orders = shared.workflow('orders', (wf) => wf.child('part', parts, undefined));
     const { queues } = backend;
-    const post = queues.post!.bind(queues);
+    const post = queues.post.bind(queues);
     queues.post = async (...parameters) => {
       queues.post = post;
       const cancel = cancelMessage('parts', 'orders/1/part', 0);
@@ -196,7 +196,7 @@ test('a child that is reopened after a failover still waits for its delayMs, and
       [1, 2].map((n) => jobIdOf('child', `parent/${n}/c`)),
     )) {
       await queues.cancel('workflow/child', [id]);
-      expect(await queues.reopen!('workflow/child', { id, before: data, data, version: 1 })).toBe(true);
+      expect(await queues.reopen('workflow/child', { id, before: data, data, version: 1 })).toBe(true);
     }
     await pass(2000);
     await parent.cancel('2');

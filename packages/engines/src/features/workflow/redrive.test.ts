@@ -111,7 +111,7 @@ test('a child that a redrive has continued is not continued again when its paren
     await whole.start('w');
     await expect(whole.result('w')).rejects.toMatchObject(FAILED);
     const queues = backend.queues!;
-    const append = queues.append!.bind(queues);
+    const append = queues.append.bind(queues);
     let refusals = 0;
     vi.spyOn(queues, 'append').mockImplementation(async (queue, writes, ttlMs) => {
       if (!writes[0]!.record.includes('"waiting"') || refusals++ > 0) return append(queue, writes, ttlMs);
@@ -172,7 +172,7 @@ test('whenFailed stuck pauses a run until it is continued or cancelled', () =>
 test('one redrive continues a paused run, whenever the start of its child is recorded', () =>
   simulated(async ({ shared, backend, pass }) => {
     const queues = backend.queues!;
-    const append = queues.append!.bind(queues);
+    const append = queues.append.bind(queues);
     vi.spyOn(queues, 'append').mockImplementation((...args) => append(...args).finally(() => pass(10)));
     // The run becomes stuck only after the writes that were sent with the pause.
     const exchange = queues.exchange.bind(queues);

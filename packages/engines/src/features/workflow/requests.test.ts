@@ -113,7 +113,7 @@ test('a request that has timed out stays with the run, which replies although it
 
 test('a worker whose journal is no longer the stored one does not report a request as unanswered', () =>
   simulated(async ({ shared, backend }) => {
-    const append = backend.queues.append!.bind(backend.queues);
+    const append = backend.queues.append.bind(backend.queues);
     let isStale = true;
     backend.queues.append = async (queue, writes, ...rest) => {
       if (!isStale || !writes[0]!.record.includes('checkpoint')) return append(queue, writes, ...rest);

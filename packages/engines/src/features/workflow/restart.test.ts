@@ -32,7 +32,7 @@ test('a signal that is repeated while a restart carries it over keeps its place 
       sender.signal('l', 'item', value, { dedupeKey, whenUsed: 'ignore' });
     await lists.start('l', []);
     for (const key of ['a', 'b']) await send(key);
-    const post = backend.queues.post!.bind(backend.queues);
+    const post = backend.queues.post.bind(backend.queues);
     // The worker's first write is the copy of the second signal.
     vi.spyOn(backend.queues, 'post').mockImplementationOnce(async (queue, writes) => {
       await send('c');
@@ -158,7 +158,7 @@ test('a copy from a worker that has lost the run does not revive a signal that a
     await lists.signal('l', 'item', 'older');
     const copy = { kind: 'signal', id: 'key k', name: 'item', value: 'lost', atMs: 0, carriedBy: 'another restart' };
     const write = { id: jobIdOf('lists', 'l'), record: JSON.stringify([copy]), isUrgent: false };
-    expect(await backend.queues.post!(queueOf('lists'), [write])).toEqual(['stored']);
+    expect(await backend.queues.post(queueOf('lists'), [write])).toEqual(['stored']);
     expect((await lists.get('l'))!.signals).toMatchObject([{ value: 'older' }]);
     await lists.signal('l', 'item', 'sent again', { dedupeKey: 'k' });
     await lists.signal('l', 'item', 'end');

@@ -29,7 +29,7 @@ test('a step with a permit takes two round trips, and does not wait in line behi
     delay(setting, backend.leases, 'release');
     await steps.start('slow', 4);
     expect(await steps.result('slow')).toEqual([3, 3, 3]);
-    expect(await backend.leases.held!('semaphore/')).toEqual([]);
+    expect(await backend.leases.held('semaphore/')).toEqual([]);
   }));
 
 test('a request with a dedupeKey reaches its run in three round trips, and a repeat is answered in two', () =>
@@ -48,7 +48,7 @@ test('a request with a dedupeKey reaches its run in three round trips, and a rep
     delay(setting, backend.records, 'getEach');
     let startedAt = env.clock.monotonic();
     const trips = (): number => Math.round((env.clock.monotonic() - startedAt) / TRIP_MS);
-    const post = backend.queues.post!.bind(backend.queues);
+    const post = backend.queues.post.bind(backend.queues);
     const posted: number[] = [];
     backend.queues.post = (...parameters) => post(...parameters).finally(() => posted.push(trips()));
     expect(await caller.request('e', 'ask', 7, { dedupeKey: 'k' })).toBe(7);

@@ -2,6 +2,7 @@ import type { Env } from '@quorate/env';
 import { describe, expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import type { MemoryBackend } from '../../backends/memory/index.ts';
+import { lostWakeups } from '../../backends/memory/lost-wakeups.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { Backend } from '../../ports/backend.ts';
 import { EngineError } from '../errors/engine-error.ts';
@@ -26,9 +27,11 @@ function remote(env: Env, server: MemoryBackend, faults: Faults = {}) {
       requests.push(method);
       return send();
     });
-    const isHidden = (name: PropertyKey): boolean =>
-      name === 'released' || (name === 'wakeups' && faults.isSilent === true);
-    return new Proxy(view, { get: (_, name) => (isHidden(name) ? undefined : Reflect.get(view, name)) });
+    const get = (_: Port, name: PropertyKey): unknown => {
+      if (name === 'released') return undefined;
+      return name === 'wakeups' && faults.isSilent === true ? lostWakeups : Reflect.get(view, name);
+    };
+    return new Proxy(view, { get });
   };
   const due: Backend['due'] = async (queries) => {
     requests.push('due');

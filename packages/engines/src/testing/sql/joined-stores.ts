@@ -85,8 +85,7 @@ export class JoinedStores implements TransactionalStore<Tx> {
         return true;
       },
       read: async (name, from, limit) => (await readAll(name)).slice(Number(from), Number(from) + limit),
-      remove: (name, under) =>
-        this.#write(tx, under, () => logs.remove!(name), { kind: 'log', name, entry: undefined }),
+      remove: (name, under) => this.#write(tx, under, () => logs.remove(name), { kind: 'log', name, entry: undefined }),
     };
   }
 

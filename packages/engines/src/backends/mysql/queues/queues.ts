@@ -67,8 +67,6 @@ export interface MysqlQueueOptions extends ProducerOptions {
 const IS_UNCLAIMED = `${IS_QUEUED} and last_start is null`;
 
 export class MysqlQueues implements QueueStore<MysqlClient> {
-  readonly limitsRunning: boolean = true;
-  readonly listsByFinish: boolean = true;
   readonly #options: MysqlQueueOptions;
   readonly #producer: Producer;
   readonly #mergedQuery: Query;

@@ -89,8 +89,6 @@ const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{
 const KEY_CURSOR = /^(line|slot) (-?infinity|\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
-  readonly limitsRunning: boolean = true;
-  readonly listsByFinish: boolean = true;
   readonly hasIntake: boolean = true;
   readonly #env: EngineEnv;
   readonly #tables: Tables;

@@ -77,8 +77,6 @@ function without(all: readonly QueueClaim[], jobs: readonly Job[]): string[] {
 }
 
 export class QuorateQueues implements QueueStore {
-  readonly limitsRunning: boolean = true;
-  readonly listsByFinish: boolean = true;
   readonly #env: EngineEnv;
   readonly #client: QuorateClient;
   readonly #root: string;

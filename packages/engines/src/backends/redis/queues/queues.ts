@@ -71,8 +71,6 @@ import * as scripts from './scripts.ts';
 const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/;
 
 export class RedisQueues implements QueueStore {
-  readonly limitsRunning: boolean = true;
-  readonly listsByFinish: boolean = true;
   readonly #access: RedisAccess;
   readonly #run: Run;
   readonly #call: Call;

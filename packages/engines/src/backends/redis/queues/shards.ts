@@ -1,11 +1,10 @@
 /** What the layer of sharded queues needs from Redis. */
 import type { DueAnswer, DueQuery } from '../../../ports/due-work.ts';
-import type { FinishedJobState, FinishRange, NewQueueJob } from '../../../ports/queue-store.ts';
+import type { FinishedJobState, FinishRange, NewQueueJob, QueueStore } from '../../../ports/queue-store.ts';
 import { EngineError, messageOf } from '../../../runtime/errors/engine-error.ts';
 import {
   type FinishedPosition,
   type ForwardWrite,
-  type ShardQueues,
   type ShardStore,
   type StoredForward,
   shardNamed,
@@ -23,7 +22,7 @@ import * as scripts from './shard-scripts.ts';
 export interface RedisShardsOptions {
   readonly run: Run;
   readonly prefix: string;
-  readonly queues: ShardQueues;
+  readonly queues: QueueStore;
   readonly due: RedisDue;
   readonly subscriber: RedisSubscriber | undefined;
 }
@@ -31,7 +30,7 @@ export interface RedisShardsOptions {
 const replyIn = (error: unknown): unknown => (error instanceof EngineError ? error.cause : undefined);
 
 export class RedisShards implements ShardStore {
-  readonly queues: ShardQueues;
+  readonly queues: QueueStore;
   readonly #options: RedisShardsOptions;
   readonly #call: Call;
 

@@ -120,6 +120,7 @@ describe('a cache with a failing loader', () => {
         acquire: (request: AcquireRequest) => leases.acquire({ ...request, ttlMs: Math.max(request.ttlMs, 10_000) }),
         renew: async () => true,
         release: (name: string, attempt: string) => leases.release(name, attempt),
+        held: (prefix: string) => leases.held(prefix),
       };
       const guarantees = { ...backend.guarantees, ttlMinMs: 10_000 };
       const shared = new Coordinator({ ...backend, guarantees, leases: long }, env);

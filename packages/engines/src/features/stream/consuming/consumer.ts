@@ -94,7 +94,7 @@ export class Consumer<Tx> implements StreamConsumer {
     if (context.shutdown.phase !== 'open') this.#state.draining.abort();
     const stopped = new AbortController();
     const { signal } = stopped;
-    const open = () => store.wakeups?.(name, signal);
+    const open = () => store.wakeups(name, signal);
     void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
     const reported = this.#loop().then(config.meter?.addWorker());
     this.#done = reported.finally(() => {

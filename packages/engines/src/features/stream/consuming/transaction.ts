@@ -84,7 +84,6 @@ export class BatchTransaction<Tx> {
     const { context, name } = this.#config.log;
     const result = checkOutcome(context.env, CALLBACK, callSynchronously(CALLBACK, work, tx));
     const { streams } = syncStoresOf(context, tx);
-    if (streams === undefined) throw noTransactions(context);
     this.mayBeCommitted = true;
     if (!streams.swap(name, this.#write())) throw this.#lost();
     return result;

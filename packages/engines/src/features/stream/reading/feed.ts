@@ -44,7 +44,7 @@ export class Feed<Tx> {
     this.#start = start;
     this.#reader = new Reader(log, start);
     this.#pause = new WakeableWait(env);
-    const open = (): AsyncIterable<unknown> | undefined => log.store.wakeups?.(log.name, signal);
+    const open = (): AsyncIterable<unknown> => log.store.wakeups(log.name, signal);
     void withoutAsyncContext(() => followWakeups(env, { open, onWakeup: this.#wake, retryMs: IDLE_POLL_MS, signal }));
   }
 

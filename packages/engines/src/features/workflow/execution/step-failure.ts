@@ -39,7 +39,7 @@ export function isConflict({ context }: Definition, thrown: unknown): boolean {
   return causesOf(thrown).some(
     (error) =>
       (isEngineError(error) && error.reason === 'serialization-failure') ||
-      context.backend.transactions?.faultOf?.(error) === 'conflict',
+      context.backend.transactions?.faultOf(error) === 'conflict',
   );
 }
 
@@ -76,7 +76,7 @@ function usesNoAttempt({ definition, task }: FailedAttempt, thrown: unknown): bo
   if (requestedDelayMs(thrown) > 0 || isConflict(definition, thrown)) return true;
   // Outside a transaction, a driver's error may come from another database.
   const transactions = task.type === 'transaction' ? definition.context.backend.transactions : undefined;
-  return causesOf(thrown).some((error) => isBackendDown(error) || transactions?.faultOf?.(error) === 'outage');
+  return causesOf(thrown).some((error) => isBackendDown(error) || transactions?.faultOf(error) === 'outage');
 }
 
 function causesOf(thrown: unknown): unknown[] {

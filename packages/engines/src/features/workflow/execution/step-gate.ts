@@ -189,15 +189,14 @@ export class StepGate {
   }
 
   #putOff({ call, blockedAtMs }: GatedStep, refusal: Refusal): void {
-    const { definition, store, id, kernel } = this.#run;
+    const { definition, id, kernel } = this.#run;
     const { context, name } = definition;
     const nowMs = this.#nowMs;
     if (blockedAtMs === undefined) {
       void this.#run.append({ kind: 'waiting', call, atMs: nowMs });
       if (WAIT.isObserved) WAIT.begin({ engine: context.backend.name, name, id, step: call.name })();
     }
-    // A store that cannot end the delay of a job cannot wake a run.
-    const sleepMs = store.port.update ? Math.max(SLEEP_MIN_MS, nowMs - (blockedAtMs ?? nowMs)) : POLL_MAX_MS;
+    const sleepMs = Math.max(SLEEP_MIN_MS, nowMs - (blockedAtMs ?? nowMs));
     kernel.block(call, nowMs + Math.ceil(refusal === 'in-line' ? sleepMs : refusal), refusal === 'in-line');
     this.#hasStepsInLine ||= refusal === 'in-line';
   }

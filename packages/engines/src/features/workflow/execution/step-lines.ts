@@ -49,7 +49,7 @@ export class StepLines extends WaitLines<WaitingStep, Stage> {
     const wake = async ([workflow, jobId]: WaitingStep): Promise<boolean> => {
       const store = stores.of(workflow);
       const due = { delayMs: 0, runAtMs: undefined };
-      return (await store.request(async () => store.port.update?.(store.queue, [jobId], { due }))) !== 0;
+      return (await store.request(() => store.port.update(store.queue, [jobId], { due }))) !== 0;
     };
     super(context, {
       queue: TICKET_QUEUE,

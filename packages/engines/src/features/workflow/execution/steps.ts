@@ -316,7 +316,7 @@ export class StepAttempt implements HandlerRun {
       return syncTransactions.run((tx) => {
         const result = callSynchronously('the callback of wf.transaction()', work, tx, this.#view());
         const write = reservation.writeOf(this.#done(this.#checked(result)));
-        if (!syncTransactions.within(tx).queues.append!(store.queue, write)) throw claimLost();
+        if (!syncTransactions.within(tx).queues.append(store.queue, write)) throw claimLost();
       }, this.#signal);
     }
     using slot = await acquireTransactionSlot(env, backend.meters?.pool, Instant.add(this.#startedAt, this.#runMaxMs));

@@ -45,8 +45,6 @@ async function deleteBelongings(store: RunStore, job: StoredQueueJob): Promise<v
 /** Returns how many of the runs are gone. The others no longer meet the store's `seen`. */
 export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[]): Promise<number> {
   const { port, queue } = store;
-  if (port.delete === undefined)
-    throw new EngineError('unsupported', `${store.context.backend.name} cannot delete runs`);
   for (const job of jobs) checkFinished(store, job);
   await Promise.all(jobs.map((job) => deleteBelongings(store, job)));
   let changed = 0;
@@ -54,7 +52,7 @@ export async function deleteRuns(store: RunStore, jobs: readonly StoredQueueJob[
     const ids = jobs.filter((job) => job.state === state).map(({ id }) => id);
     if (ids.length === 0) continue;
     changed += await store.send(async () => {
-      if ((await store.call(() => port.delete!(queue, ids, state, store.seen?.condition))) === ids.length) return 0;
+      if ((await store.call(() => port.delete(queue, ids, state, store.seen?.condition))) === ids.length) return 0;
       // The runs that were not deleted are gone already, have been redriven, or were locked.
       const left = await store.jobs(ids);
       const seen = [...left.values()].filter((job) => store.isSeen(job));

@@ -4,7 +4,6 @@
  */
 import type { FinishedJobState, FinishRange, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { FINISHED, PAGE_MAX } from '../../queue/bulk.ts';
-import { expectListsByFinish } from '../../queue/finish-range.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { type RunQuery, TIME_DIGITS, timeDigits } from './filter.ts';
 
@@ -52,7 +51,6 @@ export async function* finishedJobs(
   expected: number,
   valueMaxBytes: number | undefined,
 ): AsyncGenerator<StoredQueueJob[], void> {
-  expectListsByFinish(store.context);
   const range = rangeOf(query);
   const progressOf = ({ finishedAtMs }: StoredQueueJob): number => (query.isReversed ? -finishedAtMs! : finishedAtMs!);
   const sources = statesOf(query).map(

@@ -65,7 +65,7 @@ export class RunSweeper implements Sweeper {
         const needed = await neededChildren(store, old);
         const ids = old.filter((job) => !needed.has(job)).map(({ id }) => id);
         const jobState = state === 'completed' ? state : 'cancelled';
-        if (ids.length > 0) await store.request(async () => port.delete?.(queue, ids, jobState));
+        if (ids.length > 0) await store.request(() => port.delete(queue, ids, jobState));
         yield;
       }
     const now = context.env.clock.monotonic();

@@ -133,7 +133,7 @@ test('output and progress outlast a restart and a redrive, and go with the run',
       '2 in 2',
     ]);
     expect((await chats.get('a'))?.progress).toBe('restarted');
-    await portOf(shared.backend).delete!('workflow/chats', [jobIdOf('chats', 'a')]);
+    await portOf(shared.backend).delete('workflow/chats', [jobIdOf('chats', 'a')]);
     await chats.start('a', 2);
     expect(await valuesOf(chats.output('a'))).toEqual([2]);
   }));

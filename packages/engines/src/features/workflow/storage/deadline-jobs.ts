@@ -43,7 +43,7 @@ export class DeadlineTimers {
     const send = async (ids: readonly string[]): Promise<undefined[]> => {
       const distinct = [...new Set(ids)];
       if ((await store.request(() => port.cancel(name, distinct))) > 0)
-        await store.request(async () => port.delete?.(name, distinct));
+        await store.request(() => port.delete(name, distinct));
       return ids.map(() => undefined);
     };
     this.#removals = new Batcher({ ...BATCH, concurrentMax: 2, send });

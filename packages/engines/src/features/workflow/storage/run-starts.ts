@@ -65,7 +65,7 @@ export class RunStarts {
   /** Like `add`, in a synchronous transaction. */
   addWithin(tx: unknown, job: NewQueueJob): Start {
     this.#store.jobQueue.addJobsWithin(tx, [job]);
-    const start = this.#startOf(job, syncStoresOf(this.#store.context, tx).queues.payload!(this.#store.queue, job.id));
+    const start = this.#startOf(job, syncStoresOf(this.#store.context, tx).queues.payload(this.#store.queue, job.id));
     if (start.isNew) this.#store.timers.addWithin(tx, job);
     if (start.isNew) this.#count([job], true);
     return start;

@@ -6,7 +6,6 @@ import type {
   InboxWrite,
   JobReopening,
   JournalRead,
-  JournalStore,
   JournalWrite,
   UnclaimedEnd,
 } from '../../../ports/journal-store.ts';
@@ -56,10 +55,10 @@ const SEND_ATTEMPTS = 3;
 const STORES_MAX = 1000;
 const GAP_PER_REQUEST_MS = 0.25;
 
-export type Port = QueueStore<unknown> & JournalStore<unknown>;
+export type Port = QueueStore<unknown>;
 
 function portOf({ backend }: Context<unknown>): Port {
-  if (backend.queues?.append !== undefined) return backend.queues as Port;
+  if (backend.queues !== undefined) return backend.queues;
   const message = `${backend.name} does not support workflows: use sagas, or a backend with job queues`;
   throw new EngineError('unsupported', message);
 }
