@@ -21,11 +21,11 @@ export function listOf(api) {
  * Returns the entry points and names that are in only one of two lists, as a diff.
  *
  * @param {string} recorded
- * @param {string} built
+ * @param {string} current
  */
-export function differenceOf(recorded, built) {
+export function differenceOf(recorded, current) {
   const before = qualifiedNames(recorded);
-  const after = qualifiedNames(built);
+  const after = qualifiedNames(current);
   const removed = [...before].filter((name) => !after.has(name)).map((name) => `- ${name}`);
   const added = [...after].filter((name) => !before.has(name)).map((name) => `+ ${name}`);
   return [...removed, ...added];

@@ -1,17 +1,10 @@
 /** Generates the CLI reference from the commands' own help text. */
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { GROUPS } from '../../../packages/cli/src/main.ts';
 
 /** @import { Command } from 'commander' */
 
-/**
- * Returns Markdown with one section per group of commands.
- *
- * @param {string} root A built checkout.
- */
-export async function commandReference(root) {
-  /** @type {typeof import('../../../packages/cli/src/main.ts')} */
-  const { GROUPS } = await import(pathToFileURL(join(root, 'packages/cli/dist/main.js')).href);
+/** Returns Markdown with one section per group of commands. */
+export async function commandReference() {
   /** @type {string[]} */
   const parts = [];
   for (const [index, { heading, load }] of GROUPS.entries()) {

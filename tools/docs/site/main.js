@@ -1,7 +1,4 @@
-/**
- * `npm run docs` builds the documentation site and serves it on loopback. It needs the compiler's output, from which
- * it generates the API and CLI references.
- */
+/** `npm run docs` builds the documentation site and serves it on loopback. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';

@@ -22,7 +22,7 @@ export async function siteFiles(repo) {
     ([page, text]) => `- [${/^# (.+)/m.exec(text)?.[1]}](../${page.slice('docs/'.length)})`,
   );
   generated.set(API_PAGE, `${repo.text(API_PAGE)}\n## Pages\n\n${links.sort().join('\n')}\n`);
-  generated.set(CLI_PAGE, `${repo.text(CLI_PAGE)}\n${await commandReference(repo.root)}`);
+  generated.set(CLI_PAGE, `${repo.text(CLI_PAGE)}\n${await commandReference()}`);
   return linkedFiles(repo, generated, (path) => readFileSync(join(repo.root, path)));
 }
 

@@ -1,29 +1,39 @@
 /** Fuzz targets for the membership and store protocols, and for the Redis gateway. */
-import { built, text } from './built.js';
+
+import { broadcastMessageIn, encodeParts } from '../../../packages/cluster/src/leaderless/broadcast/messages.ts';
+import { readTarget, writeTarget } from '../../../packages/cluster/src/leaderless/partitions/replicas/holdings.ts';
+import { decodeRefusal, PROCESS_PAUSED } from '../../../packages/cluster/src/leaderless/partitions/rpc/refusals.ts';
+import { readBlock, writeBlock } from '../../../packages/cluster/src/leaderless/records/packed-block.ts';
+import { encodeRecord } from '../../../packages/cluster/src/leaderless/records/packed-hash-map.ts';
+import * as bulk from '../../../packages/cluster/src/leaderless/replication/bulk-copy.ts';
+import * as codec from '../../../packages/cluster/src/leaderless/replication/codec.ts';
+import { packetsOf, readPacket } from '../../../packages/cluster/src/membership/packets.ts';
+import * as epochs from '../../../packages/cluster/src/protocol/epoch-records.ts';
+import { parseScript } from '../../../packages/gateways/src/redis/lua/parser.ts';
+import { RequestReader } from '../../../packages/gateways/src/redis/resp/request-reader.ts';
+import { ByteReader, ByteWriter } from '../../../packages/patterns/src/base/index.ts';
+import { text } from './inputs.js';
 
 /** @import { Decoder } from './decoders.js' */
 
-const { ByteReader, ByteWriter } = await built('patterns/dist/base/index.js');
-const { packetsOf, readPacket } = await built('cluster/dist/membership/packets.js');
-const codec = await built('cluster/dist/leaderless/replication/codec.js');
-const bulk = await built('cluster/dist/leaderless/replication/bulk-copy.js');
-const { readBlock, writeBlock } = await built('cluster/dist/leaderless/records/packed-block.js');
-const { encodeRecord } = await built('cluster/dist/leaderless/records/packed-hash-map.js');
-const { readTarget, writeTarget } = await built('cluster/dist/leaderless/partitions/replicas/holdings.js');
-const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/leaderless/partitions/rpc/refusals.js');
-const epochs = await built('cluster/dist/protocol/epoch-records.js');
-const { encodeParts, broadcastMessageIn } = await built('cluster/dist/leaderless/broadcast/messages.js');
-const { RequestReader } = await built('gateways/dist/redis/resp/request-reader.js');
-const { parseScript } = await built('gateways/dist/redis/lua/parser.js');
-
 const context = { clusterId: 7, overheadBytes: 0 };
 const [one, other] = ['10.0.0.2:7600', '[::1]:7601'];
-const update = { member: one, state: { epoch: 1, sequence: 300, rank: 'suspect' }, accuser: other, goneMs: 5 };
-const message = { kind: 'ping-req', seq: 5, target: one, updates: [update] };
-const changes = [{ namespace: 'n', kind: 'register', key: 'k', state: text('state') }];
-const block = { namespace: 'n', kind: 'set', count: 1, records: encodeRecord('k', new Uint8Array(24)).slice() };
+const update = /** @type {const} */ ({
+  member: one,
+  state: { epoch: 1, sequence: 300, rank: 'suspect' },
+  accuser: other,
+  goneMs: 5,
+});
+const message = /** @type {const} */ ({ kind: 'ping-req', seq: 5, target: one, updates: [update] });
+const changes = /** @type {const} */ ([{ namespace: 'n', kind: 'register', key: 'k', state: text('state') }]);
+const block = /** @type {const} */ ({
+  namespace: 'n',
+  kind: 'set',
+  count: 1,
+  records: encodeRecord('k', new Uint8Array(24)).slice(),
+});
 const updates = [...changes, block];
-const target = { place: { replicas: 3, partition: 1 }, namespace: 'n', kind: 'set', key: 'k' };
+const target = /** @type {const} */ ({ place: { replicas: 3, partition: 1 }, namespace: 'n', kind: 'set', key: 'k' });
 const listed = [{ namespace: 'n', key: 'k', fingerprint: new Uint8Array(64) }];
 
 /** @param {(writer: any) => void} write */
@@ -85,10 +95,10 @@ export const DATA = {
   },
   'broadcast messages': {
     errors: [],
-    samples: [
+    samples: /** @type {const} */ ([
       { kind: 'hello', run: 300, number: 2 },
       { kind: 'tree', run: 300, message: { kind: 'gossip', id: '7', round: 1, body: text('news') } },
-    ].map((said) => Buffer.concat(encodeParts(said))),
+    ]).map((said) => Buffer.concat(encodeParts(said))),
     decode: broadcastMessageIn,
   },
   'partition keys': {

@@ -1,20 +1,25 @@
 /** Fuzz targets for the DNS port and for Consul's HTTP API. */
-import { built } from './built.js';
+import { decodeKvValue, encodeKvValue } from '../../../packages/gateways/src/consul/api/kv-value.ts';
+import { parseReadOptions } from '../../../packages/gateways/src/consul/input/read-options.ts';
+import { parseService } from '../../../packages/gateways/src/consul/input/service.ts';
+import { parseSession } from '../../../packages/gateways/src/consul/input/session.ts';
+import { loadCodec } from '../../../packages/gateways/src/dns/codec.ts';
+import { EncodedReply } from '../../../packages/gateways/src/dns/encoded-reply.ts';
+import { decodeQuery } from '../../../packages/gateways/src/dns/query.ts';
 
 /** @import { Decoder } from './decoders.js' */
 
-const { loadCodec } = await built('gateways/dist/dns/codec.js');
-const { decodeQuery } = await built('gateways/dist/dns/query.js');
-const { EncodedReply } = await built('gateways/dist/dns/encoded-reply.js');
-const { parseService } = await built('gateways/dist/consul/input/service.js');
-const { parseSession } = await built('gateways/dist/consul/input/session.js');
-const { parseReadOptions } = await built('gateways/dist/consul/input/read-options.js');
-const { decodeKvValue, encodeKvValue } = await built('gateways/dist/consul/api/kv-value.js');
-
-const codec = loadCodec();
+// The gateway's `Codec` type omits `encode`, which only the samples need.
+const codec = /** @type {ReturnType<typeof loadCodec> & typeof import('dns-packet')} */ (loadCodec());
 const name = 'web.service.consul';
+/** @type {import('dns-packet').Question[]} */
 const questions = [{ type: 'SRV', name }];
-const options = [{ code: 'CLIENT_SUBNET', ip: '10.0.0.0', sourcePrefixLength: 24 }];
+const CLIENT_SUBNET = 8;
+const edns = /** @type {import('dns-packet').OptAnswer} */ ({
+  type: 'OPT',
+  name: '.',
+  options: [{ code: CLIENT_SUBNET, ip: '10.0.0.0', sourcePrefixLength: 24 }],
+});
 const reply = new EncodedReply(codec, {
   rcode: 'NOERROR',
   answers: [{ type: 'SRV', class: 'IN', name, ttl: 0, data: { priority: 1, weight: 1, port: 80, target: 'a.consul' } }],
@@ -39,10 +44,7 @@ const service = { Name: 'web', Port: 80, Tags: ['a'], Meta: { zone: 'z' }, Weigh
 export const DISCOVERY = {
   'DNS queries': {
     errors: [],
-    samples: [
-      codec.encode({ questions }),
-      codec.encode({ questions, additionals: [{ type: 'OPT', name: '.', options }] }),
-    ],
+    samples: [codec.encode({ questions }), codec.encode({ questions, additionals: [edns] })],
     decode: answer,
   },
   'Consul registrations': {

@@ -1,31 +1,38 @@
 /** Fuzz targets for the etcd gateway's protocols and for etcd's database files. */
 import { createServer } from 'node:http';
 import { Duplex } from 'node:stream';
-import { built, text } from './built.js';
+import { encodeBatch, encodeCommand } from '../../../packages/cluster/src/core/codec/index.ts';
+import { CoreMachine } from '../../../packages/cluster/src/core/machine/index.ts';
+import { frame } from '../../../packages/gateways/src/etcd/grpc/call.ts';
+import { MessageAssembler } from '../../../packages/gateways/src/etcd/grpc/frames.ts';
+import { serveGrpc } from '../../../packages/gateways/src/etcd/grpc/server.ts';
+import * as timeouts from '../../../packages/gateways/src/etcd/grpc/timeout.ts';
+import { HpackDecoder } from '../../../packages/gateways/src/etcd/h2/hpack-decoder.ts';
+import { HpackEncoder } from '../../../packages/gateways/src/etcd/h2/hpack-encoder.ts';
+import { decodeHuffman } from '../../../packages/gateways/src/etcd/h2/huffman.ts';
+import { PREFACE } from '../../../packages/gateways/src/etcd/h2/protocol.ts';
+import { decodeSettings, encodeSettings } from '../../../packages/gateways/src/etcd/h2/settings.ts';
+import { serveJson } from '../../../packages/gateways/src/etcd/http1/json-gateway.ts';
+import { JsonSplitter } from '../../../packages/gateways/src/etcd/http1/json-splitter.ts';
+import * as auth from '../../../packages/gateways/src/etcd/messages/auth.ts';
+import * as cluster from '../../../packages/gateways/src/etcd/messages/cluster.ts';
+import * as election from '../../../packages/gateways/src/etcd/messages/election.ts';
+import * as health from '../../../packages/gateways/src/etcd/messages/health.ts';
+import * as kv from '../../../packages/gateways/src/etcd/messages/kv.ts';
+import * as lease from '../../../packages/gateways/src/etcd/messages/lease.ts';
+import * as lock from '../../../packages/gateways/src/etcd/messages/lock.ts';
+import * as maintenance from '../../../packages/gateways/src/etcd/messages/maintenance.ts';
+import * as watch from '../../../packages/gateways/src/etcd/messages/watch.ts';
+import { fromJson, toJson } from '../../../packages/gateways/src/etcd/protobuf/json.ts';
+import { databaseFile } from '../../../packages/gateways/src/etcd/snapshot/database-file.ts';
+import { DatabaseReader } from '../../../packages/gateways/src/etcd/snapshot/database-reader.ts';
+import { toGrpcError } from '../../../packages/gateways/src/etcd/translate/errors.ts';
+import * as target from '../../../packages/gateways/src/http/target.ts';
+import { text } from './inputs.js';
 
 /** @import { Decoder } from './decoders.js' */
 
-const { CoreMachine } = await built('cluster/dist/core/machine/index.js');
-const { encodeBatch, encodeCommand } = await built('cluster/dist/core/codec/index.js');
-const { HpackDecoder } = await built('gateways/dist/etcd/h2/hpack-decoder.js');
-const { HpackEncoder } = await built('gateways/dist/etcd/h2/hpack-encoder.js');
-const { decodeHuffman } = await built('gateways/dist/etcd/h2/huffman.js');
-const { PREFACE } = await built('gateways/dist/etcd/h2/protocol.js');
-const { decodeSettings, encodeSettings } = await built('gateways/dist/etcd/h2/settings.js');
-const { serveGrpc } = await built('gateways/dist/etcd/grpc/server.js');
-const { frame } = await built('gateways/dist/etcd/grpc/call.js');
-const { MessageAssembler } = await built('gateways/dist/etcd/grpc/frames.js');
-const { toGrpcError } = await built('gateways/dist/etcd/translate/errors.js');
-const timeouts = await built('gateways/dist/etcd/grpc/timeout.js');
-const { serveJson } = await built('gateways/dist/etcd/http1/json-gateway.js');
-const { JsonSplitter } = await built('gateways/dist/etcd/http1/json-splitter.js');
-const { fromJson, toJson } = await built('gateways/dist/etcd/protobuf/json.js');
-const target = await built('gateways/dist/http/target.js');
-const { DatabaseReader } = await built('gateways/dist/etcd/snapshot/database-reader.js');
-const { databaseFile } = await built('gateways/dist/etcd/snapshot/database-file.js');
-
-const modules = ['auth', 'cluster', 'election', 'health', 'kv', 'lease', 'lock', 'maintenance', 'watch'];
-const types = (await Promise.all(modules.map((name) => built(`gateways/dist/etcd/messages/${name}.js`))))
+const types = [auth, cluster, election, health, kv, lease, lock, maintenance, watch]
   .flatMap((module) => Object.values(module))
   .filter((value) => typeof value === 'object' && value !== null && 'readInto' in value);
 const typeOf = (/** @type {string} */ name) => types.find((type) => type.name === name);
@@ -116,6 +123,7 @@ const LOG = {
   info() {},
   debug() {},
 };
+/** @type {import('../../../packages/gateways/src/etcd/grpc/method.ts').Method} */
 const method = {
   kind: 'unary',
   request: RangeRequest,
@@ -209,12 +217,12 @@ function assembled(input) {
 
 function database() {
   const machine = new CoreMachine();
-  const asked = [
+  const asked = /** @type {const} */ ([
     { kind: 'lease-grant', id: 7, ttlSeconds: 60 },
     { kind: 'put', key: text('a'), value: text('1'), lease: 7 },
     { kind: 'put', key: text('b'), value: text('2') },
     { kind: 'delete-range', key: text('a') },
-  ];
+  ]);
   for (const [i, command] of asked.entries()) machine.apply(i + 1, encodeBatch([encodeCommand(command)]), undefined);
   const view = machine.freeze();
   return Buffer.concat(Array.from(databaseFile(view, []), ({ bytes }) => Buffer.from(bytes)).slice(0, -1));

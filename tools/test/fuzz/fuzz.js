@@ -25,8 +25,6 @@ const INPUT_MS_MAX = 60_000;
 export function fuzz(name, { seed = 1, ms = 1000, from = 0, count = Number.POSITIVE_INFINITY }) {
   const progress = new Int32Array(new SharedArrayBuffer(4)).fill(-1);
   const worker = new Worker(new URL('./worker.js', import.meta.url), {
-    // Do not inherit `--conditions` flags, which would resolve packages to their TypeScript sources.
-    execArgv: [],
     workerData: { name, seed, from, count, ms, progress },
     resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB_MAX, maxYoungGenerationSizeMb: 16 },
   });

@@ -1,12 +1,17 @@
 /** Fuzz targets for the transactional key-value store. */
-import { built } from './built.js';
+import { decodeKey, decodeValue, encodeKey, encodeValue } from '../../../packages/cluster/src/kv/index.ts';
+import { objectionToRequest } from '../../../packages/cluster/src/ranges/coordinator/admission.ts';
+import { decode, encode } from '../../../packages/cluster/src/ranges/protocol/codec.ts';
+import {
+  clientRequestCodec,
+  peerRequestCodec,
+  replyCodec,
+} from '../../../packages/cluster/src/ranges/protocol/messages.ts';
+import { encode as encoded } from '../../../packages/gateways/src/etcd/protobuf/message.ts';
+import { AtomicWrite, SnapshotRead, Watch } from '../../../packages/gateways/src/kv-connect/messages.ts';
+import * as requests from '../../../packages/gateways/src/kv-connect/requests.ts';
 
 /** @import { Decoder } from './decoders.js' */
-
-const { decodeKey, decodeValue, encodeKey, encodeValue } = await built('cluster/dist/kv/index.js');
-const requests = await built('gateways/dist/kv-connect/requests.js');
-const { AtomicWrite, SnapshotRead, Watch } = await built('gateways/dist/kv-connect/messages.js');
-const { encode: encoded } = await built('gateways/dist/etcd/protobuf/message.js');
 
 const key = encodeKey(['a', 1]);
 const none = new Uint8Array(0);
@@ -15,17 +20,17 @@ const mutations = [1, 2, 3, 9].map((mutationType) => ({
   ...{ sumMin: none, sumMax: none, sumClamp: false },
 }));
 
-const { decode, encode } = await built('cluster/dist/ranges/protocol/codec.js');
-const { clientRequestCodec, peerRequestCodec, replyCodec } = await built('cluster/dist/ranges/protocol/messages.js');
-const { objectionToRequest } = await built('cluster/dist/ranges/coordinator/admission.js');
-
 const id = { client: 'client', sequence: 3, birth: 2 ** 50 };
 const data = new Uint8Array(8);
 const checks = [{ index: 0, key: 'k', timestamp: 5, position: 1 }];
-const sums = [{ kind: 'sum', start: 'k', end: '', encoding: 0, data, expireAtMs: 0 }];
+const sums = /** @type {const} */ ([{ kind: 'sum', start: 'k', end: '', encoding: 0, data, expireAtMs: 0 }]);
 const transaction = { readAt: 7, reads: [{ start: 'a', end: 'b' }], checks, mutations: sums };
-const read = { kind: 'read', at: 7, scans: [{ start: 'a', end: 'b', limit: 3, reverse: true, returns: 'keys' }] };
-const entries = [{ key: 'k', timestamp: 5, position: 1, encoding: 2, data, expireAtMs: 9 }];
+const read = /** @type {const} */ ({
+  kind: 'read',
+  at: 7,
+  scans: [{ start: 'a', end: 'b', limit: 3, reverse: true, returns: 'keys' }],
+});
+const entries = /** @type {const} */ ([{ key: 'k', timestamp: 5, position: 1, encoding: 2, data, expireAtMs: 9 }]);
 
 const shared = { text: 'é☃', pattern: /a/g };
 const values = [
@@ -63,23 +68,26 @@ export const KV = {
   },
   'requests to the ranges': {
     errors: ['BytesError'],
-    samples: [read, { kind: 'commit', id, settledBelow: 1, transaction }, { kind: 'wait', checks }].map((request) =>
-      encode(clientRequestCodec, request),
-    ),
+    samples: /** @type {const} */ ([
+      read,
+      { kind: 'commit', id, settledBelow: 1, transaction },
+      { kind: 'wait', checks },
+    ]).map((request) => encode(clientRequestCodec, request)),
     decode: (input) => objectionToRequest(decode(clientRequestCodec, input)),
   },
   'requests between ranges': {
     errors: ['BytesError'],
-    samples: [read, { kind: 'propose', command: { kind: 'prepare', id, anchor: 'k', part: transaction } }].map(
-      (request) => encode(peerRequestCodec, request),
-    ),
+    samples: /** @type {const} */ ([
+      read,
+      { kind: 'propose', command: { kind: 'prepare', id, anchor: 'k', part: transaction } },
+    ]).map((request) => encode(peerRequestCodec, request)),
     decode: (input) => decode(peerRequestCodec, input),
   },
   'replies of the ranges': {
     errors: ['BytesError'],
-    samples: [{ kind: 'pages', at: 7, pages: [{ entries, count: 1, rest: { start: 'l', end: 'm' } }] }].map((reply) =>
-      encode(replyCodec, reply),
-    ),
+    samples: /** @type {const} */ ([
+      { kind: 'pages', at: 7, pages: [{ entries, count: 1, rest: { start: 'l', end: 'm' } }] },
+    ]).map((reply) => encode(replyCodec, reply)),
     decode: (input) => decode(replyCodec, input),
   },
   'V8 values': {

@@ -1,34 +1,35 @@
 /** Fuzz targets for the native protocol between nodes and clients. */
-import { built, text } from './built.js';
+
+import { decodeRevision } from '../../../packages/cluster/src/client/data-loss-detector.ts';
+import { decodeMembers } from '../../../packages/cluster/src/client/requester.ts';
+import * as commands from '../../../packages/cluster/src/commands/encoding.ts';
+import * as answers from '../../../packages/cluster/src/commands/responses.ts';
+import { CoreMachine } from '../../../packages/cluster/src/core/machine/index.ts';
+import { decodeInSlices } from '../../../packages/cluster/src/core/machine/large-responses.ts';
+import { runToEnd, WorkMeter } from '../../../packages/cluster/src/core/machine/work-meter.ts';
+import * as leases from '../../../packages/cluster/src/core/service/lease-status.ts';
+import * as admin from '../../../packages/cluster/src/protocol/codec/admin-requests.ts';
+import * as keys from '../../../packages/cluster/src/protocol/codec/key-requests.ts';
+import * as statuses from '../../../packages/cluster/src/protocol/codec/statuses.ts';
+import * as txns from '../../../packages/cluster/src/protocol/codec/txn-requests.ts';
+import * as users from '../../../packages/cluster/src/protocol/codec/users.ts';
+import * as watches from '../../../packages/cluster/src/protocol/codec/watches.ts';
+import { ItemWriter, readItems } from '../../../packages/cluster/src/protocol/envelope.ts';
+import * as failures from '../../../packages/cluster/src/protocol/failures.ts';
+import { coreError } from '../../../packages/cluster/src/protocol/messages.ts';
+import * as snapshots from '../../../packages/cluster/src/raft/snapshot-messages.ts';
+import * as header from '../../../packages/cluster/src/storage/snapshot-format.ts';
+import * as wire from '../../../packages/cluster/src/wire/index.ts';
+import { ByteReader, ByteWriter } from '../../../packages/patterns/src/base/index.ts';
+import { NodeId } from '../../../packages/patterns/src/consensus/raft/index.ts';
+import { streamOf, text } from './inputs.js';
 
 /** @import { Decoder } from './decoders.js' */
 
-const { ByteReader, ByteWriter } = await built('patterns/dist/base/index.js');
-const wire = await built('cluster/dist/wire/index.js');
-const snapshots = await built('cluster/dist/raft/snapshot-messages.js');
-const { ItemWriter, readItems } = await built('cluster/dist/protocol/envelope.js');
-const failures = await built('cluster/dist/protocol/failures.js');
-const { coreError } = await built('cluster/dist/protocol/messages.js');
-const commands = await built('cluster/dist/commands/encoding.js');
-const answers = await built('cluster/dist/commands/responses.js');
-const admin = await built('cluster/dist/protocol/codec/admin-requests.js');
-const keys = await built('cluster/dist/protocol/codec/key-requests.js');
-const txns = await built('cluster/dist/protocol/codec/txn-requests.js');
-const watches = await built('cluster/dist/protocol/codec/watches.js');
-const statuses = await built('cluster/dist/protocol/codec/statuses.js');
-const users = await built('cluster/dist/protocol/codec/users.js');
-const { CoreMachine } = await built('cluster/dist/core/machine/index.js');
-const { decodeInSlices } = await built('cluster/dist/core/machine/large-responses.js');
-const { runToEnd, WorkMeter } = await built('cluster/dist/core/machine/work-meter.js');
-const leases = await built('cluster/dist/core/service/lease-status.js');
-const { decodeRevision } = await built('cluster/dist/client/data-loss-detector.js');
-const { decodeMembers } = await built('cluster/dist/client/requester.js');
-const header = await built('cluster/dist/storage/snapshot-format.js');
-
-const configuration = { voters: [1, 2, 3], outgoing: [], learners: [4], learnersNext: [] };
-const permission = { access: 'read-write', key: text('k'), rangeEnd: text('l') };
+const configuration = { voters: [1, 2, 3].map(NodeId.of), outgoing: [], learners: [NodeId.of(4)], learnersNext: [] };
+const permission = /** @type {const} */ ({ access: 'read-write', key: text('k'), rangeEnd: text('l') });
 const kv = { key: text('k'), value: text('value'), createRevision: 2, modRevision: 300, version: 3, lease: 7 };
-const range = {
+const range = /** @type {const} */ ({
   kind: 'range',
   key: text('k'),
   rangeEnd: text('l'),
@@ -36,18 +37,18 @@ const range = {
   revision: 300,
   sortOrder: 'descend',
   sortTarget: 'mod',
-};
-const put = { kind: 'put', key: text('k'), value: text('value'), lease: 7, prevKv: true };
-const remove = { kind: 'delete-range', key: text('k'), rangeEnd: text('l'), prevKv: true };
-const compare = [
+});
+const put = /** @type {const} */ ({ kind: 'put', key: text('k'), value: text('value'), lease: 7, prevKv: true });
+const remove = /** @type {const} */ ({ kind: 'delete-range', key: text('k'), rangeEnd: text('l'), prevKv: true });
+const compare = /** @type {const} */ ([
   { key: text('k'), target: 'version', result: 'greater', operand: 3 },
   { key: text('k'), rangeEnd: text('l'), target: 'value', result: 'equal', operand: text('x') },
-];
-const inner = { kind: 'txn', compare: [], success: [put], failure: [range] };
-const txn = { kind: 'txn', compare, success: [put, range, inner], failure: [remove] };
+]);
+const inner = /** @type {const} */ ({ kind: 'txn', compare: [], success: [put], failure: [range] });
+const txn = /** @type {const} */ ({ kind: 'txn', compare, success: [put, range, inner], failure: [remove] });
 
 const member = { id: 1, name: 'n1', peerAddress: 'n1:1', clientUrls: ['http://n1:2'], isLearner: true };
-const alarm = { kind: 'alarm', action: 'activate', memberId: 1, alarm: 'no-space' };
+const alarm = /** @type {const} */ ({ kind: 'alarm', action: 'activate', memberId: 1, alarm: 'no-space' });
 
 /**
  * Creates a fuzz target from a reader, a writer and sample values.
@@ -161,7 +162,7 @@ function itemsFrame(seen) {
 
 async function snapshot() {
   const machine = new CoreMachine();
-  const asked = [
+  const asked = /** @type {const} */ ([
     { kind: 'common-version', version: 3, members: [] },
     put,
     { ...put, lease: 0 },
@@ -171,7 +172,7 @@ async function snapshot() {
     { kind: 'users', action: 'add-user', user: 'u', role: '', secret: 'x' },
     { kind: 'users', action: 'add-role', user: '', role: 'r', secret: '' },
     { kind: 'users', action: 'permit', user: '', role: 'r', secret: '', permission },
-  ];
+  ]);
   for (const [i, command] of asked.entries()) {
     machine.apply(i + 1, commands.encodeBatch([commands.encodeCommand(command)]), undefined);
   }
@@ -183,13 +184,13 @@ async function snapshot() {
 /** @param {Uint8Array} input */
 async function restored(input) {
   const middle = input.length >> 1;
-  await new CoreMachine().restore([input.subarray(0, middle), input.subarray(middle)]);
+  await new CoreMachine().restore(streamOf(input.subarray(0, middle), input.subarray(middle)));
 }
 
-const responses = [
+const responses = /** @type {const} */ ([
   { kind: 'range', revision: 300, kvs: [kv], more: true, count: 2 },
   { kind: 'txn', revision: 3, succeeded: true, responses: [{ kind: 'put', revision: 3, prevKv: kv }] },
-].map(answers.encodeResponse);
+]).map(answers.encodeResponse);
 const hello = { versionMin: 7, versionMax: 7, clusterId: 7 };
 const mark = { index: 9, term: 2, configuration };
 
@@ -202,10 +203,10 @@ export const NATIVE = {
   // No round trip here: a hello of an unsupported version decodes, so that the node can reject it.
   hello: {
     errors: ['WireError'],
-    samples: [
-      { ...hello, role: 'peer', from: 1, to: 2, incarnation: 3 },
+    samples: /** @type {const} */ ([
+      { ...hello, role: 'peer', from: NodeId.of(1), to: NodeId.of(2), incarnation: 3 },
       { ...hello, role: 'client', clientId: 'c' },
-    ].map(wire.encodeHello),
+    ]).map(wire.encodeHello),
     decode: wire.decodeHello,
   },
   welcome: whole(wire.decodeWelcome, wire.encodeWelcome, 'WireError', {
@@ -247,7 +248,7 @@ export const NATIVE = {
   }),
   commands: {
     errors: ['CoreError'],
-    samples: [put, txn, remove, { kind: 'add', key: text('k'), by: 2 }, alarm].map((command) =>
+    samples: /** @type {const} */ ([put, txn, remove, { kind: 'add', key: text('k'), by: 2 }, alarm]).map((command) =>
       commands.onBehalfOf(
         { name: 'u', generation: 3 },
         commands.encodeCommand(command, { session: 5, sequence: 6, acknowledgedBelow: 4 }),
@@ -280,10 +281,10 @@ export const NATIVE = {
   }),
   'watch messages': {
     errors: ['CoreError'],
-    samples: [
+    samples: /** @type {const} */ ([
       { kind: 'events', revision: 300, events: [{ type: 'put', kv, prevKv: kv }] },
       { kind: 'canceled', revision: 3, reason: 'why', compactRevision: 2 },
-    ].map(watches.encodeWatchMessage),
+    ]).map(watches.encodeWatchMessage),
     decode: watches.decodeWatchMessage,
     encode: watches.encodeWatchMessage,
   },

@@ -1,40 +1,49 @@
 /** Fuzz targets for text formats: histories, fault schedules, lab links and addresses. */
 import { readFileSync } from 'node:fs';
-import { built, text } from './built.js';
+import * as actorFrames from '../../../packages/actors/src/calls/frames.ts';
+import { MembersFile } from '../../../packages/cluster/src/node/members-file.ts';
+import * as addresses from '../../../packages/cluster/src/protocol/addresses.ts';
+import { replaceText } from '../../../packages/cluster/src/storage/text-file.ts';
+import { parametersIn, readBody } from '../../../packages/dashboard/src/http/body.ts';
+import { parseTypedKey } from '../../../packages/dashboard/src/page/cluster/calls/key.ts';
+import { formatRoute, parseRoute } from '../../../packages/dashboard/src/page/cluster/route.ts';
+import * as sections from '../../../packages/dashboard/src/page/views/route.ts';
+import { parseTime } from '../../../packages/dashboard/src/times.ts';
+import {
+  DEFAULT_LINK as DEFAULT_DATA_LINK,
+  formatDataLink,
+  readDataLink,
+} from '../../../packages/lab/src/data/link.ts';
+import { DEFAULT_LINK, formatLink, readLink } from '../../../packages/lab/src/link/lab-link.ts';
+import * as discovery from '../../../packages/patterns/src/discovery/index.ts';
+import { formatScenario, readScenario } from '../../../packages/scenarios/src/core/index.ts';
+import { formatQuorumSetting, parseQuorumSetting } from '../../../packages/scenarios/src/store/measure/setting.ts';
+import {
+  kvVocabulary,
+  readBankHistory,
+  readHistory,
+  readListAppendHistory,
+  registerVocabulary,
+} from '../../../packages/sim/src/check/index.ts';
+import { SimDisk } from '../../../packages/sim/src/disk/index.ts';
+import { formatFaults, parseFaults } from '../../../packages/sim/src/nemesis/index.ts';
+import { streamOf, text } from './inputs.js';
 
 /** @import { Decoder } from './decoders.js' */
 
-const { kvVocabulary, readBankHistory, readHistory, readListAppendHistory, registerVocabulary } =
-  await built('sim/dist/check/index.js');
-const { formatFaults, parseFaults } = await built('sim/dist/nemesis/index.js');
-const { formatScenario, readScenario } = await built('scenarios/dist/core/index.js');
-const { formatQuorumSetting, parseQuorumSetting } = await built('scenarios/dist/store/measure/setting.js');
-const { DEFAULT_LINK, formatLink, readLink } = await built('lab/dist/link/lab-link.js');
-const { DEFAULT_LINK: DEFAULT_DATA_LINK, formatDataLink, readDataLink } = await built('lab/dist/data/link.js');
-const { formatRoute, parseRoute } = await built('dashboard/dist/page/cluster/route.js');
-const sections = await built('dashboard/dist/page/views/route.js');
-const { parametersIn, readBody } = await built('dashboard/dist/http/body.js');
-const { parseTypedKey } = await built('dashboard/dist/page/cluster/calls/key.js');
-const discovery = await built('patterns/dist/discovery/index.js');
-const actorFrames = await built('actors/dist/calls/frames.js');
-const addresses = await built('cluster/dist/protocol/addresses.js');
-const { MembersFile } = await built('cluster/dist/node/members-file.js');
-const { replaceText } = await built('cluster/dist/storage/text-file.js');
-const { SimDisk } = await built('sim/dist/disk/index.js');
-
 const sample = (/** @type {string} */ name) =>
   readFileSync(new URL(`../../../packages/sim/src/check/testdata/${name}`, import.meta.url)).subarray(0, 2000);
-const faults = [
+const faults = /** @type {const} */ ([
   { kind: 'kill', atMs: 400, forMs: 20, nodes: ['n1'] },
   { kind: 'cut', atMs: 1, forMs: 2, shape: 'one', cuts: [{ from: 'n1', to: 'n2' }] },
-];
+]);
 
 /** @param {Uint8Array} input */
 async function members(input) {
   const disk = new SimDisk();
   await disk.makeDirectory('/data');
   await replaceText(disk, '/data', 'members.json', input.toString());
-  return new MembersFile({ disk, log: { warn() {} } }, '/data').read();
+  return new MembersFile({ disk, log: { debug() {}, info() {}, warn() {}, error() {} } }, '/data').read();
 }
 
 /** @type {Readonly<Record<string, Decoder>>} */
@@ -135,12 +144,17 @@ export const TEXTS = {
   'bodies of dashboard actions': {
     errors: ['HttpError'],
     samples: [JSON.stringify({ queue: 'mail', id: 'a' })],
-    decode: async (input) => parametersIn(await readBody([input])),
+    decode: async (input) => parametersIn(await readBody(streamOf(input))),
   },
   'typed keys': {
     errors: [],
     samples: ['a/b\\x00\\u{1f44b}\\\\'],
     decode: (input) => parseTypedKey(input.toString()),
+  },
+  'typed times': {
+    errors: [],
+    samples: ['2030-01-31 9:00:01.5 +02:00', 'yesterday 4:40 pm', '1h30m', '2 days ago'],
+    decode: (input) => parseTime(input.toString(), new Date(0)),
   },
   addresses: {
     errors: ['RangeError', 'CoreError'],

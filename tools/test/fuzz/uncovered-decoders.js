@@ -32,7 +32,7 @@ const called = await functionsCalled(async () => {
 const uncovered = ['cluster', 'dashboard', 'gateways', 'lab', 'scenarios', 'sim']
   .flatMap((name) => decodersOf(name))
   .filter(({ file, name }) => {
-    const place = pathToFileURL(join(PACKAGES, file.replace('/src/', '/dist/').replace(/\.tsx?$/, '.js'))).href;
+    const place = pathToFileURL(join(PACKAGES, file)).href;
     return !called.has(`${place} ${name}`) && !TRUSTED_INPUT.some((path) => path.test(file));
   });
 process.stdout.write(`${JSON.stringify(uncovered.map(({ file, name }) => `${file} ${name}`))}\n`);

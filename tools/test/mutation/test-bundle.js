@@ -18,7 +18,6 @@ export async function bundleTest(file, sourceOf) {
     input: file,
     platform: 'node',
     external: [/^node:/, 'fast-check'],
-    resolve: { conditionNames: ['quorate:source'] },
     plugins: [
       {
         name: 'mutants',

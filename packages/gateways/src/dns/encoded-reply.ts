@@ -67,7 +67,7 @@ export class EncodedReply {
   }
 
   /** Returns the response to `query`, which was decoded from `message`, in at most `bytesMax` bytes. */
-  write(message: Buffer, { questionEnd, edns }: Query, bytesMax: number, random: RandomStream): Buffer {
+  write(message: Buffer, { questionEnd, edns }: Query, bytesMax: number, random: Pick<RandomStream, 'below'>): Buffer {
     const out = Buffer.allocUnsafe(Math.min(bytesMax, questionEnd + this.#recordBytes));
     const end = out.length - (edns === undefined ? 0 : this.#opt.length);
     const answers = this.#answers;
