@@ -1,6 +1,6 @@
 /**
  * One claim of a run: resumes or replays its function, and drives the kernel until the run waits, finishes or is stuck.
- * One level-triggered loop looks at the state and does the next thing.
+ * One loop looks at the current state, performs the next action, and repeats.
  */
 import { WakeableWait } from '@quorate/env/async';
 import { offAbort, onAbort } from '@quorate/patterns/base';
@@ -34,7 +34,7 @@ import type { RunCache } from './run-cache.ts';
 import { StepGate } from './step-gate.ts';
 import { SHORT_WAIT_MS, suspend, waitsBegunBy } from './suspension.ts';
 
-/** Longer than any claim that is ending. */
+/** How long `leave()` postpones an attempt. The present claim ends much sooner, so the next claim runs the attempt. */
 const LEFT_MS = 86_400_000;
 /** A replay lets other work run after this many outcomes. */
 const DELIVERIES_PER_SLICE = 200;
@@ -52,7 +52,7 @@ export interface WorkerState {
   readonly draining: AbortSignal;
 }
 
-/** An outcome, if the claim should end. */
+/** The result of one pass of the loop: the outcome that ends the claim, or undefined to continue. */
 type Next = QueueOutcome | Promise<QueueOutcome | undefined> | undefined;
 type Progress<Kind> = WorkflowProgress<ErrorDetails> & { readonly kind: Kind };
 
@@ -73,7 +73,7 @@ export class Activation implements ExecutingRun {
   readonly #worker: WorkerState;
   readonly #claim: HeldJob;
   readonly #pause: WakeableWait;
-  /** How many records of the inbox the run had read when it was suspended, if that is known. */
+  /** How many records of the inbox the run had read at its last suspension. Infinity if this worker did not keep it. */
   #seenBefore: number = Number.POSITIVE_INFINITY;
   #deliveries = 0;
   /** Set once the function has seen the journal that earlier claims have written. */
@@ -134,7 +134,10 @@ export class Activation implements ExecutingRun {
     return this.#ownSearches;
   }
 
-  /** Never rejects. Resolves with undefined if the claim should be left to expire. */
+  /**
+   * Executes the run, and never rejects. Resolves with the outcome of the claim, or with undefined if the claim should
+   * be left to expire.
+   */
   async run(run: WorkflowFunction<never, unknown, unknown>): Promise<QueueOutcome | undefined> {
     const { context } = this.definition;
     const { listeners } = context.state(RunStores);
@@ -158,7 +161,7 @@ export class Activation implements ExecutingRun {
         const release = await earlyRelease(this);
         if (release !== undefined) return release;
       }
-      // An attempt that has crashed may have left chunks behind.
+      // A step that was running during a crash may have left chunks in the run's output.
       if (this.#claim.job.crashes > 0) await this.output.load();
       this.host.onDefect = this.#wake;
       this.progress.onChange = () => this.#saveProgress();
@@ -197,7 +200,8 @@ export class Activation implements ExecutingRun {
     this.work.trackWrite(written);
     if (entry.kind === 'abandoned' && this.host.taskOf(entry.call)?.limits)
       this.work.track(this.gate.abandon(entry.call));
-    // A step that is given up between its attempts may have emitted chunks under an earlier claim.
+    // If a step is abandoned between two attempts, the output may still have chunks that it emitted under an earlier
+    // claim. So the output is opened even if this claim has not used it.
     if ('call' in entry && entry.call.type === 'step')
       this.outputIf(entry.kind === 'abandoned' && entry.tookMs === undefined)?.confirm(entry, written);
     return written;
@@ -224,7 +228,9 @@ export class Activation implements ExecutingRun {
 
   readonly #wake = (): void => this.#pause.wake();
 
-  /** Whether the function is dropped after every record, so that a test exercises its replay. */
+  /**
+   * Whether the test sandbox releases the run after every record, so that tests exercise the replay of its function.
+   */
   get #repeats(): boolean {
     return this.definition.context.sandbox?.repeats === true;
   }
@@ -233,7 +239,10 @@ export class Activation implements ExecutingRun {
     return Math.floor(this.definition.context.serverClock.now());
   }
 
-  /** Continues with the function that this worker has kept, if it still matches what is stored. */
+  /**
+   * Resumes the suspended function that this worker has cached. Returns false if the cache has none, or if the stored
+   * run no longer matches it.
+   */
   async #resume(): Promise<boolean> {
     const kept = this.#worker.cache.take(this.jobId);
     if (kept?.data !== this.#claim.job.data) return false;
@@ -246,13 +255,18 @@ export class Activation implements ExecutingRun {
   #load(): Promise<void> {
     const { definition, store } = this;
     this.host = new FunctionHost(definition.context.env, checkerOf(definition, store));
-    // A child records its return. Otherwise a cancellation could change the outcome that its parent has been told.
+    // A child records in its journal that its function has returned. Otherwise a later cancellation could change the
+    // outcome that the child has already reported to its parent.
     this.host.kernel.recordsReturn = this.data.parent !== undefined;
     this.journal = new Journal(this, this.host.kernel);
     return this.journal.load((calls) => checkParent(this).then(() => this.output.forget(calls)));
   }
 
-  /** @param isGraceful Whether the steps that still succeed are recorded. */
+  /**
+   * Interrupts the running steps, so that the claim can end.
+   *
+   * @param isGraceful Whether to wait for those steps, and to record the ones that still succeed.
+   */
   #interrupt(isGraceful: boolean, reason: unknown): void {
     if (isGraceful) this.work.halt ??= () => RELEASE;
     else {
@@ -266,7 +280,8 @@ export class Activation implements ExecutingRun {
 
   async #loop(): Promise<QueueOutcome> {
     const { kernel } = this.host;
-    // One read between two decisions is enough. More would let a stream of signals hold up the run.
+    // The inbox is read at most once between two decisions of the kernel. Otherwise a constant stream of signals would
+    // keep the loop reading, and the run could not advance.
     for (let hasRefreshed = false; ;) {
       if (this.work.failure !== undefined) throw this.work.failure.error;
       if (this.work.writes > 0) await this.#pause.until(Infinity);
@@ -310,14 +325,15 @@ export class Activation implements ExecutingRun {
         { feature: 'workflow', name, isAtLeastOnce: false, asyncContext: 'current' },
         () => {},
       );
-    // Otherwise a step could continue during the turn, and its calls would pass for those of the function.
+    // Let the pending promise callbacks of running steps finish first. If one ran during the function's turn, its `wf`
+    // calls would be mistaken for calls of the function.
     if (this.work.steps.size > 0) await microtasksDrained();
     await this.host.deliver(deliveries);
   }
 
   /**
-   * Waits for a change. Messages from other processes are noticed by polling, at multiples of the interval, so that the
-   * runs of a worker share one request.
+   * Waits until the loop is woken, `untilMs` has come, or the inbox is due to be polled for messages from other
+   * processes. Polls happen at multiples of `pollMs`, so that all runs of a worker share one request.
    */
   async #waitUntil(untilMs: number | undefined): Promise<undefined> {
     const { env, serverClock } = this.definition.context;
@@ -331,7 +347,10 @@ export class Activation implements ExecutingRun {
     for (const step of this.work.steps.values()) step.announce(pollMs);
   }
 
-  /** Usually the run has nothing more to do, and its settlement carries the entries. */
+  /**
+   * Executes effects while no other work is in flight. If they only begin sleeps and receives, the run can usually be
+   * suspended immediately. The release then carries their entries, which saves a write.
+   */
   #beginWaits(effects: readonly Effect[]): Next {
     const { journal, kernel } = this;
     const isPlain = !kernel.hasChildren && !journal.isStale && journal.continued === undefined && !this.#repeats;
@@ -359,8 +378,9 @@ export class Activation implements ExecutingRun {
   }
 
   /**
-   * The entry tells a redrive that the run has stopped at a failure, and at which. It must be the last one, although
-   * the calls in flight may record something while it is being written.
+   * Makes a run stuck whose function has failed under `whenFailed: 'stuck'`. A `paused` entry first records the failure
+   * for a later redrive. That entry must be the last in the journal, so it is written again if a call in flight has
+   * recorded something meanwhile.
    */
   async #paused(defect: Defect): Promise<QueueOutcome> {
     while (this.journal.lastKind !== 'paused' || this.work.writes > 0)

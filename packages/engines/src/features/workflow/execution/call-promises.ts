@@ -1,12 +1,12 @@
 /**
- * The promises of a workflow function's calls. They see how they are used, so that a `receive` that has lost a race
- * takes no signal, and `wf.race()` can find the calls behind its losers.
+ * The promises of a workflow function's calls. They detect how the function uses them, so that a `receive` that has
+ * lost a race takes no signal, and `wf.race()` can find the calls behind its losers.
  *
  * They are native promises with a prototype of their own, and settle exactly when a plain promise would. An `await`
- * reads their `constructor`. A combinator reads it too, and then passes the same resolving function to the `then()` of
- * each member. Once a member has called that function, the others have lost. The other members of a race are followed
- * in the same way, from the moment at which race-watch.ts sees them.
- * See docs/internals/workflows.md#promises.
+ * reads their `constructor`. A combinator, such as `Promise.race()`, reads it too, and then passes the same resolving
+ * function to the `then()` of each member. Once a member has called that function, the others have lost. A race may
+ * also have members that are not calls, such as the promises of async functions. Those get the same prototype when
+ * race-watch.ts sees them. See docs/internals/workflows.md#promises.
  */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { promiseField } from './promise-field.ts';
@@ -16,13 +16,19 @@ import { isPlainPromise, observe } from './rejections.ts';
 
 type Callback = (outcome: unknown) => unknown;
 
-/** Async functions return the runtime's own promises, whatever the global is. */
+/** The built-in `Promise`. An async function returns its instances even if the global `Promise` has been replaced. */
 const NativePromise = /* @__PURE__ */ (() => (async () => {})().constructor as PromiseConstructor)();
 const RESOLVED = /* @__PURE__ */ NativePromise.resolve();
 const links = /* @__PURE__ */ promiseField<Link>();
-/** The members of each combinator: the promises whose `then()` has got one resolving function, by that function. */
+/**
+ * Maps a resolving function of a combinator, such as `Promise.race()`, to the members whose `then()` was passed that
+ * function.
+ */
 const rivals = new WeakMap<object, Link[]>();
-/** The link whose `constructor` was read last. That is an `await`, unless the `then()` of a combinator follows. */
+/**
+ * The link of the promise whose `constructor` was read last. That read comes from an `await`, unless a combinator calls
+ * the promise's `then()` next.
+ */
 let lastRead: Link | undefined;
 /** Set while this file calls a native method, which also reads `constructor`. */
 let isNative = false;
@@ -51,13 +57,18 @@ function natively<T>(call: () => T): T {
   }
 }
 
-/** The runtime's resolving functions have no name and no source. Only the first call of one has an effect. */
+/**
+ * Whether a callback is the built-in `resolve` or `reject` function of a promise. Those have no name and no source
+ * text. A promise settles only once, so the members of a race that share one of them compete.
+ */
 const isResolver = (callback: unknown): callback is Callback =>
   typeof callback === 'function' &&
   callback.name === '' &&
   /^function ?\(\) \{\s*\[native code\]\s*\}$/.test(Function.prototype.toString.call(callback));
 
-/** Counts the `await` that has last read `constructor`. Call this at the end of each turn. */
+/**
+ * Records the last read of a promise's `constructor` as an `await` of that promise. Call this at the end of each turn.
+ */
 export function countAwait(): void {
   lastRead?.addUser();
   lastRead?.use(false);
@@ -127,10 +138,12 @@ function attach<T>(promise: Promise<T>, link: Link): Promise<T> {
   return Object.setPrototypeOf(promise, PROTOTYPE);
 }
 
-/** Follows the promise of a call. Its rejection never counts as unhandled for the process. */
+/** Starts to track how the function uses the promise of a call. The process never sees its rejection as unhandled. */
 export const follow = <T>(promise: Promise<T>, origin: Origin): Promise<T> => attach(promise, new Link([], origin));
 
-/** Follows a value that workflow code has put into a race, if it is a promise of the runtime's own. */
+/**
+ * Starts to track a value that workflow code has put into a race, if it is a plain built-in promise. Returns `value`.
+ */
 export function followMember(value: unknown): unknown {
   const races = isPlainPromise(value) && Object.isExtensible(value) ? currentRaces() : undefined;
   return races === undefined ? value : follow(value as Promise<unknown>, races.addRacer());
@@ -139,7 +152,7 @@ export function followMember(value: unknown): unknown {
 /** Whether `value` is the promise of a call, or derives from one. */
 export const isCancellable = (value: unknown): boolean => links.get(value)?.isCancellable === true;
 
-/** `Promise.race()` for promises that are followed. It cancels them when it is decided. */
+/** Like `Promise.race()`, for promises that `follow()` tracks. Once the race is decided, it cancels their calls. */
 export function raceOf(members: readonly Promise<unknown>[]): Promise<unknown> {
   const sources = members.map((member) => links.get(member)!);
   const race = new Promise((resolve, reject) => {

@@ -2,7 +2,7 @@
 import { fieldOf } from '@quorate/patterns/base';
 import type { WorkflowCauses } from '@quorate/patterns/workflow';
 
-/** Bounds the walk through an error whose getters keep returning new ones. */
+/** The most values to inspect inside one thrown error. Its getters could return new errors forever. */
 const PARTS_MAX = 1_000_000;
 
 export class CallErrors {
@@ -34,7 +34,11 @@ export class CallErrors {
     return { outcomes: found, isCollected: isCollected || found.length > 1 };
   }
 
-  /** A function may copy messages in place of errors. Unless it has collected several, it has copied the latest. */
+  /**
+   * Returns the outcome numbers of the failed calls whose error messages appear in `text`. A function may quote a
+   * message instead of wrapping the error. If several calls have the same message, only the latest counts, unless the
+   * function has collected errors, as in an `AggregateError`.
+   */
   #quotedIn(text: string, isCollected: boolean): number[] {
     const quoted = [...this.#outcomes].filter(
       ([{ message }]) => typeof message === 'string' && message !== '' && text.includes(message),

@@ -1,4 +1,7 @@
-/** Starts and cancels the children of a run, and reports the run's own end to its parent. All of it can be repeated. */
+/**
+ * Starts and cancels the children of a run, and reports the run's own end to its parent. Each of these operations is
+ * safe to repeat.
+ */
 
 import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
@@ -41,25 +44,31 @@ interface NewChild extends Child {
 export interface ParentRun extends ClaimedRun {
   /** The run's key, if that has only one slot. */
   readonly orderedKey: string | undefined;
-  /** The call that started the run. Its children inherit that call's context. */
+  /** The application's call that started the run. The run's children inherit the context of that call. */
   readonly caller: Caller;
   readonly journal: Journal;
   append(entry: Entry): Promise<void>;
 }
 
-/** Thrown if a child would wait for a key that is not released before the child has ended. */
+/** Thrown if a child needs an ordered key that its parent or another ancestor holds. Each would wait for the other. */
 export class KeyDeadlock extends Error {}
 
-/** The limits of the children that one request starts. Workers begin with them while the next are being added. */
+/**
+ * The most children that one request adds, and the total length of their payloads. Workers can begin the first children
+ * while the next request adds more.
+ */
 const JOBS_MAX = 200;
 const LENGTH_MAX = 2 ** 21;
-/** Bounds the inputs and results that a check holds in memory. */
+/** The most children whose jobs are read together. It limits the memory that their inputs and results take. */
 const CHECKED_AT_ONCE = 100;
-/** A child that is created only to be cancelled must not begin before its message has arrived. */
+/**
+ * The start delay of a child that is created only to be cancelled. It must not begin before the cancellation arrives.
+ */
 const HELD_MS = 365 * 86_400_000;
 
 /**
- * The longest time for which a child tells its parent that it is kept, because other workers may have a lower `keepMs`.
+ * A child's result tells its parent until when retention keeps the child's job. This caps that period, because other
+ * workers may have a lower `keepMs`.
  */
 const KEPT_MAX_MS = 60_000;
 
@@ -72,19 +81,23 @@ export function checkChild(context: Context<unknown>, { workflow, options }: Chi
 export class Children {
   readonly #run: ParentRun;
   /**
-   * The children that were started or cancelled under this claim. They may have ended before, and then send nothing.
+   * The children that were started or cancelled under this claim. One that had already ended sends no result, so
+   * `reconcile()` checks them.
    */
   readonly #addressed = new Map<string, Child>();
   /** The keys of the calls that were cancelled under this claim. */
   readonly #cancelled = new Set<string>();
-  /** Maps a workflow and an ordered key to the id of the run that holds the key: this run or an ancestor. */
+  /** The ordered keys that this run and its ancestors hold. Maps `<workflow>/<key>` to the id of the holding run. */
   #holders: Promise<Map<string, string>> | undefined;
 
   constructor(run: ParentRun) {
     this.#run = run;
   }
 
-  /** Starts children. Each is recorded only once it exists, so a crash in between starts it again. */
+  /**
+   * Starts children. The journal records a child as started only once its job exists. After a crash in between, the
+   * replay repeats the start.
+   */
   async start(children: readonly NewChild[]): Promise<void> {
     const wanted = children.filter((child) => !child.isCancelled || this.#mayExist(child));
     await this.#checkKeys(children);
@@ -106,11 +119,12 @@ export class Children {
         await this.#add(workflow, group.slice(first, next), jobs, proof);
       }
     }
-    // A child that ended before a redrive sends no message, and its outcome must not wait until the run is idle.
+    // After a redrive, a child may have ended already, and then sends no result. Check for that now, because
+    // `reconcile()` runs only once this run is idle.
     await this.#checkAll(repeated.filter(({ call }) => this.#addressed.has(workflowCallKey(call))));
   }
 
-  /** @param child If it `isDetached`, the run does not wait for its end. */
+  /** Cancels a child. If `child.isDetached` is set, the run does not wait for the child to end. */
   async cancel(child: Child & { readonly isDetached: boolean }): Promise<void> {
     const id = this.#idOf(child.call);
     this.#cancelled.add(workflowCallKey(child.call));
@@ -120,8 +134,8 @@ export class Children {
   }
 
   /**
-   * Looks for children that have ended without a message: their id was in use, or an operator has cancelled or deleted
-   * their job. It sends those messages itself.
+   * Looks for children that have ended without a message: their id already belonged to a finished run, or an operator
+   * has cancelled or deleted their job. Posts the missing results to this run's inbox.
    *
    * @param isOpen Whether the run is still waiting for a child.
    * @param all The children to check. By default, those that were started or cancelled under this claim.
@@ -131,8 +145,8 @@ export class Children {
   }
 
   /**
-   * Sends the run's outcome to its parent, before the run finishes. If it then fails to finish, its replay has the same
-   * outcome.
+   * Sends the run's outcome to its parent, before the run's job is completed. If the worker crashes in between, the
+   * replay reaches the same outcome.
    */
   report(parent: Parent, outcome: Outcome, keepMs: number): Promise<void> {
     const message = resultMessage(parent, outcome, this.#nowMs);
@@ -141,8 +155,9 @@ export class Children {
   }
 
   /**
-   * Whether an earlier worker may have asked to create this child. Its request may still arrive, so the child is
-   * created in any case, and then cancelled. Runs of format 1 did not announce their children.
+   * Whether an earlier worker may have requested this child's creation. That request may still arrive, so even a
+   * cancelled child must be created, then cancelled. Always true for format 1 runs, which did not record those
+   * requests.
    */
   #mayExist({ call, workflow }: Child): boolean {
     return this.#run.data.token === undefined || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));
@@ -186,7 +201,8 @@ export class Children {
     if (this.#run.isOver) return;
     const retried = new Set(jobs.filter((_, index) => this.#isRetried(children[index]!)));
     const starts = await add(this.#run, this.#storeOf(workflow), { jobs, retried, proof }).catch((error: unknown) => {
-      // No worker can have started these children, and the cancellation of their parent must not fail for them.
+      // If the backend permanently refuses these jobs, no earlier worker can have added them either. So if all the
+      // calls are cancelled, the error is ignored, and does not block the parent's cancellation.
       if (!isLasting(error) || !children.every(({ isCancelled }) => isCancelled)) throw error;
     });
     if (starts === undefined)
@@ -299,7 +315,11 @@ export class Children {
     return this.#post(definition.name, id, message, journal.seen);
   }
 
-  /** @param first The message will not be at an earlier position of that inbox. */
+  /**
+   * Posts a message to the inbox of a run, with a proof if the backend can lose writes.
+   *
+   * @param first A lower bound for the position that the message gets in that inbox.
+   */
   async #post(workflow: string, id: string, message: Message, first: number = 0, keptUntilMs?: number): Promise<void> {
     const own = await this.#run.journal.proof();
     const proof = own && { ...own, ...(keptUntilMs !== undefined && { keptUntilMs }) };

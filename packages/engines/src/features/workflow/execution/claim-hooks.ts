@@ -16,9 +16,10 @@ export function identifyRun(name: string, job: ClaimedQueueJob): Pick<Work, 'kin
 }
 
 /**
- * Runs one claim of a run. `next()` lasts until the run waits or ends, and rejects if it has failed or is stuck.
+ * Runs one claim of a run, inside the `around` hook if there is one. The hook's `next()` lasts until the run waits or
+ * ends, and rejects if the run has failed or is stuck.
  *
- * @param activate Never rejects.
+ * @param activate Executes the run. It never rejects.
  */
 export async function runClaim(
   definition: Definition,
@@ -49,7 +50,8 @@ async function around(
     );
   } catch (error) {
     if (ended === undefined) return callbackOutcome({ definition, id }, job, error);
-    // The outcome follows from the journal, so another claim would only repeat it.
+    // The hook has thrown after the run was executed. The run's outcome stands, because a retry would replay the same
+    // journal and reach the same outcome. So the hook's own error only causes a warning.
     if (error !== ended.outcome?.[FINAL_ERROR])
       context.warnings.once('QUORATE_LISTENER', `run ${id} has continued, but ${reasonOf(error)}`, {
         key: reasonOf(error),

@@ -1,4 +1,6 @@
-/** Decides `wf.isReplaying`: the function repeats itself while the journal has calls that it has yet to make. */
+/**
+ * Decides `wf.isReplaying`. A function is replaying while its journal has calls that this execution has not made yet.
+ */
 import type { WorkflowCallId } from '@quorate/patterns/workflow';
 import type { Entry } from '../storage/format.ts';
 
@@ -10,7 +12,10 @@ export class EarlierCalls {
   #hasEnded = false;
   #hasStarted = false;
 
-  /** Adds an entry of the journal. It ignores entries after the function's start, which this execution has written. */
+  /**
+   * Adds an entry of the journal. Does nothing once the function has started, because later entries come from this
+   * execution.
+   */
   add(entry: Entry): void {
     if (this.#hasStarted) return;
     if ('call' in entry) this.#unmade.add(keyOf(entry.call));

@@ -19,7 +19,10 @@ const END = new Operation('workflow.end');
 const STUCK = new Operation('workflow.stuck');
 
 const ERROR_MAX_LENGTH = 2000;
-/** The attempts of a run whose codec or schema fails. With delays of up to five minutes, they span about an hour. */
+/**
+ * The most attempts of a run whose codec, schema or `around` hook throws. With delays of up to five minutes, they span
+ * about an hour.
+ */
 const CALLBACK_ATTEMPTS_MAX = 20;
 const CALLBACK_DELAY_MAX_MS = 300_000;
 const POSTPONED_MIN_MS = 1000;
@@ -62,8 +65,8 @@ export function stuckOutcome(
 }
 
 /**
- * Releases a run whose write the backend does not accept yet. The delay grows with the wait, because each attempt adds
- * a note to the journal.
+ * Returns the outcome that releases a run whose write to its parent or child the backend refuses for now. The retry
+ * delay grows with the time already waited, because each retry adds a note to the journal.
  */
 export function postponedOutcome(
   { definition: { context, name }, id, journal }: Run & { readonly journal: Journal },
@@ -76,7 +79,10 @@ export function postponedOutcome(
   return { kind: 'release', delayMs, yieldsSlot: true, follows: journal.follows };
 }
 
-/** Retries a run whose codec, schema or `around` has failed. If that lasts, the run is stuck, so that an operator sees it. */
+/**
+ * Returns the outcome that retries a run whose codec, schema or `around` hook has thrown. After `CALLBACK_ATTEMPTS_MAX`
+ * failures the run becomes stuck instead, so that an operator sees it.
+ */
 export function callbackOutcome(run: Run, { attempt, crashes }: ClaimedQueueJob, error: unknown): QueueOutcome {
   const { context, name } = run.definition;
   const [failures, why] = [attempt - crashes, truncate(reasonOf(error), ERROR_MAX_LENGTH)];
@@ -87,7 +93,10 @@ export function callbackOutcome(run: Run, { attempt, crashes }: ClaimedQueueJob,
   return { kind: 'retry', error: context.values.encodeText(why), delayMs };
 }
 
-/** Reports what the function of a finished run has not awaited. Before its end, it still might have. */
+/**
+ * Warns of a call that the function never awaited, and of a rejection that it never handled. Call this only once the
+ * function has ended, because until then it could still do either.
+ */
 export function warnOfLeftovers({ definition: { context, name }, id }: Run, host: FunctionHost): void {
   const run = `run ${id} of workflow ${name}`;
   const call = host.leftBehind;
@@ -102,10 +111,10 @@ export function warnOfLeftovers({ definition: { context, name }, id }: Run, host
 }
 
 /**
- * Sends a waiting run a message that makes it stuck, on whichever worker claims it. If that fails, the next replay
- * finds the defect again.
+ * Reports a defect of a suspended run, by posting a message that makes the run stuck when any worker claims it. A
+ * failed post is ignored, because the next replay finds the defect again.
  *
- * @param position Identifies the state of the run, so that the reports of several workers count as one.
+ * @param position Identifies the state of the run. It is part of the message's id, so duplicate reports count as one.
  */
 export function reportDefect(
   { definition: { context }, store }: Pick<ClaimedRun, 'definition' | 'store'>,

@@ -11,7 +11,10 @@ import { Orphaned, OrphanInTheWay, orphanOutcome } from './family-writes.ts';
 import { Terminated } from './messages.ts';
 import { isLasting, Postponed } from './persist.ts';
 
-/** Decides how a claim ends whose activation has thrown. Undefined leaves the claim to expire. */
+/**
+ * Returns the outcome of a claim whose activation has thrown `error`, or undefined if the claim should be left to
+ * expire.
+ */
 export function errorOutcome(
   run: ExecutingRun,
   claim: HeldJob,
@@ -22,7 +25,8 @@ export function errorOutcome(
   if (error instanceof Orphaned) return orphanOutcome(run);
   if (error instanceof OrphanInTheWay) return { kind: 'release', delayMs: pollMs, yieldsSlot: true };
   if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
-  // The error of a cancellation is a refusal too, and must not be taken for the refusal of an oversized write.
+  // The error of a cancelled job has the code `refused`, like that of an oversized write. Handle it first, or
+  // `isLasting` below would make the run stuck.
   if (claim.interruption === 'cancelled') return RELEASE;
   if (error instanceof Postponed) return postponedOutcome(run, error);
   if (isCallbackFailure(error)) return { ...callbackOutcome(run, claim.job, error), follows: run.journal?.follows };

@@ -1,8 +1,10 @@
 /**
- * The writes of a run to its parent and its children, where a failover can lose some writes and keep later ones.
+ * Performs the writes of a run to its parent and its children, so that they stay consistent when a failover loses
+ * recent writes.
  *
- * Each write carries a proof, and is read back after a further record of the journal. If it is there, no failover can
- * keep that record without it. See docs/internals/workflows.md#parents-and-children.
+ * Each write carries a proof. The sender then adds a checkpoint to its own journal, and reads the write back. If the
+ * write is there, any failover that loses it also loses the checkpoint. See
+ * docs/internals/workflows.md#parents-and-children.
  */
 import type { NewQueueJob, QueueOutcome, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { EngineError } from '../../../runtime/errors/engine-error.ts';
@@ -23,16 +25,21 @@ import type { RunStore } from '../storage/run-store.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
 import { persistOrPostpone } from './persist.ts';
 
-/** Bounds the inputs that a check holds in memory. */
+/** The most children whose jobs are read together. It limits the memory that their inputs take. */
 const CHECKED_AT_ONCE = 100;
-/** The most posts of one message. If it is missing this often, a restart of its receiver has dropped it. */
+/**
+ * The most times that one message is posted. If the inbox lacks it every time, the cause is assumed to be that the
+ * receiver has restarted, which drops old messages.
+ */
 const POSTS_MAX = 4;
 
 type Run = ClaimedRun & { readonly journal: Journal };
 
 /**
- * Posts a message. One with a proof is posted until it has been read back after a checkpoint. `first` is a lower bound
- * for its position in the inbox.
+ * Posts a message to the inbox of the job `id`. If the message has a proof, this writes a checkpoint, reads the inbox,
+ * and posts again if the message is missing.
+ *
+ * @param first A lower bound for the position that the message gets in the inbox.
  */
 export async function post(run: Run, store: RunStore, id: string, message: Message, first: number): Promise<void> {
   const { journal } = run;
@@ -47,9 +54,9 @@ export async function post(run: Run, store: RunStore, id: string, message: Messa
   }
 }
 
-/** What has become of a child that was to be started. */
+/** The result of an attempt to start a child. */
 export interface Added {
-  /** Set if the child's id is in use with another input. */
+  /** Set if a run with the child's id already exists, and has a different input. */
   readonly mismatch?: EngineError | undefined;
   /** Set if the job is known to be this run's child, and not to have ended. */
   readonly isRunning?: boolean;
@@ -63,8 +70,9 @@ interface Additions {
 }
 
 /**
- * Adds or continues children, until they have been read back after a checkpoint. A child is replaced if a failover has
- * lost the parent's record that started or continued it.
+ * Adds the jobs of children, and redrives those in `retried`. With a proof, it then writes a checkpoint, reads the jobs
+ * back, and repeats what is missing. An existing child is replaced if it is an orphan: a failover has lost the parent's
+ * record that started or redrove it.
  */
 export async function add(run: Run, store: RunStore, { jobs, retried, proof }: Additions): Promise<Added[]> {
   const { journal } = run;
@@ -114,8 +122,9 @@ export async function add(run: Run, store: RunStore, { jobs, retried, proof }: A
 }
 
 /**
- * Whether the jobs of one request are still stored. A failover keeps all of them or none, so reading the first is
- * enough. Shards fail over independently, so no read could prove anything about their jobs.
+ * Whether the jobs that one request has added are still stored. A failover keeps all of them or none, so reading the
+ * first is enough. That does not hold across shards, but shards fail over independently, so reading every job would
+ * prove nothing either.
  */
 async function isRequestStored({ journal }: Run, store: RunStore, [first]: readonly NewQueueJob[]): Promise<boolean> {
   const found = await journal.persist(() => store.jobs([first!.id]));
@@ -125,12 +134,15 @@ async function isRequestStored({ journal }: Run, store: RunStore, [first]: reado
 /** Thrown if a failover has lost the parent's record that started or continued this run. */
 export class Orphaned extends Error {}
 
-/** An orphaned child must end before it is replaced. It may be waiting for the slot that its parent occupies. */
+/**
+ * Thrown if an orphaned child cannot be replaced yet, because it has not ended. The parent is then released, since the
+ * child may be waiting for the worker slot that the parent occupies.
+ */
 export class OrphanInTheWay extends Error {}
 
 /**
- * Throws `Orphaned` if the parent's record is lost. Call it before the first write after a start or a redrive, so that
- * any failover that keeps that write also keeps the parent's record.
+ * Throws `Orphaned` if a failover has lost the parent's record that started or redrove this run. Call it before the
+ * run's first write after a start or a redrive. Any failover that keeps that write then also keeps the parent's record.
  */
 export async function checkParent({ journal, definition, store, jobId, data }: Run): Promise<void> {
   const proof = data.parent?.proof;
@@ -139,15 +151,20 @@ export async function checkParent({ journal, definition, store, jobId, data }: R
   const isOrphan = async (): Promise<boolean> => {
     const state = await checks.stateOf(proof);
     if (state !== 'gone') return state === 'lost';
-    // Before a parent restarts, it cancels the children that it has started and that have not ended.
+    // A restart of the parent has dropped the record. A parent cancels its unfinished children before it restarts, so a
+    // child that has a cancellation is no orphan.
     if (await isCancelled(store, { id: jobId, data: JSON.stringify(data) })) return false;
-    // A failover may just have lost both the cancellation and the restart.
+    // A failover between the two reads above may have undone both the cancellation and the restart. The record is then
+    // stored again.
     return (await checks.stateOf(proof)) !== 'stored';
   };
   if (await journal.persist(isOrphan)) throw new Orphaned();
 }
 
-/** Returns the release of a child that was reopened during its `delayMs`, and so has been claimed too early. */
+/**
+ * Returns a release for the rest of a child's `delayMs`, or undefined if the child may run now. Reopening a job removes
+ * its delay, so a reopened child can be claimed too early.
+ */
 export async function earlyRelease({ journal, definition, data }: Run): Promise<QueueOutcome | undefined> {
   const dueMs = data.parent?.dueMs;
   if (dueMs === undefined || data.redrive !== undefined || journal.messages.cancellation !== undefined) return;
@@ -163,8 +180,8 @@ export function orphanOutcome({ definition: { context, name }, id }: Run): Queue
 }
 
 /**
- * Reopens a child that was cancelled before it began, if a failover has lost the parent's record behind that
- * cancellation. Returns whether it is such a child.
+ * Reopens a child that was cancelled before it began, if a failover has lost the record that the cancellation's proof
+ * names. Returns whether that was the case.
  */
 export async function revive({ journal }: Run, store: RunStore, job: StoredQueueJob | undefined): Promise<boolean> {
   if (job?.state !== 'cancelled') return false;
@@ -181,7 +198,10 @@ function isOwn(run: Run, stored: StoredQueueJob, job: NewQueueJob): boolean {
   return run.data.token === undefined ? parent !== undefined : token === (JSON.parse(job.data) as RunData).token;
 }
 
-/** Continues a child that has failed or was cancelled, once for each redrive. Returns whether its state has changed. */
+/**
+ * Redrives a child that has failed or was cancelled, at most once for each redrive of the parent. Returns whether the
+ * child's state has changed.
+ */
 async function retry(
   run: Run,
   store: RunStore,
@@ -192,7 +212,7 @@ async function retry(
   if (((JSON.parse(stored.data) as RunData).parent?.redrive ?? 0) >= run.data.redrive!.epoch) return false;
   if (stored.state === 'cancelled') return redriveChild(store, stored, job.data, run.data.redrive!).then(() => true);
   if (stored.state !== 'running') return false;
-  // A child reports its end before its job finishes.
+  // A child sends its result before its job finishes, so a running job may be about to fail. Wait for its end.
   await store.jobQueue.result(job.id, { waitMaxMs: store.timeoutMs }).catch(() => {});
   const ended = await store.job(job.id);
   if (ended === undefined || !isFinished(ended)) return false;
@@ -207,8 +227,8 @@ const reopen = (store: RunStore, { id, data: before }: StoredQueueJob, data: str
   store.request(() => store.port.reopen(store.queue, { id, before, data, version: JSON.parse(data).version }));
 
 /**
- * Replaces an orphaned child, which records nothing. It ends here, or else when a worker claims it. Returns false until
- * it has ended.
+ * Cancels an orphaned child, and reopens its job with the payload of `job`. The orphan ends immediately if it has never
+ * been claimed, and otherwise once a worker executes it. Returns false if it has not ended yet.
  */
 async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob, lost: Proof): Promise<boolean> {
   const { id, redrive } = JSON.parse(stored.data) as RunData;
@@ -219,14 +239,17 @@ async function replace(store: RunStore, stored: StoredQueueJob, job: NewQueueJob
     const now = await store.job(job.id);
     if (now?.data === stored.data && !isFinished(now)) return false;
   }
-  // A child that was orphaned in a redrive keeps its earlier journal. Its epoch stays, because its steps may have run
-  // under those keys before another failover.
+  // A child that became an orphan during a redrive keeps its journal, so it is redriven again. It keeps the epoch of
+  // the lost redrive, and with it the keys of its steps, which may already have run before another failover.
   if (redrive === undefined) await reopen(store, stored, job.data);
   else await redriveChild(store, stored, job.data, redrive, redrive.epoch);
   return true;
 }
 
-/** Returns the ids of the children that have sent a result since `from`, and may have been deleted for their age. */
+/**
+ * Returns the job ids of the children that retention may have deleted already. It considers those whose results are in
+ * the run's inbox at position `from` or later.
+ */
 function deletedChildren({ journal, store, jobId, definition }: Run, from: number): Promise<Set<string>> {
   return journal.persist(async () => {
     const ids = new Set<string>();

@@ -47,7 +47,7 @@ interface Pending extends BranchCall {
   readonly id: WorkflowCallId;
   readonly task: Task;
   readonly branch: Branch | undefined;
-  /** False while the call has lost a race. */
+  /** False while the function does not wait for the call, because the call or its branch has lost a race. */
   isAwaited: boolean;
   isCancelled: boolean;
   resolve(value: unknown): void;
@@ -78,15 +78,17 @@ export function cancellationOf(call: WorkflowCallId, error: ErrorDetails | undef
 /** What a function is started with. */
 export interface Opening {
   readonly format: number;
-  /** The workflow's option of this name. */
+  /** The workflow's option `acceptsNewOrder`. It turns off the checks of call order for runs of formats 1 and 2. */
   readonly acceptsNewOrder: boolean;
   /** Whether a worker may have executed steps that the journal does not show. */
   readonly hasCrashed: boolean;
   readonly id: string;
   readonly input: unknown;
-  /** Missing in a replay that only checks the code. */
+  /**
+   * The calls that earlier claims have recorded, for `wf.isReplaying`. Missing in a replay that only checks the code.
+   */
   readonly earlier?: EarlierCalls;
-  /** Returns the seed of its random numbers. */
+  /** Returns the seed for `wf.random()`. */
   seed(): string;
 }
 
@@ -99,7 +101,7 @@ class RestartRequest {
   }
 }
 
-/** These errors show a mistake in the code, and say nothing about the work of the run. */
+/** The names of errors that indicate a bug in the function. They make the run stuck instead of failing it. */
 const MISTAKES: readonly string[] = ['TypeError', 'ReferenceError'];
 const FOREIGN_AWAIT = 'the function awaits something that is not a workflow call';
 
@@ -108,7 +110,10 @@ const ignore = (): void => {};
 const never = (): Promise<never> => new Promise(ignore);
 const captureContext = (): Task['inContext'] => inThisAsyncContext((run) => run());
 
-/** The turns of different runs overlap, and share the hooks. */
+/**
+ * The number of turns in progress in this process. Turns of different runs can overlap, so the first installs the
+ * promise hooks and the wrappers of races, and the last removes them.
+ */
 let turns = 0;
 let unwatch = ignore;
 let unwrap = ignore;
@@ -122,13 +127,15 @@ export class FunctionHost implements ScopeTarget {
   leftBehind: WorkflowCallId | undefined;
   /** Set if the function has returned `wf.restart()`. */
   restart: RestartRequest | undefined;
-  /** The requests that the function has replied to. */
+  /** The `replyTo` addresses of the requests that the function has replied to. */
   readonly replied: Set<string | undefined> = new Set();
-  /** Whether a failure makes the run stuck. */
+  /** Whether an error that the function throws makes the run stuck instead of failing it (`whenFailed: 'stuck'`). */
   pauses = false;
-  /** Set for the replay of a completed run, whose journal need not say that it has ended. */
+  /** Set for the replay of a completed run, because its journal may have no entry for the end of the function. */
   isFinished = false;
-  /** The driver sets these. A replay that only checks the code has no use for them. */
+  /**
+   * `startFunction()` sets this and the next two fields. A replay that only checks the code needs no clock or replies.
+   */
   nowMs: () => number = () => 0;
   sendReply: ScopeTarget['sendReply'] = never;
   observer: CallObserver | undefined;
@@ -146,8 +153,8 @@ export class FunctionHost implements ScopeTarget {
   readonly #errors = new CallErrors();
   readonly #owner = new PromiseOwner((error) => this.#thrown.get(error as object) === true);
   /**
-   * How the function has ended. That takes effect after the turn, so that it does not depend on the number of promise
-   * callbacks before it.
+   * How the function has ended. The kernel is told only after the turn, so that the effect does not depend on the order
+   * of the promise callbacks within the turn.
    */
   #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
   readonly #races = (): WorkflowReplay['races'] | undefined => (this.#isInTurn ? this.kernel.races : undefined);
@@ -156,7 +163,7 @@ export class FunctionHost implements ScopeTarget {
   #earlier: EarlierCalls | undefined;
   #order: CallOrder | undefined;
 
-  /** @param check Throws if a task is impossible here. */
+  /** @param check Throws if a task cannot be performed, for example a transaction on a backend without transactions. */
   constructor(env: EngineEnv, check: (task: Task) => void = ignore) {
     this.#env = env;
     this.#check = check;
@@ -196,7 +203,9 @@ export class FunctionHost implements ScopeTarget {
     });
   }
 
-  /** Runs the function through these entries, and starts nothing. Returns the defect that stops it, if any. */
+  /**
+   * Replays the function against these entries, without starting any work. Returns the defect that stops it, if any.
+   */
   async replay(
     run: WorkflowFunction<never, unknown, unknown>,
     opening: Opening,
@@ -246,7 +255,10 @@ export class FunctionHost implements ScopeTarget {
     }
   }
 
-  /** Inside a step, the clock and the random numbers need not be repeatable, and must not affect the function's. */
+  /**
+   * Implements `wf.now()`. Inside a step, it returns the real time. A replay skips steps, so their use of `now()` and
+   * `random()` must not change the values that the function gets.
+   */
   now(): number {
     return this.#isInTurn ? this.kernel.time(this.nowMs()) : this.nowMs();
   }
@@ -277,7 +289,8 @@ export class FunctionHost implements ScopeTarget {
 
   refuse(what: string, error: unknown): Promise<never> {
     this.#break(this.#isInTurn ? `${what}: ${reasonOf(error)}` : reasonOf(error), error);
-    // A step must end, so that it releases what it holds. The function itself is dropped.
+    // Inside a step, the invalid call rejects, so that the step ends and releases its resources. In the function, the
+    // call never settles, so that no `catch` block runs.
     return follow(this.#isInTurn ? never() : Promise.reject(error), { cancel: ignore });
   }
 
@@ -350,7 +363,7 @@ export class FunctionHost implements ScopeTarget {
           : task.wrap(delivery.outcome.value, delivery.outcome.replyTo),
       );
     else if (task.compensate === undefined) resolve(delivery.outcome.value);
-    // The compensation gets the original, which the function must not be able to change.
+    // The function gets a copy of the result, so that it cannot change the value that the compensation gets later.
     else resolve(storable('the result', delivery.outcome.value));
   }
 
@@ -385,7 +398,10 @@ export class FunctionHost implements ScopeTarget {
     return undefined;
   }
 
-  /** Checks a result. The work has been done, so a result that cannot be stored is no reason to compensate it. */
+  /**
+   * Runs a check of the function's result. If the check throws, the run becomes stuck instead of failing. Its work has
+   * been done, and an invalid result is no reason to compensate that work.
+   */
   #checked(check: () => unknown): unknown {
     try {
       return check();

@@ -1,4 +1,4 @@
-/** Ends a run, and begins the next if signals with `startWith` are left for it. */
+/** Ends a run. If it leaves signals with `startWith` unreceived, this may begin the next run with the same id. */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
 import { FINAL_ERROR } from '../../queue/hooks.ts';
@@ -18,7 +18,7 @@ interface Finished {
   readonly isCancelled: boolean;
 }
 
-/** Returns the outcome of the claim of a run whose function, calls and compensations have ended. */
+/** Returns the outcome that ends the claim, once the run's function, calls and compensations have all ended. */
 export async function endRun(
   run: Run,
   host: FunctionHost,
@@ -31,7 +31,8 @@ export async function endRun(
     return restartOutcome(run, host, host.restart.input);
   }
   const finished = { outcome: await checkedResult(definition, data.version, returned), isCancelled };
-  // The inbox stays open if it is already clear that a next run begins.
+  // `journal.finish()` may close the inbox, so it is skipped if a next run begins anyway. It may also read more signals
+  // with `startWith`, which is why the handover is checked again after it.
   let next = await handoverOutcome(run, host, finished);
   const follows = next === undefined ? await journal.finish() : undefined;
   next ??= await handoverOutcome(run, host, finished);
@@ -61,7 +62,8 @@ function signalsToPassOn({ data, journal: { messages } }: Run, host: FunctionHos
   const late = left.filter((position) => signalAt(position)!.isLate);
   const unread = new Set(messages.unread.positions);
   const received = [...messages.signals].filter(([position]) => !unread.has(position)).map(([, signal]) => signal);
-  // Only a run that has received a `startWith` signal passes on earlier ones, so the runs cannot go on forever.
+  // Late signals, sent after the function ended, always go to the next run. Earlier ones go there only if this run has
+  // received a `startWith` signal. Otherwise a function that never receives them would start new runs forever.
   if (finished.isCancelled || messages.cancellation !== undefined || !hasReceivedStart(data, received)) return late;
   return finished.outcome.kind === 'done' || late.length > 0 ? left : [];
 }

@@ -25,7 +25,10 @@ import { OpenWaits } from './open-waits.ts';
 import { WrittenErrors } from './original-errors.ts';
 import { persist } from './persist.ts';
 
-/** A step counts once, even if it has also been shown as running, or as waiting for a limit. */
+/**
+ * Whether an entry counts towards `entriesMax`. Entries that only show a step as running, or as waiting for a limit, do
+ * not.
+ */
 const isCounted = (entry: Entry): boolean =>
   entry.kind !== 'running' && !(entry.kind === 'waiting' && workflowTraitsOf(entry.call).hasLimits);
 
@@ -37,22 +40,26 @@ export class Diverged extends EngineError {
 }
 
 export class JournalReader {
-  /** Whether the inbox is known to have grown. */
+  /** Set if the inbox may have new messages, and must be read again. */
   isStale = false;
   readonly messages: Messages;
   readonly events: EventMarks;
   readonly lostSenders: LostSenders = new LostSenders((proof) =>
     this.persist(() => isLost(this.run.definition.context, proof)),
   );
-  /** The entry that precedes the calls, if there is one. */
+  /**
+   * The journal's `begun` entry, if it has one. It precedes all calls, and has the start time or the validated input.
+   */
   begun: (Entry & { readonly kind: 'begun' }) | undefined;
-  /** Set if the run has been redriven. */
+  /** What the run's redrives have kept of its journal. Undefined if it has not been redriven. */
   continued: ContinuedJournal<ErrorDetails> | undefined;
   /** The kind of the last entry that was not `running`. */
   lastKind: Entry['kind'] | undefined;
-  /** The time of the last entry, or else of the first note. */
+  /** When the run last made progress: the time of its last entry, or of its first note if it has no entry. */
   progressAtMs: number | undefined;
-  /** Collects the entries of a run that has been redriven, until all have been read. */
+  /**
+   * Buffers the entries of a redriven run while its journal is read. Only the whole journal shows which still apply.
+   */
   protected stored: Entry[] | undefined;
   protected run: ClaimedRun;
   protected readonly kernel: WorkflowReplay<ErrorDetails>;
@@ -63,9 +70,12 @@ export class JournalReader {
   readonly earlier: EarlierCalls = new EarlierCalls();
   protected readonly errors: WrittenErrors = new WrittenErrors();
   protected readonly waits: OpenWaits = new OpenWaits();
-  /** The number of records of the inbox that a stored record of the journal proves to be stored too. */
+  /**
+   * How many records of the inbox this worker had read when it last wrote to the journal. The store checked in that
+   * write that it had them, so a failover that keeps the write also keeps them.
+   */
   protected proven: number;
-  /** Whether no signal of a transaction was on its way when the inbox was last read. */
+  /** Whether the last read of the inbox showed that the signal queue had no signal left to relay to this run. */
   #wasAllRelayed = false;
   #reading: Promise<boolean> | undefined;
 
@@ -101,12 +111,12 @@ export class JournalReader {
     return this.inboxState.length;
   }
 
-  /** The number of records of both lists that are known. */
+  /** The number of known records in the journal and the inbox together. */
   get records(): number {
     return this.journalState.length + this.inboxState.length;
   }
 
-  /** What a settlement must follow. */
+  /** The `follows` of a settlement: the store rejects the settlement if its journal is shorter than this. */
   get follows(): ListLengths {
     return { journal: this.journalState.length };
   }
@@ -117,12 +127,12 @@ export class JournalReader {
     return Math.max(this.count / entriesMax, this.sizeBytes / sizeMaxBytes);
   }
 
-  /** Returns the number that tells a call from its executions before a restart or a redrive. */
+  /** Returns the epoch of a call, which distinguishes it from its executions before a restart or a redrive. */
   epochOf(call: WorkflowCallId): number {
     return this.continued?.epochs.get(workflowCallKey(call)) ?? this.run.data.restart?.epoch ?? 0;
   }
 
-  /** Stores the reply to a request, unless it has one. */
+  /** Stores the reply to a request, unless the request already has a reply. */
   reply(replyTo: string, reply: Reply): Promise<void> {
     const { store, jobId } = this.run;
     return this.persist(() => store.reply(jobId, replyTo, reply));
@@ -138,7 +148,8 @@ export class JournalReader {
         if (message.kind !== 'cancel') latestMs = Math.max(latestMs, message.atMs);
     };
     let isComplete = await this.read('inbox', this.seen > this.proven, take);
-    // A signal that was committed before these messages were sent may still be on its way.
+    // A transaction may have committed a signal before these messages were sent, and that signal may still be in the
+    // signal queue. Relay it now, so that the run sees it in the right order.
     if (isComplete && latestMs > Number.NEGATIVE_INFINITY && !this.#wasAllRelayed) {
       await this.relayCommitted(latestMs);
       this.isStale = false;
@@ -147,12 +158,12 @@ export class JournalReader {
     if (isComplete) this.kernel.received([], asOfMs);
   }
 
-  /** Whether a stored record announces this child. */
+  /** Whether the journal has a `starting` note for this child, which is written before the child's job is added. */
   hasAnnounced(workflow: string, id: string): boolean {
     return this.#announced.has(childKey({ workflow, id }));
   }
 
-  /** Sends a request, and retries it while that can help. */
+  /** Sends a request, and retries it until the claim ends or the error is permanent. */
   persist<T>(send: () => Promise<T>, sizeBytes?: number): Promise<T> {
     return persist(this.run, send, sizeBytes);
   }
@@ -222,7 +233,8 @@ export class JournalReader {
     const { store, jobId: id, listsAtClaim } = this.run;
     const state = list === 'journal' ? this.journalState : this.inboxState;
     const keyQueue = list === 'inbox' && store.acceptsTransactions ? store.signalQueue.name : undefined;
-    // A failover between two pages would otherwise join two different lists.
+    // Each further page reads the previous page's last record again. That detects a failover between two pages, which
+    // could have replaced the end of the list.
     for (let checks = isChecked; ; checks = true) {
       const overlap = checks && state.last !== undefined ? 1 : 0;
       const from = state.length - overlap;

@@ -19,25 +19,30 @@ import { Diverged, JournalReader } from './journal-reader.ts';
 
 export type { ClaimedRun };
 
-/** The next position of the journal, which no other write takes until `end` is called. */
+/** Holds the next position of the journal for a transaction. Other writes wait until `end()` is called. */
 export interface Reservation {
   /** Returns the write that the transaction must make. */
   writeOf(entry: Entry): JournalWrite;
   /** Whether `writeOf` has been called. */
   readonly isUsed: boolean;
-  /** The transaction has committed. */
+  /** Call this once the transaction has committed. It passes the transaction's entry to the kernel. */
   confirm(): void;
-  /** The transaction may have committed. Unless it has, `entry` takes the position. */
+  /**
+   * Call this if the transaction has failed, but may have committed. Writes `entry` only if the position is still free.
+   */
   resolve(entry: Entry): Promise<void>;
   end(): void;
 }
 
 export const claimLost = (): EngineError => new EngineError('lease-lost', 'this worker no longer has the run');
 
-/** The longest record that a proof may name, because each child reads it. A longer one is followed by a checkpoint. */
+/**
+ * The longest record that a proof may name, because each child reads that record. If the last record is longer, a
+ * checkpoint is written, and the proof names the checkpoint.
+ */
 const PROOF_MAX_LENGTH = 2000;
 
-/** The longest record that a settlement may carry. */
+/** The longest journal record that is stored with the release of its run, instead of in a request of its own. */
 const CARRIED_MAX_LENGTH = 2048;
 
 /** The entries that say that the function has ended. */
@@ -48,7 +53,10 @@ interface OpenRecord {
   readonly texts: string[];
   length: number;
   closesInbox: boolean;
-  /** The latest deadline of the waits that it ends by time, and the records of the inbox that were known then. */
+  /**
+   * Set if the record has the timeout of a receive, or the end of a sleep while a receive is open. `untilMs` is the
+   * latest of those deadlines. `seen` is how many records of the inbox had been read at the first of them.
+   */
   timeout: { readonly untilMs: number; readonly seen: number } | undefined;
 }
 
@@ -72,8 +80,8 @@ export class Journal extends JournalReader {
   }
 
   /**
-   * Returns a proof, which names the last record, for a write to a parent or a child. Undefined if the backend loses no
-   * writes.
+   * Returns the proof for a write to a parent or a child. It names the journal's last record. Returns undefined if the
+   * backend never loses a write.
    */
   async proof(): Promise<Proof | undefined> {
     const { definition, jobId } = this.run;
@@ -83,7 +91,7 @@ export class Journal extends JournalReader {
     return { workflow: definition.name, jobId, position, digest: digestOf(jobId, position, this.journalState.last!) };
   }
 
-  /** Writes a record without entries. Returns its position, if nothing else is in flight. */
+  /** Writes a record without entries. Returns its position, which is exact only if no other write is in flight. */
   async checkpoint(): Promise<number> {
     await this.note({ kind: 'checkpoint', atMs: this.#nowMs });
     return this.journalState.length - 1;
@@ -95,7 +103,7 @@ export class Journal extends JournalReader {
 
   /**
    * Continues under a new claim after `suspend()`, and reads only the new records. Returns false if the stored journal
-   * does not continue this one. Then this object and its kernel are of no further use.
+   * differs from what this object has read or written. Then this object and its kernel are of no further use.
    */
   async resume(run: ClaimedRun): Promise<boolean> {
     this.run = run;
@@ -124,8 +132,11 @@ export class Journal extends JournalReader {
   }
 
   /**
-   * Applies entries that deliver nothing to the function before they are durable. No write may be in flight. The caller
-   * must pass the result to `send` or to the settlement. It is undefined if the entries need an `append`.
+   * Passes entries to the kernel before they are durable, and returns the write that stores them. The caller must pass
+   * that write to `send` or to the settlement. Returns undefined, and does nothing, if the entries must go through
+   * `append`.
+   *
+   * The entries must deliver nothing to the function, and no other write may be in flight.
    */
   anticipate(entries: readonly Entry[]): JournalWrite | undefined {
     const write = this.#writeOf(`[${entries.map((entry) => this.#textOf(entry))}]`);
@@ -147,13 +158,19 @@ export class Journal extends JournalReader {
     );
   }
 
-  /** Prepares the release of a run that waits. Returns what the settlement must follow. */
+  /**
+   * Prepares the release of a waiting run, with a checkpoint if it has read messages since its last write. Returns the
+   * `follows` of the settlement: the minimum length of the stored journal.
+   */
   async suspend(): Promise<ListLengths> {
     if (this.seen > this.proven) await this.checkpoint();
     return this.follows;
   }
 
-  /** Prepares the completion of the run, by reading its last signals. Returns what the settlement must follow. */
+  /**
+   * Prepares the completion of the run. If there may be unread signals, it closes the inbox and reads them. Returns the
+   * `follows` of the settlement: the minimum length of the stored journal, and the maximum length of the inbox.
+   */
   async finish(): Promise<ListLengths> {
     // The usual case needs no write. If a signal arrives now, the store rejects the completion, and the run replays.
     if (this.messages.unread.count === 0 && !this.isStale && this.seen === this.proven)
@@ -214,7 +231,10 @@ export class Journal extends JournalReader {
     this.#written(write);
   }
 
-  /** Throws if the kernel did not know of a signal that was committed in time. The replay then receives it. */
+  /**
+   * Runs before a timeout is recorded. Throws if a transaction committed a signal before the deadline, and the kernel
+   * had not seen that signal. The run is then released, and its replay receives the signal.
+   */
   async #checkTimeout({ untilMs, seen }: NonNullable<OpenRecord['timeout']>): Promise<void> {
     const { store, jobId } = this.run;
     await this.relayCommitted(untilMs);
@@ -226,7 +246,10 @@ export class Journal extends JournalReader {
     if (isOvertaken) throw claimLost();
   }
 
-  /** An `append` waits for the transaction and never overwrites, so what the position then holds is final. */
+  /**
+   * Writes `entry` at the reserved position unless the transaction has filled it, and reads the position back. The
+   * store's `append` waits for the transaction to end and never overwrites, so what is read is final.
+   */
   async #resolve(entry: Entry): Promise<void> {
     const { store, ttlMs } = this.run;
     const write = this.#writeOf(`[${this.#textOf(entry)}]`);

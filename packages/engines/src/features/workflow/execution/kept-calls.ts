@@ -1,4 +1,4 @@
-/** Answers the calls of a redriven run that had already ended, without executing them again. */
+/** Handles the kept calls of a redriven run: it records their earlier outcomes again, without executing them. */
 import { type ContinuedJournal, type WorkflowEffect, workflowCallKey } from '@quorate/patterns/workflow';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { CallEntry, Entry } from '../storage/format.ts';

@@ -1,16 +1,17 @@
 /**
- * Keeps the new path of a redriven run from taking the result of another call that has the same name and occurrence.
+ * Stops a redriven run from reusing the result of a different call that has the same name and occurrence.
  *
- * A journal cannot tell the call of a `catch` block from further work. So the present code first replays the journal
- * of the failed run, which shows where it makes each call. The run is stuck if the new path differs.
+ * A call that was made after a failure may belong to a `catch` block, and the journal does not show that. So the
+ * present code first replays the journal of the failed run, to find the stack trace of each kept call. If the redriven
+ * function then makes that call from another place in the code, the run is stuck.
  */
 import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/workflow';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
 import type { Entry } from '../storage/format.ts';
 
 /**
- * Gets each call of a function, with the last call whose outcome the function has seen. It may throw to refuse the
- * call.
+ * Called for each call that a function makes. `cause` is the last call whose outcome the function had seen by then. The
+ * observer may throw to refuse the call.
  */
 export type CallObserver = (call: WorkflowCallId, cause: WorkflowCallId | undefined) => void;
 
@@ -28,15 +29,20 @@ function placeInCode(): string {
 }
 
 /**
- * Returns the observer for the new path, unless no call that may have followed a failure is waiting to be kept.
+ * Returns an observer that stops a redriven run from reusing a different call's result. Returns undefined if no kept
+ * call may have followed a failure.
  *
- * @param origins By key of such a call, the journal that has its outcome.
+ * @param origins Maps the key of each kept call whose outcome has not been reused yet to the journal that has that
+ * outcome.
  */
 export async function keptPlacesOf(
   origins: ReadonlyMap<string, readonly Entry[]>,
   replay: (entries: readonly Entry[], observer: CallObserver) => Promise<unknown>,
 ): Promise<CallObserver | undefined> {
-  /** The place is unknown if the present code does not make the call on the old path. */
+  /**
+   * The kept calls that may have followed a failure, by key. `place` is the call's stack trace. It is missing if the
+   * present code does not make the call when it replays the failed journal.
+   */
   const late = new Map<string, { readonly place?: string; readonly cause?: string | undefined }>();
   const places = new Map<string, string>();
   for (const entries of new Set(origins.values())) {
@@ -57,7 +63,8 @@ export async function keptPlacesOf(
   if (late.size === 0) return undefined;
   const made = new Set<string>();
   const visited = new Set<string>();
-  // In a loop, a call belongs to a later item if the call before it is still to come, and other items have made that.
+  // Detects a kept call that belonged to a later iteration of a loop. `key` is the call that preceded it in the failed
+  // run. The function has not made that call yet, but has made others from the same place in the code.
   const isStillToCome = (key: string): boolean =>
     places.has(key) && !made.has(key) && visited.values().some((place) => place.startsWith(places.get(key)!));
   return (call) => {

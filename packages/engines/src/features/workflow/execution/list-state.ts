@@ -1,8 +1,8 @@
 import { byteLength } from '../../../runtime/values/size.ts';
 
-/** How much of one list has been read or written. */
+/** Tracks how much of a run's journal or inbox the worker has read or written. */
 export class ListState {
-  /** The position after the known records, and the last of them. */
+  /** The position after the last known record. `last` is the text of that record. */
   length: number;
   last: string | undefined;
   /** The number of entries or messages, and their size. */
@@ -14,7 +14,7 @@ export class ListState {
     this.length = first;
   }
 
-  /** Passes a record that does not count towards the limits. */
+  /** Advances past a record without counting it towards the run's limits. */
   skip(record: string): void {
     this.length++;
     this.last = record;

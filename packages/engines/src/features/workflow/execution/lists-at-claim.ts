@@ -1,13 +1,16 @@
-/** Answers a run's first reads from what its claim has returned, which saves a request. */
+/**
+ * A claim's response includes the ends of the run's journal and inbox. This serves the first read of each list from
+ * that response, which saves a request.
+ */
 import type { ClaimedLists, JournalRead } from '../../../ports/journal-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
 import type { Records } from '../storage/run-batches.ts';
 
 /**
- * A run that has waited longer for a slot reads its inbox again, because it may have been cancelled meanwhile. The time
- * counts from the claim's response, because that of a read would be delayed just as much. Only the holder of the claim
- * can change the journal.
+ * How long the inbox from the claim's response may be used. A run that waits longer for a worker slot reads its inbox
+ * again, because it may have been cancelled meanwhile. The time counts from the response's arrival, since a new read
+ * would spend just as long in transit. The journal needs no limit, because only the claim's holder can change it.
  */
 const WAIT_MAX_MS = 20;
 
@@ -23,7 +26,9 @@ export class ListsAtClaim {
     this.#lists = claim.job.lists;
   }
 
-  /** How much older than a new request the next read of the inbox may be. */
+  /**
+   * The age of the data that the next read of the inbox returns: the time since the claim, or 0 if the store is asked.
+   */
   get inboxAgeMs(): number {
     return this.#has('inbox') ? this.#now - this.#claim.claimedAt : 0;
   }
@@ -33,7 +38,10 @@ export class ListsAtClaim {
     this.#lists = undefined;
   }
 
-  /** Returns undefined if the store must be asked. It answers only the first read of each list. */
+  /**
+   * Returns the records of a list from position `from`, or undefined if the caller must read them from the store. Only
+   * the first read of each list is served.
+   */
   take(list: 'journal' | 'inbox', from: number): Records | undefined {
     if (!this.#has(list)) return undefined;
     this.#taken.add(list);

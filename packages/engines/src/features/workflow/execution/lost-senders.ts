@@ -1,4 +1,7 @@
-/** Finds the messages of a parent or a child whose sender has lost the records that led to them. */
+/**
+ * Finds the messages from a parent or a child that must be ignored, because a failover has lost the sender's journal
+ * record that their proof names.
+ */
 import { workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { Entry, Message, Proof } from '../storage/format.ts';
 
@@ -21,7 +24,7 @@ export class LostSenders {
       this.#ended.add(workflowCallKey(entry.call));
   }
 
-  /** Checks the messages in a page of the inbox together. */
+  /** Checks the proofs of all messages in a page of the inbox concurrently, and remembers those that are lost. */
   async check(records: readonly string[], journalRead: Promise<unknown> | undefined): Promise<void> {
     const candidates = records.filter((record) => record.includes('"proof"'));
     if (candidates.length === 0) return;
@@ -35,7 +38,7 @@ export class LostSenders {
     this.needsCheck ||= areLost.includes(true);
   }
 
-  /** Whether a message that has been checked must be ignored. */
+  /** Whether `check()` has found that this message's proof is lost. The run must then ignore the message. */
   haveSent({ proof }: Message): boolean {
     return proof !== undefined && this.#digests.has(proof.digest);
   }

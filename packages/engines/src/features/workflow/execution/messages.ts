@@ -20,14 +20,14 @@ export interface MessagesOptions {
   readonly data: RunData;
   epochOf(call: WorkflowCallId): number;
   reply(replyTo: string, reply: Reply): Promise<void>;
-  /** Whether a failover has lost the history in which a message was sent. */
+  /** Whether a failover has lost the sender's journal record that the message's proof names. */
   isLost(message: Message): boolean;
 }
 
-/** Undefined in the place of a signal that its schema has rejected. */
+/** The messages of a record after validation. A signal that its schema has rejected is replaced by undefined. */
 type Checked = readonly (Message | undefined)[];
 
-/** The copies that one attempt to restart has made for the next generation. */
+/** The unreceived signals that one attempt to restart has posted again for the next generation. */
 interface Copies {
   /** The keys of the signals, in the order of the inbox. */
   readonly keys: Set<string>;
@@ -38,14 +38,16 @@ export class Messages {
   readonly unread: UnreadSignals = new UnreadSignals();
   /** The signals of this generation, without repeats and without their values, by position. */
   readonly signals: Map<number, Signal> = new Map();
-  /** The fingerprints of the requests among them, by `replyTo`. */
+  /** The fingerprints of the signals that expect a reply, by their `replyTo`. */
   readonly fingerprints: Map<string, string> = new Map();
-  /** The part of the inbox's totals that the signals of this generation account for. */
+  /**
+   * The number and size of this generation's signals. A restart reduces the store's counters for the inbox accordingly.
+   */
   readonly totals = { count: 0, sizeBytes: 0 };
   /** The copies of signals that each attempt to restart has made, by the id of that attempt. */
   readonly copies: Map<string, Copies> = new Map();
   cancellation: Cancellation | undefined;
-  /** How often the cancellation has been sent or copied. */
+  /** How many cancellation messages have been read, including those that a restart has posted again. */
   cancellationCount = 0;
   readonly #options: MessagesOptions;
   #position = 0;
@@ -54,14 +56,14 @@ export class Messages {
     this.#options = options;
   }
 
-  /** Applies the schemas. A sender without the workflow's code has not. */
+  /** Validates signals against the workflow's schemas. A sender that lacks the workflow's code could not do that. */
   async check(messages: readonly Message[]): Promise<Checked> {
     const checked = [];
     for (const message of messages) checked.push(message.kind === 'signal' ? await this.#check(message) : message);
     return checked;
   }
 
-  /** Whether the inbox has a signal, or an earlier generation has received it. */
+  /** Whether this signal is already in the inbox, or an earlier generation has received it. */
   isKnown(signal: Signal): boolean {
     return this.unread.has(signal) || wasReceived(this.#options.data, signal);
   }
@@ -99,7 +101,8 @@ export class Messages {
       isObsolete(data, message, position) ||
       isLost(message) ||
       (message.kind === 'result' && (message.epoch ?? 0) !== epochOf(message.call));
-    // The kernel cannot recognise the repeat of a signal that its schema has rejected.
+    // Repeats are filtered here. The kernel never sees the id of a signal that its schema has rejected, so it could not
+    // recognise a repeat of that signal.
     const isRepeat = message.kind === 'signal' && this.unread.has(message);
     if (message.kind === 'signal' && !isIgnored && !isRepeat) {
       this.signals.set(position, { ...message, value: undefined, start: message.start && { input: undefined } });

@@ -1,4 +1,7 @@
-/** Follows the sleeps and receives of a run, to recognise the entries that a late signal could have prevented. */
+/**
+ * Tracks the open sleeps and receives of a run, to recognise the entries that record a timeout. Before one is written,
+ * the journal checks that no signal from a transaction was committed before the deadline.
+ */
 import { type WorkflowCallId, workflowCallKey, workflowTraitsOf } from '@quorate/patterns/workflow';
 import type { Entry } from '../storage/format.ts';
 
@@ -13,7 +16,10 @@ export class OpenWaits {
     else this.#deadlinesOf(entry.call)?.delete(workflowCallKey(entry.call));
   }
 
-  /** Returns the deadline of a receive that times out with this entry, or of a sleep that ends beside a receive. */
+  /**
+   * Returns the deadline of a receive that times out with this entry, or of a sleep that ends while a receive is open.
+   * Returns undefined for any other entry.
+   */
   deadlinePassedBy(entry: Entry): number | undefined {
     if (!('call' in entry) || entry.kind !== 'done' || entry.message !== undefined) return undefined;
     const deadlines = this.#deadlinesOf(entry.call);

@@ -1,4 +1,4 @@
-/** Starts the function of a run: with the output of its schema, its deadline, and its way of replying. */
+/** Starts the function of a run. It validates the input, sets the deadline, and sets up the sending of replies. */
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
 import { isSameValue } from '../../../runtime/values/compare.ts';
@@ -31,7 +31,8 @@ export async function startFunction(
   };
   host.pauses = whenFailed === 'stuck';
   let { input } = context.values.unpack(data, ['input']);
-  // The schema belongs to the current version. Its output is recorded, so that it need not be the same twice.
+  // The input schema applies only to runs of the current version. If it changes the input, its output is recorded, so
+  // that a replay gets the same value even if the schema is not deterministic.
   if (schema !== undefined && data.version === definition.version && !host.kernel.isReplaying) {
     let output: unknown;
     try {
@@ -47,7 +48,8 @@ export async function startFunction(
   if (journal.continued !== undefined) {
     host.observer = await keptPlacesOf(journal.continued.origins, (entries, observer) => {
       const copy = Object.assign(new FunctionHost(context.env), { observer });
-      // The function may change its input and the results, which the new path gets too.
+      // This trial replay gets copies of the input and the results. The function may mutate them, and the real
+      // execution below needs them unchanged.
       const own = entries.map((each) =>
         'value' in each ? { ...each, value: storable('a result', each.value) } : each,
       );
@@ -58,7 +60,10 @@ export async function startFunction(
   await host.start(run, { ...opening, earlier: journal.earlier });
 }
 
-/** Returns a function that throws if a task is impossible here. */
+/**
+ * Returns a function that throws if a task has invalid child options, uses a stream of another coordinator, or needs
+ * transactions that the backend lacks.
+ */
 export function checkerOf({ context }: Definition, store: RunStore): (task: Task) => void {
   const { backend } = context;
   const isAsync = backend.transactions !== undefined && store.port.appendWithin !== undefined;

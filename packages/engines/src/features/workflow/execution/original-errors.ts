@@ -1,6 +1,7 @@
 /**
- * The journal and the function only have copies of errors, so that a replay sees the same. The option `onFailed` gets
- * what was thrown, if that happened in this process.
+ * Remembers the values that were originally thrown, for the `onFailed` hook. The journal and the function only get
+ * serialised copies of errors, so that a replay sees the same errors. The original is available only in the process
+ * that threw it.
  */
 import { workflowCallKey } from '@quorate/patterns/workflow';
 import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
@@ -9,14 +10,19 @@ import type { Entry, Note } from '../storage/format.ts';
 /** Maps an error's details, and each error that was rebuilt from them, to the value that was originally thrown. */
 const originals = new WeakMap<object, unknown>();
 
-/** Like `errorDetailsOf`. If `thrown` is the copy that a call has thrown, the original is that of the call. */
+/**
+ * Like `errorDetailsOf`, and remembers `thrown` as the original of the details. If `thrown` came from `copyToThrow`,
+ * the original of that copy is remembered instead.
+ */
 export function detailsOfThrown(thrown: unknown): ErrorDetails {
   const details = errorDetailsOf(thrown);
   originals.set(details, originals.get(thrown as object) ?? thrown);
   return details;
 }
 
-/** Like `errorFromDetails`, for the error that a call throws into the function. */
+/**
+ * Like `errorFromDetails`, and links the new error to its original. A failed call throws this copy into the function.
+ */
 export function copyToThrow(details: ErrorDetails): Error {
   const copy = errorFromDetails(details);
   if (originals.has(details)) originals.set(copy, originals.get(details));
@@ -28,7 +34,10 @@ export const originalOf = (details: ErrorDetails): unknown => originals.get(deta
 const keyOf = (entry: Entry): string =>
   `${entry.kind} ${entry.atMs} ${'call' in entry ? workflowCallKey(entry.call) : ''}`;
 
-/** A journal applies its entries as it reads them back, so their errors are other objects than those that it wrote. */
+/**
+ * Keeps the link to an original error while its entry is written. The journal parses each record that it has written
+ * before applying it, which creates new objects for the errors.
+ */
 export class WrittenErrors {
   #unread: Map<string, unknown> | undefined;
 

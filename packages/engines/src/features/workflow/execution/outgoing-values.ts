@@ -1,4 +1,6 @@
-/** Applies the schemas of a contract to what its function produces: the result, the replies and the output. */
+/**
+ * Validates what a workflow function produces against the workflow's schemas: the result, the replies and the output.
+ */
 import { reasonOf } from '@quorate/patterns/base';
 import { isCallbackFailure } from '../../../runtime/errors/classify.ts';
 import { shown } from '../../../runtime/errors/engine-error.ts';
@@ -13,11 +15,17 @@ async function checked(schema: QueueSchema | undefined, what: string, outcome: O
   return { kind: 'done', value: storable(what, output) };
 }
 
-/** Rejects if the result does not match. Like the schema of the input, this one belongs to the current version. */
+/**
+ * Validates the result of a run, and rejects if it does not match the schema. The schema applies only to runs of the
+ * current version.
+ */
 export const checkedResult = (definition: Definition, version: number, outcome: Outcome): Promise<Outcome> =>
   checked(version === definition.version ? definition.result : undefined, 'the result', outcome);
 
-/** A reply that does not match becomes a rejection, so that its caller does not keep waiting. */
+/**
+ * Validates a reply. If it does not match its schema, this returns a failure to send instead, so that the sender of the
+ * request does not keep waiting.
+ */
 export async function checkedReply(definition: Definition, request: string, outcome: Outcome): Promise<Outcome> {
   const { context, name, replies } = definition;
   try {
@@ -30,7 +38,7 @@ export async function checkedReply(definition: Definition, request: string, outc
   }
 }
 
-/** The chunks of one attempt of a step. They keep their order even if the schema validates asynchronously. */
+/** Validates the chunks that one attempt of a step emits. They keep their order even if the schema is asynchronous. */
 export class CheckedChunks {
   readonly #schema: QueueSchema;
   readonly #emit: (value: unknown) => void;

@@ -16,9 +16,12 @@ export class PendingWork {
   inFlight = 0;
   /** The number of entries and transactions that are being written. The kernel must see them before it decides. */
   writes = 0;
-  /** Set if any of that has failed, or the claim has ended. */
+  /** Set if any tracked work has failed, or the claim has ended. The activation's loop then throws this error. */
   failure: { readonly error: unknown } | undefined;
-  /** Set once the run must start nothing more. The claim ends with it when nothing is in flight. */
+  /**
+   * Set once the run must start no more work. When nothing is in flight, the claim ends with the outcome that it
+   * returns.
+   */
   halt: (() => QueueOutcome) | undefined;
   readonly #run: Run;
   readonly #wake: () => void;
@@ -51,7 +54,7 @@ export class PendingWork {
     this.writes++;
     const reservation = await this.#run.journal.reserve();
     const { end } = reservation;
-    // The callers end each reservation once.
+    // Each reservation is ended exactly once, so `writes` needs no guard against a second call.
     reservation.end = () => {
       end();
       this.writes--;

@@ -1,4 +1,7 @@
-/** Repeats the requests of a claimed run while that can help. A run that cannot proceed must free its worker's slot. */
+/**
+ * Retries the requests of a claimed run. If a request is unlikely to succeed soon, the error is thrown instead, so that
+ * the run frees its slot in the worker.
+ */
 import { reasonOf } from '@quorate/patterns/base';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { DENIED_MS, isDenied, isOutage, isTooLarge, LARGE_BYTES } from '../../../runtime/errors/classify.ts';
@@ -11,18 +14,24 @@ interface Run {
 }
 
 /**
- * Thrown if the backend does not accept a write to another run for now. The run waits without a slot, and then tries
- * again.
+ * Thrown if the backend refuses a write to another run for now, because it is full or denies access. The writing run is
+ * released, which frees its worker's slot, and tries again later.
  */
 export class Postponed extends Error {}
 
 const isFull = (error: unknown): boolean => isEngineError(error) && error.reason === 'no-space';
 
-/** Whether the backend has refused the request itself, and not its user. That makes the run stuck. */
+/**
+ * Whether the backend has refused a request as invalid or too large, so that a retry cannot help. That makes the run
+ * stuck. A lack of privileges or of space does not count.
+ */
 export const isLasting = (error: unknown): boolean =>
   !isFull(error) && (isTooLarge(error, LARGE_BYTES) || (isEngineError(error) && error.code === 'invalid-argument'));
 
-/** Retries until the run is over, or the failure is lasting. Giving up sooner would only repeat the run's steps. */
+/**
+ * Retries a request until this worker stops executing the run, or `isLasting` holds for the error. Giving up sooner
+ * would only make another claim repeat the steps that have not been recorded.
+ */
 export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number = 0): Promise<T> {
   const { context, name } = run.definition;
   let refusedAt: number | undefined;
@@ -31,12 +40,13 @@ export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number =
     retryIf: (error) => {
       if (run.isOver || context.shutdown.closed.aborted || error instanceof Postponed) return false;
       if (isLasting(error)) {
-        // A small write that is refused without a known reason may have met a change of privileges.
+        // If a small write is refused without a known reason, the database user's privileges may be changing just now.
+        // So it is retried for `DENIED_MS`.
         const now = context.env.clock.monotonic();
         refusedAt ??= now;
         if (!isDenied(error, sizeBytes) || now - refusedAt >= DENIED_MS) return false;
       }
-      // The health monitor reports outages.
+      // An outage needs no warning here, because the health monitor reports it.
       if (!isOutage(error))
         context.warnings.once('QUORATE_WORKFLOW', `workflow ${name} keeps retrying: ${reasonOf(error)}`);
       return true;
@@ -44,7 +54,10 @@ export function persist<T>(run: Run, send: () => Promise<T>, sizeBytes: number =
   });
 }
 
-/** Like {@link persist}, for a write to another run. The worker's other runs may not need such a write. */
+/**
+ * Like {@link persist}, for a write to a parent or a child. Throws `Postponed` if the backend is full or denies access.
+ * That frees the slot for the worker's other runs, which may not need the refused kind of write.
+ */
 export const persistOrPostpone = <T>(run: Run, send: () => Promise<T>): Promise<T> =>
   persist(run, () =>
     send().catch((error: unknown) => {

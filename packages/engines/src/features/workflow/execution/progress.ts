@@ -1,16 +1,16 @@
 /**
- * The progress of a run. It is not in the journal, and goes to the store with the renewal or the end of the claim. A
- * replay reports all earlier values again, so only the last one counts, once the replay has caught up.
+ * Holds the latest value of `wf.progress()`. It is not in the journal, and is stored when the claim is renewed or ends.
+ * A replay reports all earlier values again, so nothing is stored until the replay has caught up.
  */
 import { storedCopy } from '../../../runtime/values/format.ts';
 import type { Values } from '../../../runtime/values/values.ts';
 
 const MAX_BYTES = 16_384;
-/** A codec may enlarge a value. */
+/** The limit after encoding. It is higher, because a codec may enlarge a value. */
 const ENCODED_MAX_BYTES = 3 * MAX_BYTES;
 
 export class RunProgress {
-  /** Called when a step has reported. */
+  /** Called when a step has reported progress. */
   onChange: () => void = () => {};
   /** The number of reports that steps have made. */
   stepReports = 0;
@@ -24,12 +24,15 @@ export class RunProgress {
     this.onChange();
   }
 
-  /** Call this when a replay passes a step that has reported, because the function's earlier value is outdated. */
+  /**
+   * Drops the value that has not been stored yet. Call this when the function gets the outcome of a step that has
+   * reported progress, because the step's value is newer than any that the function reported before.
+   */
   discard(): void {
     this.#pending = undefined;
   }
 
-  /** Returns the text to store, unless it has been returned before. */
+  /** Returns the encoded progress, or undefined if none has been reported since the last call. */
   take(values: Values): string | undefined {
     const pending = this.#pending;
     this.#pending = undefined;

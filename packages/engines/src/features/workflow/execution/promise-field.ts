@@ -17,7 +17,7 @@ class Existing {
   }
 }
 
-/** The field is private, so the application cannot see it. */
+/** Creates a private field that can be set on any promise. The application cannot see it. */
 export function promiseField<T>(): PromiseField<T> {
   // A runtime may refuse to add a field to a frozen promise.
   const frozen = new WeakMap<object, T>();

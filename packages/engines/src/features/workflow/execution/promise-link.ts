@@ -1,25 +1,37 @@
 /** The dependencies between the promises of a function's calls. They show which calls it is still waiting for. */
 
-/** What is behind a promise that does not derive from another. */
+/**
+ * The callbacks of whatever settles the first promise of a chain: a call, a branch of `wf.race()` or an async function.
+ */
 export interface Origin {
   setAwaited?(isAwaited: boolean): void;
   /** @param hasCallback Whether the function has passed a callback of its own to `then()`. */
   used?(hasCallback: boolean): void;
   settled?(): void;
-  /** The promise of an async function has none. */
+  /** Cancels the call or the branch. Missing for the promise of an async function, which cannot be cancelled. */
   cancel?(): void;
 }
 
-/** The place of one promise among the others. */
+/**
+ * One promise in the graph of dependencies. Its sources are the promises from which it derives, as through `then()`.
+ */
 export class Link {
-  /** The number of promises that a `then()` callback has resolved with this one, and that have not subscribed yet. */
+  /**
+   * How many `then()` callbacks have returned this promise without the runtime having subscribed to it yet. The runtime
+   * does that in a later microtask, by calling this promise's `then()`.
+   */
   adopters = 0;
-  /** True from a read of its `then` until the next microtask. The runtime calls that later, if it adopts the promise. */
+  /**
+   * True from a read of the promise's `then` property until the next microtask. User code calls `then()` within that
+   * time. The runtime calls it only afterwards, when it resolves another promise with this one.
+   */
   isThenRead = false;
   readonly isCancellable: boolean;
   readonly #origin: Origin | undefined;
   #sources: readonly Link[];
-  /** The promise that its `then()` callback has returned. */
+  /**
+   * If this promise comes from `then()`: the promise that the callback has returned, and that this one now waits for.
+   */
   #next: Link | undefined;
   /** The number of `await`s, and of derived promises that are awaited. Undefined until there has been one. */
   #users: number | undefined;
@@ -34,12 +46,14 @@ export class Link {
     for (const source of sources) source.addUser();
   }
 
-  /** A promise that has not been used yet counts as awaited, because that may come later. */
+  /**
+   * Whether the function waits for this promise. An unused promise counts as awaited, because its `await` may follow.
+   */
   get #isAwaited(): boolean {
     return !this.#isSettled && (this.#users === undefined ? !this.#hasLost : this.#users > 0);
   }
 
-  /** Whether nothing uses it, and nothing else uses its source. */
+  /** Whether nothing awaits this promise or derives from it, and it is the only user of its sources. */
   get isDeadEnd(): boolean {
     return this.#users === undefined && this.#sources.every((source) => source.#users! <= 1);
   }
@@ -48,7 +62,7 @@ export class Link {
     Link.#apply(this, () => this.#count(1));
   }
 
-  /** Tells the calls behind it that the function has used it. */
+  /** Tells the call from which this promise derives that the function has used the promise. */
   use(hasCallback: boolean): void {
     for (let link: Link | undefined = this; link !== undefined; link = link.#sources[0]) {
       link.#origin?.used?.(hasCallback);
@@ -87,7 +101,10 @@ export class Link {
     this.#users = (this.#users ?? 0) + by;
   }
 
-  /** Passes on the effect of a change. It uses no recursion, because a chain of `then()` can have any length. */
+  /**
+   * Applies `change` to a link. If that alters whether the link is awaited, the links that it depends on are updated
+   * too. This uses no recursion, because a chain of `then()` can have any length.
+   */
   static #apply(first: Link, change: () => void): void {
     const changes: [Link, () => void][] = [[first, change]];
     for (const [link, apply] of changes) {

@@ -1,21 +1,28 @@
 /**
- * Sees the members that workflow code passes to `Promise.race` and `Promise.any`. Nothing else shows that an async
- * function has lost. The wrappers exist only while a turn lasts, and pass the same members to the built-in function.
+ * Wraps `Promise.race` and `Promise.any`, to see which promises workflow code passes to them. There is no other way to
+ * learn that an async function has lost a race. The wrappers exist only during turns, and pass the same promises on to
+ * the built-in functions.
  */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import type { WorkflowReplay } from '@quorate/patterns/workflow';
 
-/** Returns where a function's races are reported, or undefined between its turns. */
+/** Returns the kernel's tracker of a function's races, or undefined between the function's turns. */
 type Races = () => WorkflowReplay['races'] | undefined;
 
 const NAMES = ['race', 'any'] as const;
 
-/** The turns of different runs overlap, so only the async context tells whose code is running. A browser has none. */
+/**
+ * Identifies the workflow function whose code is running, because the turns of different runs overlap. Undefined in a
+ * browser, which has no `AsyncLocalStorage`.
+ */
 let context: AsyncLocalStorage<Races | undefined> | undefined;
 
 export const currentRaces: Races = () => context?.getStore()?.();
 
-/** Calls `run` as the code of a function, or with undefined as other code. */
+/**
+ * Calls `run` in the async context of the workflow function that `races` belongs to. If `races` is undefined, `run`
+ * does not count as workflow code.
+ */
 export function withRaces<T>(races: Races | undefined, run: () => T): T {
   const hooks = context === undefined ? globalThis.process?.getBuiltinModule?.('node:async_hooks') : undefined;
   context ??= hooks && new hooks.AsyncLocalStorage();
@@ -25,7 +32,10 @@ export function withRaces<T>(races: Races | undefined, run: () => T): T {
 export const canWrapRaces = (): boolean =>
   NAMES.every((name) => Object.getOwnPropertyDescriptor(Promise, name)?.writable === true);
 
-/** Passes each member through `follow`, until the returned function is called. */
+/**
+ * Wraps `Promise.race` and `Promise.any`, so that each member from workflow code is passed through `follow`. Returns a
+ * function that removes the wrappers.
+ */
 export function wrapRaces(follow: (member: unknown) => unknown): () => void {
   function* followAll(members: Iterable<unknown>): Iterable<unknown> {
     for (const member of members) yield follow(member);

@@ -2,7 +2,10 @@
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import type { RunData } from '../storage/format.ts';
 
-/** Returns the seed of a run's random numbers. It is a digest, so that a history does not reveal the keys of steps. */
+/**
+ * Returns the seed of a run's random numbers. It is a digest of the run's token. An exported history contains the seed,
+ * and must not reveal the token, from which the keys of steps derive.
+ */
 export const seedOf = (workflow: string, { id, token, restart }: RunData): string =>
   fingerprintOf([JSON.stringify(['random', token ?? `${workflow}/${id}`, restart?.epoch ?? 0])]).slice(0, 32);
 

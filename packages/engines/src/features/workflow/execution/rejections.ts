@@ -14,11 +14,11 @@ import { promiseField } from './promise-field.ts';
 /** The most unhandled rejections that one function keeps. Only the first is reported. */
 const REJECTIONS_MAX = 100;
 
-/** A microtask checks its stack whenever it has made this many promises. */
+/** The hook checks the free stack space each time workflow code has created this many promises in one microtask. */
 const PROMISES_PER_CHECK = 32;
 /**
- * Arguments that take 128 KiB of the stack, to test that so much is left. V8 pushes integers three times as fast as
- * `undefined`.
+ * An argument list that takes 128 KiB of the stack. A call with it throws if less space is left. It consists of
+ * integers, because V8 pushes them three times as fast as `undefined`.
  */
 const STACK_RESERVE: readonly number[] = /* @__PURE__ */ Array.from(/* @__PURE__ */ new Uint8Array(16_384));
 
@@ -60,18 +60,24 @@ let created = 0;
 let stopHooks: (() => void) | undefined;
 const thrownByCalls = new WeakSet<object>();
 
-/** Marks an error that a call throws into its function, so that it is recognised where there are no hooks. */
+/**
+ * Marks an error that a call throws into its function. Deno has no promise hooks, so its `unhandledrejection` listener
+ * recognises the error by this mark.
+ */
 export const markThrown = (error: Error): void => void thrownByCalls.add(error);
 
 function excuseThrown(event: { readonly reason: unknown; preventDefault(): void }): void {
   if (thrownByCalls.has(event.reason as object)) event.preventDefault();
 }
 
-/** False for a subclass, such as the promises of some SDKs. The native `then` calls its constructor, and may throw. */
+/**
+ * Whether a value is a built-in promise, and not of a subclass, as some SDKs return. On a subclass, the native `then`
+ * calls the subclass's constructor, which may throw.
+ */
 export const isPlainPromise = (value: unknown): value is Promise<unknown> =>
   value instanceof Promise && Object.getPrototypeOf(value) === Promise.prototype;
 
-/** Like `then`, but it does not count as a handler of the workflow's own. */
+/** Like `then`, but the hooks ignore it, so a rejection still counts as one that the workflow has not handled. */
 export function observe(
   promise: Promise<unknown>,
   onResolved: (() => void) | undefined,
@@ -94,7 +100,7 @@ function hasStackLeft(): boolean {
   }
 }
 
-/** An exception in a hook would end the process, and so would a stack overflow. */
+/** The V8 promise hooks. They must not throw or overflow the stack, because either would end the process. */
 const HOOKS = {
   init(promise: Promise<unknown>, parent: Promise<unknown> | undefined): void {
     const owner = current;
@@ -118,7 +124,10 @@ const HOOKS = {
   },
 };
 
-/** Lets workflow code overflow its stack without a hook on top. */
+/**
+ * Replaces `HOOKS` until the next microtask when the stack is almost full. It has no `init` hook, so the overflow
+ * happens in workflow code, where it is an ordinary exception.
+ */
 const UNTIL_NEXT_JOB = {
   before(promise: Promise<unknown>): void {
     enable(HOOKS);
@@ -133,12 +142,15 @@ function enable(hooks: object): void {
   stopHooks = v8?.promiseHooks?.createHook(hooks) as (() => void) | undefined;
 }
 
-/** Enables the hooks, and returns a function that disables them. They slow down every promise of the process. */
+/**
+ * Enables the hooks, and returns a function that disables them. While enabled, they slow down every promise of the
+ * process.
+ */
 export function watchPromises(): () => void {
   try {
     enable(HOOKS);
   } catch {
-    // Bun only declares this API.
+    // Bun has `promiseHooks.createHook`, but it throws.
   }
   const events = globalThis as { addEventListener?(type: string, listener: typeof excuseThrown): void };
   // Deno fires the event after the turn, so the listener is never removed. Adding it again has no effect.

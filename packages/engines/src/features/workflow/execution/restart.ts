@@ -1,6 +1,6 @@
 /**
- * Ends a generation of a run. Everything before the release can be repeated, and the release changes the payload and
- * drops the old records atomically.
+ * Ends a generation of a run. One release of its job changes the payload and drops the old records atomically. Every
+ * write before that release is safe to repeat after a crash.
  */
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
@@ -32,7 +32,7 @@ export async function restartOutcome(run: Run, host: FunctionHost, input: unknow
   const { definition, data, journal, id } = run;
   const { context, name, version } = definition;
   const { messages } = journal;
-  // The signals that their schema has rejected come last.
+  // The kernel does not know the signals that their schema has rejected, so those come last in this set.
   const unread = new Set([...host.kernel.unreadSignals, ...messages.unread.positions]);
   return endGeneration(
     run,
@@ -63,7 +63,7 @@ type Ending = Omit<Succession, 'code' | 'replacing'>;
 /**
  * Returns the release that begins the next generation.
  *
- * @param carried The positions of the signals that it gets, in their order.
+ * @param carried The inbox positions of the signals to copy to the next generation, in the order of delivery.
  */
 export async function endGeneration(
   run: Run,
@@ -82,15 +82,15 @@ export async function endGeneration(
   const unanswered = ended.flatMap(({ replyTo }) =>
     replyTo === undefined || host.replied.has(replyTo) ? [] : replyTo,
   );
-  // A reply is final, and no claim fences it. So a checkpoint first confirms that this worker's lists are the stored
-  // ones.
+  // A reply cannot be changed, and the store accepts it even from a worker that has lost its claim. So a checkpoint
+  // first confirms that this worker still has the claim, and that its journal and inbox are the stored ones.
   if (unanswered.length > 0) await journal.checkpoint();
   await Promise.all(unanswered.map((replyTo) => journal.reply(replyTo, { kind: 'unanswered' })));
   const copies = (await signalsAt(run, carried)).map((signal) => copyFor(restartId, signal));
   if (copies.length > 0 || cancellation !== undefined) {
     await journal.persist(() => Promise.all(copies.map((message) => store.post(jobId, message))));
     if (cancellation !== undefined) await journal.persist(() => store.post(jobId, cancellation));
-    // The checkpoint then proves that a failover has not lost the copies.
+    // Read the copies back. The checkpoint below is then stored only if no failover has lost them.
     await journal.refresh();
     const lacksCancellation = cancellation !== undefined && messages.cancellationCount === cancellationCount;
     const stored = [...(messages.copies.get(restartId)?.keys ?? [])];
@@ -108,7 +108,10 @@ export async function endGeneration(
   return { kind: 'release', delayMs: 0, version: definition.version, follows: { journal: journalFrom + 1 }, restart };
 }
 
-/** Reads signals again, because the kernel has only what their schemas have made of them. */
+/**
+ * Reads the signals at these positions from the stored inbox. The values in memory may have been transformed by their
+ * schemas, and a copy needs the original.
+ */
 async function signalsAt({ store, jobId, data, journal }: Run, positions: ReadonlySet<number>): Promise<Signal[]> {
   if (positions.size === 0) return [];
   const found = new Map<number, Message>();

@@ -5,13 +5,16 @@ import type { Journal } from './journal.ts';
 
 const RUNS_MAX = 1000;
 const SIZE_MAX_BYTES = 64 * 2 ** 20;
-/** What a call costs in memory beyond its JSON, if it has not ended. */
+/** The estimated memory for each journal entry or message, on top of its JSON. It covers a call that has not ended. */
 const ENTRY_BYTES = 500;
-/** Parsed values are larger than their JSON, and the function has copies of its own. */
+/** Estimates heap usage from the size of JSON. Parsed values are larger, and the function has copies of its own. */
 const HEAP_FACTOR = 3;
 
 export interface SuspendedRun {
-  /** The payload of the run's job. A later run with the same id has another. */
+  /**
+   * The payload of the run's job. A later run with the same id has a different payload, and must not resume this
+   * function.
+   */
   readonly data: string;
   readonly host: FunctionHost;
   readonly journal: Journal;

@@ -13,17 +13,20 @@ import type { StepRequest, Task } from './function-host.ts';
 import { detailsOfThrown } from './original-errors.ts';
 
 const ATTEMPTS_MAX = 3;
-/** The attempts of a compensation. With their delays, they span about an hour. */
+/** The most attempts of a compensation. With their delays, they span about an hour. */
 const COMPENSATION_ATTEMPTS_MAX = 20;
-/** Once a call has waited this long after failures that use no attempt, they do use one. */
+/**
+ * Some failures, such as an outage, do not count towards `attemptsMax`. Once a call has spent this long in retry delays
+ * for those failures, they do count.
+ */
 const DEFERRED_MAX_MS = 86_400_000;
 /**
- * The wait after a failure that uses no attempt is at least this fraction of the earlier such waits, so that a day of
- * them takes a few hundred entries.
+ * After a failure that does not count as an attempt, the retry delay is at least this fraction of the sum of the
+ * earlier delays of that kind. A day of those failures then takes only a few hundred journal entries.
  */
 const DEFERRED_FRACTION = 0.05;
 const DEFERRED_MIN_MS = 10;
-/** ORMs and `retry()` wrap the error that matters. */
+/** How many errors of a `cause` chain are inspected. ORMs and `retry()` wrap the error that matters. */
 const CAUSES_MAX = 4;
 
 export interface FailedAttempt {
@@ -43,12 +46,16 @@ export function isConflict({ context }: Definition, thrown: unknown): boolean {
   );
 }
 
-/** Returns the entry for the attempt, and warns of a failure that the function does not see. */
+/**
+ * Returns the journal event for a failed attempt. Warns if the attempt will be retried, because the function does not
+ * see that failure.
+ */
 export function eventAfter(failed: FailedAttempt, thrown: unknown): WorkflowCallEvent<ErrorDetails> {
   const { definition, runId, task, request } = failed;
   const { context, name, attempts } = definition;
   const error = detailsOfThrown(thrown);
-  // The outcome of a Quorate call says nothing about what the step did before that call.
+  // `isRefused` means that the step had no effect. An error of Quorate does not prove that: its `outcome` covers only
+  // the one Quorate call, and not what the step did before it.
   const isRefused = isPermanent(thrown) && fieldOf(thrown, 'outcome') === 'not-applied' && !isQuorateError(thrown);
   if (failed.isCancelled) return { kind: 'abandoned', error, ...(isRefused && { isRefused }) };
   const isCompensation = request.call.type === 'compensation';
@@ -61,7 +68,7 @@ export function eventAfter(failed: FailedAttempt, thrown: unknown): WorkflowCall
     : decideRetry(thrown, { hasAttemptsLeft: request.attempt < attemptsMax, delayMs: () => delayMs(failed, thrown) });
   if (decision.kind === 'give-up')
     return isCompensation ? { kind: 'retry', error } : { kind: 'failed', error, ...(isRefused && { isRefused }) };
-  // The warning promises no retry, because the call may be cancelled first.
+  // The warning does not say that a retry will follow, because the call may be cancelled first.
   const what = `${describeWorkflowCall(request.call)} of workflow ${name}`;
   const count = isDeferred ? 'without using an attempt' : `in attempt ${request.attempt} of ${attemptsMax}`;
   const message = `${what} failed in run ${runId}, ${count}: ${reasonOf(thrown)}`;
@@ -74,7 +81,8 @@ function usesNoAttempt({ definition, task }: FailedAttempt, thrown: unknown): bo
   if (isBackendDown(thrown)) return true;
   if (isPermanent(thrown)) return false;
   if (requestedDelayMs(thrown) > 0 || isConflict(definition, thrown)) return true;
-  // Outside a transaction, a driver's error may come from another database.
+  // A database driver's error counts as an outage only in `wf.transaction()`. In a step, it may come from a database
+  // other than the backend.
   const transactions = task.type === 'transaction' ? definition.context.backend.transactions : undefined;
   return causesOf(thrown).some((error) => isBackendDown(error) || transactions?.faultOf(error) === 'outage');
 }

@@ -21,15 +21,18 @@ import { linesOf, type Stage, StepLines, type WaitingStep } from './step-lines.t
 const WAIT = new Operation('workflow.wait');
 
 /**
- * A step whose ticket has a slot polls for its permit, after this fraction of the time waited. Nothing reports the
- * release of a permit whose holder was in no line.
+ * A step whose ticket has a slot, but which gets no semaphore permit, tries again after this fraction of the time that
+ * it has waited. It must poll, because a permit's holder that never had a ticket wakes no step when it ends.
  */
 const POLL_FRACTION = 0.05;
 const POLL_MIN_MS = 100;
 const POLL_MAX_MS = 5000;
-/** A step in a line looks at its place after this time, or as long as it has waited, in case a failover has lost it. */
+/**
+ * A step that waits in a line checks its ticket after this time, in case a failover has lost the ticket. If it has
+ * already waited longer, the interval is the time waited.
+ */
 const SLEEP_MIN_MS = 600_000;
-/** The bounds of the interval at which an executing run looks at the places of its steps. */
+/** The bounds of the interval at which an executing run checks whether the tickets of its waiting steps have a slot. */
 const WATCH_MIN_MS = 5;
 const WATCH_MAX_MS = 1000;
 const LINGER_MS = 20;
@@ -38,7 +41,7 @@ const UNCHECKED_DELAY_MS = 1000;
 
 export const LIMIT_OPTIONS = { rateLimit: true, concurrencyKey: true, concurrentMax: true } as const;
 
-/** Returns undefined if a step has no limits. */
+/** Validates the limit options of a step, and applies their defaults. Returns undefined if the step has no limits. */
 export function checkLimits(options: WorkflowLimitOptions): WorkflowLimitOptions | undefined {
   const { rateLimit, concurrencyKey, concurrentMax } = options;
   if (rateLimit === undefined && concurrencyKey === undefined && concurrentMax === undefined) return undefined;
@@ -60,7 +63,7 @@ interface GatedStep {
   readonly blockedAtMs?: number;
 }
 
-/** Lets one attempt run. */
+/** The permission to run one attempt of a step. `permit` is its semaphore permit, if it has a concurrency limit. */
 export interface Admission {
   readonly permit: LockHandle<unknown> | undefined;
   /** Call this when the attempt has ended. It releases the permit while the run records the outcome. */
@@ -78,14 +81,14 @@ export class StepGate {
   /** The number of steps whose limits are being checked. */
   #checks = 0;
   #hasStepsInLine = false;
-  /** Resolves when the attempts that have ended have released their permits and places. */
+  /** Resolves when the attempts that have ended have released their permits and left their lines. */
   #released: Promise<void> | undefined;
   /** When an attempt with limits last ended. */
   #endedAtMs: number | undefined;
   #stopWatching: (() => void) | undefined;
   #isClosed = false;
 
-  /** @param track Keeps the run claimed until the work has ended, and then makes it look at its kernel. */
+  /** @param track Keeps the run claimed until `work` has settled, and then wakes the activation's loop. */
   constructor(run: GatedRun, track: (work: Promise<unknown>) => void) {
     this.#track = track;
     this.#run = run;
@@ -93,10 +96,13 @@ export class StepGate {
     this.#openedAtMs = this.#nowMs;
   }
 
-  /** Resolves with undefined if the step must wait. The kernel then asks for it again later. Never rejects. */
+  /**
+   * Checks the limits of a step. Resolves with undefined if the step must wait, and the kernel then requests the
+   * attempt again later. Never rejects.
+   */
   async admit(limits: WorkflowLimitOptions, request: GatedStep): Promise<Admission | undefined> {
     this.#checks++;
-    // The step may need the permit of the one before it.
+    // Wait until this run's finished attempts have released their permits, because this step may need one of them.
     if (this.#released !== undefined) await this.#released;
     const verdict = await this.#check(limits, request).catch((error: unknown) => this.#unchecked(error));
     this.#checks--;
@@ -105,12 +111,12 @@ export class StepGate {
     return typeof verdict === 'object' ? verdict : undefined;
   }
 
-  /** Gives up the place of a step that will not run. */
+  /** Removes the tickets of a step that will not run from their lines. */
   abandon(call: WorkflowCallId): Promise<void> {
     return this.#lines.leave(this.#stepOf(call));
   }
 
-  /** Call this once the run has stopped looking at its kernel. */
+  /** Stops checking the tickets of waiting steps. Call this when the run is suspended or its claim ends. */
   close(): void {
     this.#isClosed = true;
     this.#stopWatching?.();
@@ -201,7 +207,10 @@ export class StepGate {
     this.#hasStepsInLine ||= refusal === 'in-line';
   }
 
-  /** A run cannot be woken while it is executing, so it looks at the places of its steps itself. */
+  /**
+   * Sets a timer after which the steps that wait in lines check their tickets again. A ticket can wake only a suspended
+   * run, so an executing run must poll.
+   */
   #watchLines(): void {
     this.#stopWatching?.();
     if (this.#isClosed || this.#checks > 0 || !this.#hasStepsInLine) return;
@@ -218,7 +227,8 @@ export class StepGate {
       },
     );
     this.#stopWatching = () => resolve(timer[Symbol.dispose]());
-    // The step that follows an attempt of this run is probably its own, and a release would only delay it.
+    // An attempt of this run has just ended, so the freed slot probably goes to another step of this run. Keep the
+    // claim until the timer fires, because releasing the run would only delay that step.
     if (this.#endedAtMs !== undefined && quietMs < LINGER_MS) this.#track(promise);
   }
 }

@@ -1,4 +1,7 @@
-/** The lines in which the steps of all workflows wait for their limits. They only decide the order. */
+/**
+ * The lines in which the steps of all workflows wait for their limits. The lines only decide the order of the steps.
+ * The semaphore and the rate limiter enforce the limits.
+ */
 import { workflowCallKey } from '@quorate/patterns/workflow';
 import type { Context } from '../../../runtime/context.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
@@ -14,15 +17,22 @@ export type Stage = (typeof STAGES)[number];
 
 export type WaitingStep = readonly [workflow: string, jobId: string, callKey: string];
 
-/** A rate limit's line has as many slots as the limit admits steps in this time, which is enough to wake them. */
+/** The time allowed for waking a step. A rate limit's line has as many slots as the limit admits steps in this time. */
 const WAKE_MS = 300;
-/** The time until the first check of a step that has been woken, and of a step that waits in a further line. */
+/**
+ * How long after its ticket got a slot a step is first checked, to see whether it still needs the ticket. The first
+ * value is for a step that has been woken, the second for one that has moved on to wait in another line.
+ */
 const WOKEN_CHECK_MS = 1000;
 const WAITING_CHECK_MS = 10_000;
 
 /**
- * Only the few steps that have their turn in a key's `share` are in the line of the rate limit, so keys take turns. The
- * steps of a key wait for permits separately for each rate limit, so that one limit does not hold up the others.
+ * Returns the lines that a step passes, in order:
+ *
+ * - `permit` waits for the concurrency limit of `key`. This line is separate for each rate limit, so that one
+ *   rate limit cannot block the steps of another.
+ * - `share` lets only a few steps of `key` into the next line, so that keys take turns.
+ * - `rate` waits for the rate limit, and is shared by all keys.
  */
 export function linesOf(key: string, { rateLimit, concurrentMax }: WorkflowLimitOptions): Line<Stage>[] {
   const lineOf = (stage: Stage, slots: number, checkMs: number): Line<Stage> => {
@@ -43,8 +53,8 @@ export class StepLines extends WaitLines<WaitingStep, Stage> {
   constructor(context: Context<unknown>) {
     const stores = context.state(RunStores);
     /**
-     * Ends the delay of a step's run. Returns false if the run is executing: it cannot be changed then, and may be
-     * about to wait without having seen that its ticket has a slot.
+     * Wakes a step's run by ending the delay of its job. Returns false if the run is executing, because its job cannot
+     * be changed then. That run may still suspend without having seen that its ticket has a slot.
      */
     const wake = async ([workflow, jobId]: WaitingStep): Promise<boolean> => {
       const store = stores.of(workflow);
@@ -61,9 +71,10 @@ export class StepLines extends WaitLines<WaitingStep, Stage> {
         const run = await store.job(jobId);
         if (run === undefined || !UNFINISHED.includes(run.state)) return false;
         const isUnclaimed = isWoken && (run.startedAtMs ?? 0) < sinceMs;
-        // No worker has been free for the woken run. If the line waited for it, the limit would stay unused.
+        // The run has been woken, but no worker has been free to claim it. Drop its ticket, because the limit would
+        // stay unused while the line waited for this run.
         if (isUnclaimed && run.state === 'waiting') return false;
-        // A failover may have lost its wake-up.
+        // The run was woken but is still delayed, so a failover may have lost the wake-up.
         if (isUnclaimed && run.state === 'delayed') await wake(step);
         if (context.serverClock.now() - sinceMs < WOKEN_CHECK_MS) return true;
         let kind = run.state === 'running' ? 'waiting' : undefined;

@@ -5,14 +5,14 @@ import { Meter } from '../../stats/meter.ts';
 import type { StepRequest } from './function-host.ts';
 import type { ClaimedRun } from './journal.ts';
 
-/** @param failure Undefined if the attempt has succeeded. */
+/** Records one attempt of a step in the statistics. `failure` is undefined if the attempt has succeeded. */
 export function recordStep(
   { definition: { context, name }, id }: Pick<ClaimedRun, 'definition' | 'id'>,
   { call, attempt }: StepRequest,
   tookMs: number,
   failure?: WorkflowCallEvent<ErrorDetails>,
 ): void {
-  // A reply is written by Quorate's own code, and a cancelled step has not failed.
+  // Replies are not counted, because they run no code of the application. A cancelled step does not count as failed.
   if (call.type === 'reply' || failure?.kind === 'abandoned') return;
   const step = call.type === 'compensation' ? `${call.name} (compensation)` : call.name;
   const meter = Meter.of(context, `workflow/${name}`, step);

@@ -39,20 +39,32 @@ export interface StepRun extends GatedRun {
   readonly gate: StepGate;
   readonly output: OutputWriter;
   readonly progress: RunProgress;
-  /** Returns the output if it is needed, or has been used under this claim. */
+  /**
+   * Returns the writer of the run's output. If this claim has no writer yet, it creates one only if `isNeeded` is set.
+   */
   outputIf(isNeeded: boolean): OutputWriter | undefined;
-  /** Writes the outcome of an attempt, after those of earlier events. */
+  /**
+   * Reports the outcome of an attempt to the kernel. It is written to the journal after anything that happened earlier.
+   */
   attempted(entry: CallEntry): void;
-  /** Leaves an attempt to the next claim. If its call is cancelled before that, nothing has to wait for it. */
+  /**
+   * Postpones an attempt until the run's next claim. The attempt no longer counts as running, so a cancellation of its
+   * call does not wait for it.
+   */
   leave(call: WorkflowCallId): void;
-  /** Waits until the earlier events have been written, and then lets a transaction write its entry. */
+  /**
+   * Waits until the journal has everything that happened earlier, and then reserves its next position for a
+   * transaction.
+   */
   reserve(call: WorkflowCallId): Promise<Reservation>;
 }
 
 /**
- * - `timeout`: the attempt has failed, whatever its callback does later.
- * - `cancelled`: a failure is final.
- * - `stopped`: a failure does not count, because the step runs again.
+ * Why an attempt was interrupted.
+ *
+ * - `timeout`: it has exceeded `runMaxMs`. It has failed, whatever its callback does later.
+ * - `cancelled`: its call was cancelled. If it fails, it is not retried.
+ * - `stopped`: the claim is ending, or its permit was lost. A failure does not count, because the step runs again.
  */
 type Interruption = 'timeout' | 'cancelled' | 'stopped';
 
@@ -65,11 +77,11 @@ export class StepAttempt implements HandlerRun {
   readonly #startedAt: Instant;
   readonly #reportsBefore: number;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
-  /** Created on demand, because it costs more than a trivial step. */
+  /** Created on demand, because an `AbortController` costs more than a trivial step. */
   #controller: AbortController | undefined;
   /** Held from just before a transaction writes its entry until its outcome is known. */
   #reservation: Reservation | undefined;
-  /** Ends the attempt with an error after a time, whatever its callback does. Set while that is running. */
+  /** Starts a timer that fails the attempt after `ms`, whatever its callback does. Set only while the callback runs. */
   #limit: ((ms: number, errorOf: () => unknown) => void) | undefined;
   #hasEnded = false;
   #isAnnounced = false;
@@ -99,14 +111,15 @@ export class StepAttempt implements HandlerRun {
     this.#controller?.abort(this.#interruption.reason);
   }
 
-  /** Stops waiting for a cancelled attempt soon, in case it ignores its signal. */
+  /** Ends a cancelled attempt after `DETACHED_MS` at the latest, in case its callback ignores the abort signal. */
   detach(): void {
     this.#limit?.(DETACHED_MS, () => this.#interruption!.reason);
   }
 
   /**
-   * Makes an attempt visible in the timeline once it has run for `afterMs`. A repeat after a crash writes nothing,
-   * because any write makes the store forget the run's crashes.
+   * Writes a `running` entry once the attempt has run for `afterMs`, so that the run's timeline shows it. An attempt
+   * that is repeated after a crash does not write that entry again, because any write resets the job's count of
+   * crashes.
    */
   announce(afterMs: number): void {
     if (this.#tookMs < afterMs || this.#hasEnded || this.#isAnnounced || this.#request.isAnnounced) return;
@@ -114,10 +127,13 @@ export class StepAttempt implements HandlerRun {
     void this.#run.append(this.#entry({ kind: 'running' }));
   }
 
-  /** Resolves when the run has the outcome, or it needs no entry. Rejects only if the journal cannot be written. */
+  /**
+   * Runs the attempt, and reports its outcome to the run. There is no outcome if a limit refuses the attempt, or if the
+   * attempt fails after a `stopped` interruption. Rejects only if the journal cannot be written.
+   */
   async run(): Promise<void> {
     const { call, attempt, deferredMs } = this.#request;
-    // An earlier attempt may have emitted chunks.
+    // A retry loads the run's output first, because it must replace any chunks that an earlier attempt has emitted.
     const isRetry = call.type === 'step' && (attempt > 1 || deferredMs > 0);
     const output = this.#run.outputIf(isRetry);
     if (isRetry) await output!.load();
@@ -146,7 +162,7 @@ export class StepAttempt implements HandlerRun {
     }
   }
 
-  /** Another step may get a permit that was lost, so this one must stop. */
+  /** Stops the attempt if its semaphore permit is lost, because another step may then get that permit. */
   #watch({ permit }: Admission): void {
     permit?.onEnded(() => {
       if (permit.isReleased) return;
@@ -228,11 +244,11 @@ export class StepAttempt implements HandlerRun {
   }
 
   async #perform(invoke: Invoke): Promise<unknown> {
-    // Another worker may already have recorded this step.
+    // If the claim has expired, another worker may already have run and recorded this step.
     this.#run.checkClaim();
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const callback = (this.#isCompensation ? this.#task.compensate : this.#task.work)!;
-    // A reply is written by Quorate's own code.
+    // A reply runs no code of the application, so it is not described to the `around` hook.
     const describe = this.#task.type === 'reply' ? undefined : () => this.#describe();
     if (this.#task.type === 'transaction') return invoke(describe, () => this.#transact(callback));
     return this.#checked(
@@ -255,7 +271,7 @@ export class StepAttempt implements HandlerRun {
     const { data } = this.#run;
     const signal = (): AbortSignal => this.#signal;
     const epoch = this.#epoch;
-    // A hash costs more than a trivial step, and most steps never read their key.
+    // The key is computed on demand, because a hash costs more than a trivial step, and most steps never read it.
     let hashed: string | undefined;
     const key = (): string => (hashed ??= stepKeyOf(this.name, data, call, epoch));
     return {
@@ -300,7 +316,10 @@ export class StepAttempt implements HandlerRun {
     return this.#run.journal.epochOf({ ...this.#request.call, type: this.#task.type });
   }
 
-  /** Returns the value to record. If it cannot be stored, the step fails permanently, because a retry would too. */
+  /**
+   * Returns the value to record. If it cannot be stored, the step fails permanently, because a retry would fail in the
+   * same way.
+   */
   #checked(result: unknown): unknown {
     if (result === undefined) return undefined;
     if (this.#isCompensation) return undefined;
@@ -332,7 +351,8 @@ export class StepAttempt implements HandlerRun {
       const write = (await this.#reserve()).writeOf(this.#done(value));
       if (await store.port.appendWithin!(tx, store.queue, write, ttlMs)) return;
       if (journal.records === recordsBefore) throw claimLost();
-      // At `repeatable read`, the snapshot hides the later records that this one must follow.
+      // The journal or the inbox has grown since the transaction began. At `repeatable read`, its snapshot lacks the
+      // new records, so the store refuses the write. Report a conflict, so that the transaction is retried.
       const message = 'the run has changed since the transaction began';
       throw new EngineError('unavailable', message, { reason: 'serialization-failure', outcome: 'not-applied' });
     };
@@ -347,7 +367,10 @@ export class StepAttempt implements HandlerRun {
     });
   }
 
-  /** A conflict can also come from a message that arrives during the transaction, at `repeatable read`. */
+  /**
+   * Whether to retry a transaction immediately, because it has had a conflict. If so, this ends its reservation. At
+   * `repeatable read`, even a message that reaches the run during the transaction can cause a conflict.
+   */
   #repeats(error: unknown, conflicts: number): boolean {
     if (this.#interruption !== undefined || conflicts > CONFLICTS_MAX || !isConflict(this.#run.definition, error))
       return false;

@@ -14,7 +14,10 @@ import type { RunCache, SuspendedRun } from './run-cache.ts';
 /** A parent checks its children this often, in case one has ended without a message. */
 const CHILD_CHECK_MS = 86_400_000;
 
-/** A run keeps its claim during a shorter wait than this, which may be over by the time its entry is stored. */
+/**
+ * If a new wait is this short, the run keeps its claim while it writes the wait's entry, because the wait may be over
+ * by then.
+ */
 export const SHORT_WAIT_MS = 100;
 
 export interface Suspension extends SuspendedRun {
@@ -27,7 +30,10 @@ export interface Suspension extends SuspendedRun {
   readonly unsent: JournalWrite | undefined;
 }
 
-/** Returns the entries of effects that only begin sleeps and receives. These deliver nothing to the function. */
+/**
+ * Returns the entries to record if all effects only begin sleeps or receives, and otherwise undefined. Those entries
+ * deliver nothing to the function.
+ */
 export function waitsBegunBy(effects: readonly WorkflowEffect<ErrorDetails>[]): Entry[] | undefined {
   const entries: Entry[] = [];
   for (const effect of effects) {
@@ -41,20 +47,25 @@ export function waitsBegunBy(effects: readonly WorkflowEffect<ErrorDetails>[]): 
 export async function suspend({ definition, store, jobId }: ClaimedRun, suspension: Suspension): Promise<QueueOutcome> {
   const { data, host, journal, cache, children, seenBefore, untilMs = Infinity, unsent } = suspension;
   host.onDefect = defectReporter({ definition, store }, cache, jobId, journal.count);
-  // A claim with no new entry or message may be the one that was scheduled to check all children.
+  // If this claim has written no entry and read no new message, the run was probably woken by `CHILD_CHECK_MS`. It then
+  // checks all its children.
   const isRoutine = !journal.hasWritten && journal.seen <= seenBefore;
   const all = isRoutine || journal.lostSenders.needsCheck ? host.kernel.children : undefined;
   journal.lostSenders.needsCheck = false;
   await children.reconcile((call) => host.kernel.isOpen(call), all);
   const follows = unsent === undefined ? await journal.suspend() : { journal: unsent.position };
-  // If the record is never stored, the next claim finds that the journal differs, and replays it.
+  // Caching is safe even if `unsent` is never stored. The next claim then finds that the stored journal differs from
+  // the cached one, and replays the run.
   if (definition.context.sandbox?.repeats !== true) cache.add(jobId, { data, host, journal });
   const leftMs = Math.max(0, Math.ceil(untilMs - definition.context.serverClock.now()));
   const delayMs = clampDuration(Math.min(leftMs, host.kernel.hasChildren ? CHILD_CHECK_MS : Infinity));
   return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows, record: unsent?.record };
 }
 
-/** A function that acts while its run is waiting has awaited something else, such as a timer. */
+/**
+ * Returns the handler for a defect of a suspended function. It removes the function from the cache, and makes the run
+ * stuck. A suspended function can act only if it has awaited something other than a call, such as a timer.
+ */
 function defectReporter(
   run: Pick<ClaimedRun, 'definition' | 'store'>,
   cache: RunCache,

@@ -1,15 +1,18 @@
 /**
- * Protects the runs of earlier formats from a change of order.
+ * Protects runs in older storage formats, whose functions may now make their calls in a different order.
  *
  * The release that wrote format 2 delayed some `await`s. Calls with one name are told apart only by their order, and
- * the journal does not say which part of the function has made each. If concurrent parts make such calls in one turn,
- * they could now get each other's results.
+ * the journal does not say which part of the function has made each. If concurrent parts make calls with one name in
+ * one turn, they could now get each other's results.
  */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import type { WorkflowReplay } from '@quorate/patterns/workflow';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
 
-/** Marks a journal in which all such calls were first made with the native order. */
+/**
+ * The name of an internal patch, as for `wf.patched()`. It marks a journal whose concurrent calls with one name were
+ * all first made without delayed `await`s, so that their order needs no check.
+ */
 const NATIVE_ORDER = 'quorate/native-order';
 
 export const RECEIVE_ADVICE =
@@ -21,7 +24,9 @@ interface Made {
   readonly previous: Made | undefined;
 }
 
-/** A continuation inherits the last call that it is certain to follow. */
+/**
+ * The latest call that the running code is certain to follow. Code after an `await` inherits it through its context.
+ */
 let lastCall: AsyncLocalStorage<Made> | undefined;
 
 type Kernel = Pick<WorkflowReplay, 'patched' | 'hasPatch' | 'hasCaughtUp'>;
@@ -42,7 +47,10 @@ export class CallOrder {
     this.#turn = new Map();
   }
 
-  /** Throws unless the call has the same number as when the journal was written. */
+  /**
+   * Throws if a call may now get a different occurrence than when the journal was written. That is possible if a
+   * concurrent part of the function has made a call with the same name in this turn.
+   */
   check(name: string): void {
     if (this.#kernel.hasPatch(NATIVE_ORDER)) return;
     lastCall ??= new (process.getBuiltinModule('node:async_hooks').AsyncLocalStorage)<Made>();
@@ -54,7 +62,8 @@ export class CallOrder {
     if (namesake === undefined) return;
     for (let earlier = made.previous; earlier !== undefined; earlier = earlier.previous)
       if (earlier === namesake) return;
-    // The earlier release cannot have seen a turn whose outcome this worker has recorded.
+    // The order is safe if the older release cannot have run this turn: the run is new, or the turn follows an outcome
+    // that this worker has recorded. The patch records that for later replays.
     if ((this.#isNew || this.#kernel.hasCaughtUp) && this.#kernel.patched(NATIVE_ORDER)) return;
     throw invalid(
       'concurrent parts of the function make this call, and the release that started the run may have numbered them in another order, which would swap their results. If each part awaits the same things before the call, set acceptsNewOrder on the workflow. Otherwise make the calls in the order of the timeline, without an await between them. Then redrive the run',

@@ -25,7 +25,7 @@ import { RunCache } from './run-cache.ts';
 import { StepLines } from './step-lines.ts';
 
 const KEEP_MS = 30 * 86_400_000;
-/** How long a run in a format that this release does not know is put off. */
+/** The delay with which a worker releases a run whose format is newer than this release of Quorate can read. */
 const NEWER_FORMAT_DELAY_MS = 30_000;
 
 export function startWorker(
@@ -71,7 +71,7 @@ function runWorker(
   };
 
   const backfills = context.state(Backfills);
-  // If this fails, the first query does it.
+  // Adds older runs to the index that `find()` uses. If this fails, the first query does it.
   backfills.ensure(store).catch(() => {});
 
   const putOff = ({ id, format }: RunData): QueueOutcome => {
@@ -86,12 +86,14 @@ function runWorker(
     if (data.version === ANY_VERSION || data.replacing !== undefined) return completeStart(definition, data);
     if (data.format === 1) await backfills.addClaimed(store, claim.job).catch(() => {});
     const run = definition.functions.get(data.version);
-    // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
+    // This worker lacks the code for the run's version. It could claim the job because earlier releases stored no
+    // version on jobs. The release sets the version, so that only suitable workers claim the job from now on.
     if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };
     const outcome = await runClaim(definition, claim, data.id, () => new Activation(state, claim, data).run(run));
     if (outcome?.kind !== 'complete') return outcome;
     if (data.deadline !== undefined) await store.timers.remove(claim.job);
-    // The token and the number of redrives make the payload unique.
+    // With a digest of the payload, the announcement of the run's end can carry the result. That needs a payload that
+    // no other run has had, which the token and the epoch of any redrive ensure.
     const isAnnounced = outcome.isAbandoned !== true && data.token !== undefined;
     return isAnnounced ? { ...outcome, payloadDigest: payloadDigestOf(claim.job.data) } : outcome;
   };
@@ -126,7 +128,7 @@ function runWorker(
         concurrentMax: 100,
         ttlMs,
         pollMs,
-        // What SQL has stored is not encoded.
+        // Completed jobs are not kept, because the codec has not encoded the signals that SQL functions have stored.
         keepMs: 0,
         keepDeadMs: options.keepMs,
         whenPoisoned: 'skip',
@@ -149,10 +151,11 @@ function runWorker(
   };
   const stopWhenEmpty: QueueWorker['stopWhenEmpty'] = async (emptyOptions) => {
     try {
-      // The runs would seem to be done while a step is about to be woken, so runs and lines are served alternately.
+      // The queue of runs can look empty while a ticket is about to wake a run. So this alternates between draining the
+      // runs and serving the lines of waiting steps, until neither has work.
       const alternates = emptyOptions?.includeDelayed !== true;
       if (alternates) await Promise.all([stopServingLines(), wakers.catchUp()]);
-      // The signals go first, because they wake runs.
+      // The worker of the signal queue is drained first, because its signals wake runs.
       for (const worker of workers.toReversed()) await worker.stopWhenEmpty(emptyOptions);
       while (alternates && (await lines.serveOnce({ ttlMs, pollMs }, ([workflow]) => workflow === name))) {
         if (draining.signal.aborted) break;

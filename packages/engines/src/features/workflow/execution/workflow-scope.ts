@@ -42,7 +42,10 @@ const CHILD_OPTIONS = {
   compensate: true,
 } as const;
 
-/** The methods without options. The others check theirs as part of the call, so that the error names the call. */
+/**
+ * The argument checks for the `wf` methods that take no options. The other methods check their arguments as part of the
+ * call, so that the error names the call.
+ */
 const WITHOUT_OPTIONS = {
   now: throws(),
   random: throws(),
@@ -105,7 +108,10 @@ export class Branch {
     return this.#isCancelled || this.#parent?.isCancelled === true;
   }
 
-  /** A cancelled function still needs the outcomes of the calls with which it cleans up. */
+  /**
+   * Whether the outcomes of the branch's calls are wanted. True after a cancellation too, because the branch's function
+   * still needs the outcomes of its cleanup calls.
+   */
   get isAwaited(): boolean {
     return this.#isCancelled || (this.#isAwaited && this.#parent?.isAwaited !== false);
   }
@@ -131,7 +137,9 @@ export class Branch {
   }
 }
 
-/** Where the calls go. An invalid one is a defect, because it fails in every replay. */
+/**
+ * Receives the calls that a function makes through `wf`. An invalid call is a defect, because every replay repeats it.
+ */
 export interface ScopeTarget {
   /** @param validate Throws if the arguments are invalid. */
   call(
@@ -182,7 +190,7 @@ export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): Workf
       isCleanup: isCleanup(options, RECEIVE_OPTIONS),
       waitMs: options.timeoutMs === undefined ? undefined : durationOf('timeoutMs', options.timeoutMs),
     }));
-  // The caller is waiting, so a reply goes ahead after a cancellation too.
+  // A reply counts as a cleanup call, which runs even after a cancellation, because the request's sender is waiting.
   const reply = (name: string, replyTo: string | undefined, outcomeOf: () => Outcome): Promise<void> =>
     target.call('reply', name, undefined, () => {
       const outcome = outcomeOf();
@@ -296,7 +304,7 @@ function compensationOf(compensate: unknown): Callback | undefined {
   return compensate as Callback | undefined;
 }
 
-/** A negative duration is a deadline that has passed. */
+/** Validates a duration. A negative one counts as 0, because it usually comes from a deadline that has passed. */
 const durationOf = (what: string, ms: number): number => (ms < 0 ? 0 : clampDuration(checkFrom(what, ms, 0)));
 
 function timeOf(time: Date | number): number {

@@ -1,4 +1,7 @@
-/** The stored timers of runs that have a key and a deadline. `deadline-timers.ts` handles them. */
+/**
+ * Stores the timers of runs that have both a key and a deadline. No worker can claim a run while it waits for its key,
+ * so a separate delayed job enforces the deadline. `deadline-timers.ts` handles those jobs.
+ */
 import { Batcher } from '@quorate/env/async';
 import type { NewQueueJob, QueueStore } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
@@ -63,9 +66,10 @@ export class DeadlineTimers {
   }
 
   /**
-   * Never rejects. A timer that stays ends at its time, without effect.
+   * Removes the timer of a run. Never rejects, because a leftover timer has no effect when it fires.
    *
-   * @param stored The payload of another run that has the id. Its timer stays.
+   * @param stored The payload of the run that already exists with this id. If that run has the same timer, the timer is
+   * not removed.
    */
   async remove(run: Run, stored?: string): Promise<void> {
     const id = this.#timerOf(run)?.id;

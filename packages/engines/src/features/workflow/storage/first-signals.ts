@@ -1,6 +1,6 @@
 /**
- * Finds the signal that a run takes among those with one key. An inbox accepts every repeat, and the run ignores all
- * but the first. So a sender writes its signal, and then compares it with the first.
+ * Finds the first signal in a run's inbox with a given `messageKey`. An inbox stores every repeat of a signal, and the
+ * run ignores all but the first. So a sender writes its signal, and then compares it with the first.
  */
 import { Batcher } from '@quorate/env/async';
 import { LruMap } from '@quorate/patterns/resilience';
@@ -17,11 +17,13 @@ const INDEXES_MAX = 64;
 /** An inbox with fewer records gets no index, and is read whole each time. */
 const INDEXED_RECORDS_MIN = 16;
 
-/** The first signal with a key. */
+/** The first of a run's signals that have the same `messageKey`. The run ignores the others. */
 export interface FirstSignal {
   /** Set if the run has restarted since it received the signal. */
   readonly isBeforeRestart: boolean;
-  /** Returns its fingerprint, if it has one. Throws if that cannot be decoded. */
+  /**
+   * Returns the fingerprint of the signal's value, if it has one. Throws if the codec cannot decode the fingerprint.
+   */
   fingerprint(): string | undefined;
 }
 
@@ -32,12 +34,18 @@ export interface InboxSource {
   dataOf(id: string): Promise<Pick<RunData, 'restart'>>;
 }
 
-/** What has been read of one generation's inbox. Without it, each signal of a run would read all earlier ones. */
+/**
+ * An in-memory index of the part of a run's inbox that has been read, for one generation. Without it, sending a signal
+ * would read all earlier signals of the run.
+ */
 interface InboxIndex {
   readonly restartId: string | undefined;
-  /** The position after the last record. */
+  /** The position after the last indexed record. */
   end: number;
-  /** The digest of that record. After a failover, or for a later run with the same id, another is in its place. */
+  /**
+   * The digest of the last indexed record. It detects an outdated index: after a failover, or in a later run with the
+   * same id, a different record has that position.
+   */
   last: string | undefined;
   /** For each signal with a `dedupeKey`: its digest, the position of its record, and a space. */
   positions: string;
@@ -55,7 +63,10 @@ interface Search {
   readonly signal: Signal;
 }
 
-/** Throws `mismatch` if both fingerprints exist and differ. */
+/**
+ * Throws `mismatch` if a signal reuses a `dedupeKey` with a different value. `first` is the fingerprint of the first
+ * signal with that key. Does nothing if either fingerprint is missing.
+ */
 export function checkRepeatedSignal(workflow: string, id: string, signal: Signal, first: string | undefined): void {
   if (first === undefined || first === (signal.fingerprint ?? first)) return;
   const dedupeKey = shown(signal.id.slice('key '.length));
@@ -79,12 +90,14 @@ export class FirstSignals {
     this.#searches = new Batcher({ ...BATCH, concurrentMax: 2, send });
   }
 
-  /** Returns the first signal of the job with the key of `signal`, or undefined if it has none. */
+  /**
+   * Returns the first signal that the job `id` was sent with the same `messageKey` as `signal`, or undefined if none.
+   */
   find(id: string, signal: Signal): Promise<FirstSignal | undefined> {
     return this.#searches.add({ id, signal });
   }
 
-  /** Returns the first signals by their keys. */
+  /** Reads the inbox of one job, and returns the first signal for each of the searches, by `messageKey`. */
   async #scan(id: string, searches: readonly Search[]): Promise<Map<string, FirstSignal>> {
     const wanted = searches.map(({ signal }) => signal);
     const { values, page, dataOf } = this.#source;

@@ -36,7 +36,7 @@ export const FORMAT = 3;
 /** The queue in which steps wait for their limits. */
 export const TICKET_QUEUE = 'quorate/tickets/steps';
 
-/** The limit of an input, a result or a signal, as JSON. */
+/** The maximum size of an input, a result or a signal, as JSON. */
 export const VALUE_MAX_BYTES: number = 2 ** 19;
 
 export type Entry = WorkflowEntry<ErrorDetails>;
@@ -47,10 +47,13 @@ export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> 
   readonly start?: SignalStart | undefined;
   /** Set if it was sent with `startWith` after the function had ended. It then belongs to the next run. */
   readonly isLate?: true | undefined;
-  /** Set together with `wait`. It is the result of `generationOf` for the run that has made that call. */
+  /**
+   * Set together with `wait`, which addresses the signal to one particular `receive` call. It identifies the generation
+   * that made that call (see `generationOf`). Any other generation ignores the signal.
+   */
   readonly generation?: string | undefined;
 };
-/** What a run is started with on behalf of a signal. */
+/** The input and context with which a `startWith` signal starts a run. */
 export interface SignalStart {
   readonly input: unknown;
   /** The sender's context, as the job stores it. */
@@ -64,13 +67,13 @@ export type Message = (
   | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number }
 ) & {
   readonly proof?: Proof | undefined;
-  /** For the cancellation of a trigger: identifies its event. */
+  /** Set on a cancellation that a stream trigger has sent. It identifies the event, so that a repeat is recognised. */
   readonly actionId?: string | undefined;
 };
 export type Cancellation = Extract<Message, { kind: 'cancel' }>;
 export type Outcome = WorkflowOutcome<ErrorDetails>;
 
-/** Tells a `waitFor` of events with its key. They stay in their stream. */
+/** Tells a `waitFor` call the stream positions of new events with its key. The events themselves stay in the stream. */
 export interface EventNotice {
   readonly kind: 'events';
   readonly id: string;
@@ -80,25 +83,33 @@ export interface EventNotice {
   readonly atMs: number;
 }
 
-/** What a search for the events of a `waitFor` has found out, apart from a match. */
+/** A journal note with the progress of a `waitFor` call's search through its stream. A match is an entry instead. */
 export interface SearchNote {
   readonly kind: 'searched';
   /** The key of the call. */
   readonly wait: string;
   /** The call has no match up to this position. */
   readonly through: number;
-  /** The consumer group with this epoch notifies the wait of each event after this position. */
+  /**
+   * The waker, whose consumer group has this `epoch`, sends a notice for each event of the key after position `after`.
+   */
   readonly coverage?: { readonly epoch: string; readonly after: number } | undefined;
-  /** Events up to this position were missing, which has made the run stuck. `epoch` is that of the call. */
+  /**
+   * Set if the run got stuck because the stream no longer had the events up to `through`. `epoch` is the call's epoch
+   * at that time, so a higher one shows that the run has been redriven since.
+   */
   readonly lost?: { readonly through: number; readonly epoch: number } | undefined;
   /** A redrive has accepted the loss of the events up to this position. */
   readonly accepted?: number | undefined;
   readonly atMs: number;
 }
 
-/** What the `waitFor` calls of earlier generations have got. */
+/** Which events the `waitFor` calls of earlier generations have received, so that no event is received twice. */
 export interface RememberedEvents {
-  /** For each name, stream and key: their digest, and the fields of their `Topic`. `taken` is above `floor`. */
+  /**
+   * One item per topic: the digest of its name, stream and key, and then the fields of `Topic` in events/topic.ts.
+   * `taken` lists only positions above `floor`.
+   */
   readonly topics: readonly (readonly [
     digest: string,
     floor: number,
@@ -106,13 +117,13 @@ export interface RememberedEvents {
     takenAtMs: number,
     ...taken: number[],
   ])[];
-  /** The latest `takenAtMs` among the topics that have been dropped. */
+  /** The latest `takenAtMs` among the topics that were dropped from `topics` to limit its size. */
   readonly forgottenMs?: number | undefined;
 }
 
 /**
- * Names a journal record of a run that writes to its parent or its child. The receiver ignores the write if a failover
- * has lost that record.
+ * Identifies a record in the sender's journal. A run attaches it to each write to its parent or child. The receiver
+ * ignores the write if a failover has lost that record.
  */
 export interface Proof {
   readonly workflow: string;
@@ -132,8 +143,8 @@ export interface ChildRun {
 export const childKey = ({ workflow, id }: ChildRun): string => `${workflow}/${id}`;
 
 /**
- * An item of the journal that the kernel never sees. With `starting`, a child is about to be added. A `checkpoint`
- * makes a write where there is no entry to record.
+ * An item of the journal that the kernel never sees. A `starting` note says that a child is about to be added. A
+ * `checkpoint` has no content, and is used when a run needs a write but has no entry to record.
  */
 export type Note =
   | { readonly kind: 'starting'; readonly child: ChildRun; readonly atMs: number }
@@ -144,8 +155,8 @@ export const isNote = (item: Entry | Note | Message): item is Note =>
   item.kind === 'starting' || item.kind === 'searched' || item.kind === 'checkpoint';
 
 /**
- * Returns the key that identifies repeats of a message. Only the first message with a key counts. A signal's
- * `dedupeKey`, which is in its id, belongs to one name.
+ * Returns the key that identifies repeats of a message. Only the first message with a key counts. The key of a signal
+ * includes its name, so signals with different names can use the same `dedupeKey`.
  */
 export const messageKey = (message: Message): string =>
   message.kind === 'signal' ? `${message.name.length} ${message.name} ${message.id}` : message.id;
@@ -157,10 +168,13 @@ export interface RunLimits {
 
 export const DEFAULT_LIMITS: RunLimits = { entriesMax: 25_000, sizeMaxBytes: 32 * 2 ** 20 };
 
-/** The limits for a signal whose sender has been told that it is stored. They are the size of the store's counters. */
+/**
+ * The limits for a signal that must not be refused, because its sender has already been told that it is stored. They
+ * are the most that the store's counters can hold.
+ */
 export const STORE_LIMITS: RunLimits = { entriesMax: 2 ** 31, sizeMaxBytes: 2 ** 31 };
 
-/** Returns the `limits` of a {@link RunData}. */
+/** Returns the value for the `limits` field of a {@link RunData}, which is undefined for the default limits. */
 export const storedLimits = ({ entriesMax, sizeMaxBytes }: RunLimits): RunLimits | undefined =>
   entriesMax === DEFAULT_LIMITS.entriesMax && sizeMaxBytes === DEFAULT_LIMITS.sizeMaxBytes
     ? undefined
@@ -178,26 +192,37 @@ export interface Parent extends Partial<Epoch> {
   readonly workflow: string;
   readonly id: string;
   readonly call: WorkflowCallId;
-  /** The record that has announced the child, and the length of the parent's inbox then. */
+  /**
+   * `proof` names the parent's journal record that announced the child. `seen` is the length of the parent's inbox at
+   * that time, so the child's result cannot have an earlier position.
+   */
   readonly proof?: Proof | undefined;
   readonly seen?: number | undefined;
   /** The epoch of the parent's latest redrive when it started or continued the child. */
   readonly redrive?: number | undefined;
-  /** When the child's `delayMs` ends. A job that is reopened has lost its delay. */
+  /** When the child's `delayMs` ends. The payload keeps this time, because reopening a job removes its delay. */
   readonly dueMs?: number | undefined;
 }
 
 export interface Restart extends Epoch {
-  /** A random id, which tells this restart's copies of signals from those of attempts that were never stored. */
+  /**
+   * The random id of this restart. Its copies of signals carry this id, so copies from failed attempts can be ignored.
+   */
   readonly id: string;
   /** Identifies the input that the run was started with. Earlier releases omitted it. The codec applies to it. */
   readonly inputFingerprint?: string | undefined;
   /** The number of restarts so far. It is 0 for a run that has replaced another. */
   readonly count: number;
-  /** The first records of the journal and of the inbox. Entries count the positions of messages from there. */
+  /**
+   * The positions of this generation's first records in the journal and in the inbox. Entries refer to messages by
+   * their number, counted from that record of the inbox.
+   */
   readonly journal: number;
   readonly inbox: number;
-  /** The digests of the signals that were received last, with and without a `dedupeKey`. */
+  /**
+   * The concatenated digests of the latest signals that earlier generations have received, for recognising repeats.
+   * `keyed` has the signals with a `dedupeKey`, and `unkeyed` the others.
+   */
   readonly keyed: string;
   readonly unkeyed: string;
   /** The fingerprints of the last signals of `keyed`, in the same order. The codec applies to it. */
@@ -205,25 +230,35 @@ export interface Restart extends Epoch {
   readonly events?: RememberedEvents | undefined;
   /** The digests of received signals that the signal queue may deliver again. */
   readonly relayed?: string | undefined;
-  /** The digests of the first signals that were copied for this generation. */
+  /**
+   * The digests of the signals that were copied for this generation. If there were many, only the first are included.
+   */
   readonly carried?: string | undefined;
   /** Set if this run has received a signal with `startWith`. */
   readonly hasReceivedStart?: true | undefined;
 }
 
 export interface Redrive extends Epoch, RedriveChoices {
-  /** The number of messages in the inbox at the time of the redrive. Of those, only the signals still count. */
+  /**
+   * The number of messages in the inbox at the time of the redrive. The run ignores those messages, except for the
+   * signals.
+   */
   readonly messages: number;
 }
 
-/** Where a run begins among the events of streams, unless that is the time at which its job was added. */
+/**
+ * The point from which a run sees the events of streams. Without an origin, that is the time when its job was added.
+ */
 export interface Origin {
   readonly atMs: number;
-  /** The event that has triggered it. */
+  /** The event that has triggered the run, if any. */
   readonly event?: { readonly stream: string; readonly position: number } | undefined;
 }
 
-/** The key of an internal option of a start: when the application has asked for the run, if that was earlier. */
+/**
+ * The key of an internal option of `start()`: the time at which the application requested the run. It is set if the job
+ * is added later, as for a start from SQL, and becomes the run's origin.
+ */
 export const REQUESTED_AT: unique symbol = Symbol('requested at');
 
 export interface Requested {
@@ -235,7 +270,10 @@ export interface RunData {
   readonly id: string;
   readonly version: number;
   readonly input?: unknown;
-  /** The run's limits, omitted if they are the defaults. They apply to senders that lack the workflow's options. */
+  /**
+   * The run's limits, omitted if they are the defaults. A sender of signals that lacks the workflow's options reads
+   * them here.
+   */
   readonly limits?: RunLimits | undefined;
   /**
    * A random value that tells the run from others that have had its id. Step keys derive from it. Missing in format 1.
@@ -250,7 +288,10 @@ export interface RunData {
   readonly origin?: Origin | undefined;
   /** When the run is cancelled, and the `deadlineMs` from which that time follows. */
   readonly deadline?: { readonly atMs: number; readonly ms: number } | undefined;
-  /** Set until a worker has dropped the records of the run that this one has replaced, and stored this context. */
+  /**
+   * Set if this run has replaced a finished run with its id, through `startWith`. The first worker drops the old run's
+   * records, stores `context` on the job, and removes this field.
+   */
   readonly replacing?: Pick<SignalStart, 'context'> | undefined;
   /** The latest `wf.restart()`, or the replacement of an earlier run. */
   readonly restart?: Restart | undefined;
@@ -261,11 +302,14 @@ export interface RunData {
 export interface RunFailure {
   readonly state: 'failed' | 'cancelled';
   readonly error: ErrorDetails;
-  /** The proof that the cancellation carried, if it has ended the run without a worker. */
+  /** The proof of the cancellation message. Set only if the cancellation ended the run before any worker claimed it. */
   readonly proof?: Proof | undefined;
 }
 
-/** A store cannot remove the progress of a job, so a run that replaces another sets it to this JSON text. */
+/**
+ * A store cannot remove the progress of a job, so a run that replaces another run stores this JSON text, which means
+ * "no progress".
+ */
 export const NO_PROGRESS = '"quorate/no-progress"';
 
 export const QUEUE_PREFIX = 'workflow/';
@@ -275,7 +319,11 @@ export const signalQueueOf = (workflow: string): string => `workflow-signals/${w
 
 export const jobIdOf = (workflow: string, id: string): string => storedIdOf(queueOf(workflow), id);
 
-/** @param caller By default the one that the options name, or else the current one. */
+/**
+ * Builds the job of a new run.
+ *
+ * @param caller The caller whose context the job stores. By default the one in `options`, or else the current one.
+ */
 export function runJob(
   { env, values, hooks }: Pick<Context<unknown>, 'env' | 'values' | 'hooks'>,
   workflow: string,
@@ -303,15 +351,17 @@ export function runJob(
 }
 
 /**
- * The id of a child's run, and in the first format the key of a step. No two calls have the same, because neither the
- * first segment nor the last can contain a slash.
+ * Returns the run id of the child that a call starts. In format 1, it is also the key of a step. It is unique for each
+ * call even if `id` has slashes, because the workflow's name and the escaped name of the call have none.
  */
 export function keyOf(workflow: string, id: string, { name, occurrence }: WorkflowCallId, epoch: number = 0): string {
   const segment = name.replace(/[%/~]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
   return `${workflow}/${id}/${segment}${occurrence === undefined ? '' : `~${occurrence + 1}`}${epoch === 0 ? '' : `~r${epoch}`}`;
 }
 
-/** The idempotency key of a step or a compensation: 32 hexadecimal digits, unless the run has the first format. */
+/**
+ * The idempotency key of a step or a compensation: 32 hexadecimal digits, or a readable path if the run has format 1.
+ */
 export function stepKeyOf(workflow: string, { id, token }: RunData, call: WorkflowCallId, epoch: number = 0): string {
   if (token === undefined) return `${keyOf(workflow, id, call, epoch)}${call.type === 'compensation' ? '~undo' : ''}`;
   return fingerprintOf([JSON.stringify([token, workflowCallKey(call), ...(epoch === 0 ? [] : [epoch])])]).slice(0, 32);
@@ -324,11 +374,14 @@ export function stepKeyOf(workflow: string, { id, token }: RunData, call: Workfl
 export const childTokenOf = (parent: RunData, call: WorkflowCallId, epoch: number): string | undefined =>
   parent.token && stepKeyOf('', parent, call, epoch);
 
-/** Returns an input or the value of a signal as it will be after it has been stored. Refuses one that would change. */
+/**
+ * Returns a copy of an input or a signal's value, as it will be read back from the store. Throws if the value is too
+ * large, or if storing would change it.
+ */
 export const storableInput = (what: string, value: unknown): unknown =>
   storedCopy(what, value, { maxBytes: VALUE_MAX_BYTES });
 
-/** Returns a result as it will be after it has been stored. */
+/** Returns a copy of a result as it will be read back from the store. Unlike `storableInput`, it drops methods. */
 export const storable = (what: string, value: unknown): unknown =>
   storedCopy(what, value, { maxBytes: VALUE_MAX_BYTES, dropsMethods: true });
 
@@ -346,7 +399,7 @@ export const failureText = (values: Values, failure: RunFailure): string =>
 /** Returns the error of the job of a stuck run. It is ASCII, which a database in any encoding accepts. */
 export const stuckText = (why: string, error: ErrorDetails | undefined): string => asciiJson({ stuck: why, error });
 
-/** The inverse of `stuckText`. The queue, and earlier releases, store only a reason. */
+/** The inverse of `stuckText`. It also accepts a plain reason, which the queue itself and earlier releases store. */
 export const stuckOf = (text: string | undefined): { stuck: string | undefined; error?: ErrorDetails } =>
   text?.startsWith('{"stuck":') ? JSON.parse(text) : { stuck: text };
 

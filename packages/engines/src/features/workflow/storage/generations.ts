@@ -1,5 +1,6 @@
 /**
- * What a restart or a redrive leaves of the lists of a run. A generation is the part of a run between two restarts. See
+ * Decides which records and messages of a run still count after a restart or a redrive, and what is remembered of
+ * earlier signals. A generation is the part of a run between two restarts. See
  * docs/internals/workflows.md#restarts-and-redrives.
  */
 
@@ -10,7 +11,7 @@ import { type Message, messageKey, type Restart, type RunData, type Signal } fro
 
 /** This many signals with a `dedupeKey` are remembered across restarts. */
 const KEYED_MAX = 1000;
-/** The same for signals without a `dedupeKey`. Only Quorate repeats those, and within seconds. */
+/** This many signals without a `dedupeKey` are remembered. Only Quorate's own retries repeat those, within seconds. */
 const UNKEYED_MAX = 200;
 const DIGEST_LENGTH = 12;
 const NO_FINGERPRINT = '-'.repeat(FINGERPRINT_LENGTH);
@@ -27,10 +28,13 @@ export const nextEpochOf = ({ restart, redrive }: Generation): number => (redriv
 /** Whether the signal has a `dedupeKey`. */
 export const isKeyed = ({ id }: Pick<Signal, 'id'>): boolean => id.startsWith('key ');
 
-/** Begins the id of a signal whose worker reports a rejection by the schema. See `operator-signals.ts`. */
+/**
+ * The id prefix of a signal from an operator. If its schema rejects the signal, the worker stores the reason for the
+ * operator to read. See `operator-signals.ts`.
+ */
 export const OPERATOR_ID = 'operator ';
 
-/** Differs after a restart, and for a later run with the same id. */
+/** Returns an id for the run's current generation. It differs after a restart, and for a later run with the same id. */
 export const generationOf = ({ restart, token = '' }: Pick<RunData, 'restart' | 'token'>): string =>
   restart?.id ?? token;
 
@@ -48,7 +52,10 @@ export function wasReceived({ restart }: Generation, signal: Signal): boolean {
   return restart[isKeyed(signal) ? 'keyed' : 'unkeyed'].includes(digest) || restart.relayed?.includes(digest) === true;
 }
 
-/** Returns the fingerprint of the input that a run was started with, unless a restart has lost it. */
+/**
+ * Returns the fingerprint of the input that a run was started with, or undefined if an earlier release restarted the
+ * run without storing it.
+ */
 export const startFingerprintOf = (values: Values, data: Pick<RunData, 'restart' | 'input'>): string | undefined =>
   data.restart === undefined
     ? contentFingerprint(undefined, values.unpack(data, ['input']).input)
@@ -70,9 +77,9 @@ export function receivedFingerprint(values: Values, { restart }: Generation, sig
 }
 
 /**
- * Returns what the next generation needs to know of the start and the received signals, as it is stored.
+ * Returns the encoded fields of `Restart` with which the next generation recognises a repeated start or signal.
  *
- * @param relaysPending From `countRelays`.
+ * @param relaysPending How many of the run's signals are still jobs of the signal queue, from `countRelays`.
  */
 export function remembered(
   values: Values,
@@ -104,18 +111,21 @@ export function remembered(
 export const isStrayCopy = ({ restart }: Generation, message: Message): boolean =>
   message.kind === 'signal' && message.carriedBy !== undefined && message.carriedBy !== restart?.id;
 
-/** Returns the `carried` of a generation that gets copies of these signals. */
+/** Returns the value of `Restart.carried` for a generation that gets copies of these signals. */
 export const carriedDigests = (signals: readonly Signal[]): string | undefined =>
   signals.slice(0, KEYED_MAX).map(digestOf).join('') || undefined;
 
 /**
- * Whether a signal repeats one that a restart has copied. The repeat can be ahead of the copy, and must not take its
- * place.
+ * Whether a signal is a sender's repeat of one that a restart has copied. The repeat can reach the inbox before the
+ * copy. It must be ignored, so that the copies keep their original order.
  */
 export const repeatsCopy = ({ restart }: Generation, signal: Signal): boolean =>
   signal.carriedBy === undefined && restart?.carried?.includes(digestOf(signal)) === true;
 
-/** Whether a message does not belong to the time since the last restart or redrive. */
+/**
+ * Whether the run must ignore a message. A signal is obsolete if it is meant for another generation, or repeats one
+ * from an earlier generation. Any other message is obsolete if it arrived before the last redrive.
+ */
 export const isObsolete = (
   data: Generation & Partial<Pick<RunData, 'token'>>,
   message: Message,

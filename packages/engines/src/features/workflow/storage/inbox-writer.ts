@@ -11,13 +11,18 @@ import { BATCH, RECORD_LENGTH } from './records.ts';
 
 export type PostResult = Exclude<InboxResult, 'locked' | 'behind'>;
 
-/** The queue of the committed signals that a signal must not overtake, and a function that delivers them. */
+/**
+ * Keeps a signal from overtaking signals that transactions have committed. If `queue` still has a job for the run, the
+ * store refuses the write. The writer then calls `relay()` to deliver those signals, and writes again.
+ */
 export type Behind = { readonly queue: string; relay(): Promise<void> } | undefined;
 
 export interface Post {
   readonly text: string;
   readonly isUrgent: boolean;
-  /** Set for the copy of a signal. The copies of one restart share a record with nothing else. */
+  /**
+   * For the copy of a signal, the id of the restart that made it. Copies share a record only if this id is the same.
+   */
   readonly carriedBy?: string | undefined;
   /** Set for a signal. Without `limits`, those that the run was started with apply. */
   readonly signal?:
@@ -128,7 +133,10 @@ function nextRecord(pending: readonly Post[], countMax: number): readonly Post[]
   return pending.slice(0, end < 0 ? undefined : end);
 }
 
-/** Counts the signals to refuse when the first does not fit. Neither do those after it that are no smaller. */
+/**
+ * Counts the pending signals to refuse when the first does not fit into the inbox. The signals directly after it cannot
+ * fit either, if they have the same limits and are at least as large.
+ */
 function countRefused(pending: readonly Post[]): number {
   const first = pending[0]!;
   const sizeBytes = byteLength(first.text);

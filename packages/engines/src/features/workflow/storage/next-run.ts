@@ -1,6 +1,7 @@
 /**
- * What a run that `startWith` begins takes over from the run with its id. It is a new generation of the same job, so
- * that the change is atomic. See docs/internals/workflows.md#restarts-and-redrives.
+ * Builds the run that a `startWith` signal begins when an earlier run with the same id has ended. The new run is the
+ * next generation of the same job, so that the replacement is atomic. See
+ * docs/internals/workflows.md#restarts-and-redrives.
  */
 import type { QueueClaim } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
@@ -13,15 +14,16 @@ import type { RunStore } from './run-store.ts';
 
 const RELAYS_MAX = 100_000;
 
-/** The code that a new run is started for. */
+/** The workflow version and the limits that a new run is started with. */
 export type RunCode = Pick<RunData, 'version' | 'limits'>;
 
 export const hasReceivedStart = ({ restart }: Pick<RunData, 'restart'>, received: readonly Signal[]): boolean =>
   restart?.hasReceivedStart === true || received.some(({ start }) => start !== undefined);
 
 /**
- * Returns how many signals of the run are still jobs of the signal queue, if it has received any from there. A run
- * takes them ahead of their jobs, so the next generation must recognise them however many they are.
+ * Returns how many of the run's signals are still jobs of the signal queue, or 0 if it has received none from there. A
+ * worker can relay a signal early, and the signal's job then delivers it again. So the next generation must remember at
+ * least this many signals, to ignore those repeats.
  */
 export async function countRelays(
   store: RunStore,
@@ -35,7 +37,7 @@ export async function countRelays(
   );
 }
 
-/** Returns the copy of a signal for a generation. */
+/** Returns a copy of a signal for the generation that the restart `restartId` begins. */
 export const copyFor = (restartId: string, { isLate: _isLate, ...signal }: Signal): Signal => ({
   ...signal,
   carriedBy: restartId,
@@ -48,7 +50,10 @@ export interface Succession extends Pick<Restart, 'id' | 'journal' | 'inbox' | '
   /** The signals that the next run does not get. It ignores their repeats. */
   readonly ended: readonly Signal[];
   readonly relaysPending: number;
-  /** The events that the earlier run has got. The next begins at its signal, which may have come before them. */
+  /**
+   * The events that the earlier run has received. The next run sees events from the time of its first signal, which may
+   * be earlier, and must not receive these again.
+   */
   readonly events: EventMarks;
   readonly replacing?: RunData['replacing'];
 }
@@ -73,7 +78,8 @@ export function nextRunText(
     id: before.id,
     ...code,
     input,
-    // With the new epoch, the same token yields new step keys. Repeated requests still find their replies under it.
+    // The token is kept, because the addresses of replies derive from it, and a repeated request must find its reply.
+    // The steps still get new keys, because the epoch changes.
     token: before.token ?? id,
     isOrdered: before.isOrdered,
     tags: before.tags,
@@ -94,7 +100,10 @@ export function nextRunText(
   return checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
 }
 
-/** Returns the fields of a settlement that give the job to the sender of a signal, and clear its progress. */
+/**
+ * Returns the settlement fields for a run that is replaced. They set the job's context to that of the signal's sender,
+ * and clear the job's progress.
+ */
 export const replacementOf = (context: string | undefined): Pick<QueueClaim, 'options' | 'progress'> => ({
   options: JSON.stringify({ context }),
   progress: NO_PROGRESS,

@@ -1,7 +1,7 @@
 /**
- * A failover can lose a run's last records, and then accept what its worker writes to a parent or a child. Each such
- * write therefore names a record of its sender, and counts only if that is stored. The record is older than the write,
- * so any later failover that keeps the write keeps the record too. See
+ * Checks proofs. A failover can lose the last records of a run, whose worker may still write to a parent or a child
+ * afterwards. So each of those writes names a record in the sender's journal, and counts only if that record is stored.
+ * The record is older than the write, so any later failover that keeps the write keeps the record too. See
  * docs/internals/workflows.md#parents-and-children.
  */
 import type { Context } from '../../../runtime/context.ts';
@@ -17,7 +17,9 @@ import { RunStores } from './run-store.ts';
 export const digestOf = (jobId: string, position: number, record: string): string =>
   fingerprintOf([`${jobId} ${position} ${JSON.stringify(JSON.parse(record))}`]).slice(0, 16);
 
-/** Whether the record is stored. The write that names it must have been read before this call. */
+/**
+ * Whether the journal record that a proof names is stored. Call this only after reading the write that has the proof.
+ */
 export async function isProven(context: Context<unknown>, proof: Proof): Promise<boolean> {
   const { workflow, jobId, position, digest } = proof;
   const read = { id: jobId, list: 'journal', from: position, limit: 1 } as const;
@@ -25,7 +27,10 @@ export async function isProven(context: Context<unknown>, proof: Proof): Promise
   return record !== undefined && digestOf(jobId, position, record) === digest;
 }
 
-/** A record is `gone` if a restart has dropped it, or its run has been deleted. It may have been lost before that. */
+/**
+ * The state of the record that a proof names. It is `lost` if a failover has lost it. It is `gone` if a restart has
+ * dropped it or its run has been deleted, so it is unknown whether it was lost before.
+ */
 export type ProofState = 'stored' | 'lost' | 'gone';
 
 async function stateOf(context: Context<unknown>, proof: Proof): Promise<ProofState> {
@@ -38,7 +43,10 @@ async function stateOf(context: Context<unknown>, proof: Proof): Promise<ProofSt
 export const isLost = async (context: Context<unknown>, proof: Proof): Promise<boolean> =>
   (await stateOf(context, proof)) === 'lost';
 
-/** The children that a worker begins together name the same record of their parent, and share its check. */
+/**
+ * Checks the proofs with which parents have started their children. Children that were started together name the same
+ * record, so those that a worker claims together share one check.
+ */
 export class ParentChecks {
   readonly #context: Context<unknown>;
   /**
@@ -60,7 +68,7 @@ export class ParentChecks {
   async #check(proof: Proof): Promise<ProofState> {
     await microtasksDrained();
     this.#waiting.delete(proof.digest);
-    // The failover may have lost the parent itself.
+    // A missing parent counts as `lost` and not as `gone`, because the failover may have lost the parent's job too.
     return stateOf(this.#context, { ...proof, keptUntilMs: Number.POSITIVE_INFINITY });
   }
 }

@@ -31,7 +31,9 @@ export class Receipts {
     this.#checks = new Batcher({ ...BATCH, concurrentMax: 2, send: async (receipts) => this.#check(receipts) });
   }
 
-  /** Returns a position that the next message to this job will not precede, unless a failover shortens its inbox. */
+  /**
+   * Returns a lower bound for the position of the next message in this job's inbox. It may be wrong after a failover.
+   */
   nextPosition(id: string): number {
     return this.#lengths.get(id) ?? 0;
   }

@@ -6,7 +6,7 @@ import type { Entry, Message, Note, Outcome } from './format.ts';
 
 /** Entries or messages share a record up to this many characters, which are at most three bytes each. */
 export const RECORD_LENGTH: number = 2 ** 18;
-/** The limits of one request. */
+/** The `Batcher` options for merging items into one request: at most this many items, with this total length. */
 export const BATCH: { itemsMax: number; sizeMax: number; defer: (task: () => void) => void } = {
   itemsMax: 500,
   sizeMax: RECORD_LENGTH,
@@ -17,7 +17,7 @@ type Item = Entry | Note | Message | Outcome;
 
 const FIELDS = ['value', 'error', 'fingerprint', 'start'];
 
-/** Returns an object for `JSON.stringify`. */
+/** Applies the codec to the application's data in an item. Returns an object that is ready for `JSON.stringify`. */
 export function packItem<T extends Item>(values: Values, item: T): T {
   return 'outcome' in item ? { ...item, outcome: packItem(values, item.outcome) } : values.pack(item, FIELDS);
 }

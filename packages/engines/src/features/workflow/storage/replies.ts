@@ -1,6 +1,6 @@
 /**
- * The replies to requests. Each is a record of its own, so that a caller reads it without the journal, which a restart
- * may have cleared by then.
+ * Stores the replies to a workflow's requests. Each reply has its own key in the backend's record store. It is not in
+ * the journal, because a restart may clear the journal before the caller has read the reply.
  */
 
 import { Batcher } from '@quorate/env/async';
@@ -15,7 +15,7 @@ import { messageKey, type Outcome, type Signal } from './format.ts';
 import { OPERATOR_ID } from './generations.ts';
 import { BATCH, packItem, unpackItem } from './records.ts';
 
-/** How long a reply is kept. Without a `dedupeKey`, its caller deletes it sooner. */
+/** How long a reply is kept. If the request has no `dedupeKey`, its sender deletes the reply after reading it. */
 const REPLY_KEEP_MS = 7 * 86_400_000;
 const REPLIES_PER_READ = 100;
 
@@ -24,7 +24,10 @@ export type Reply = (Outcome | { readonly kind: 'unanswered' }) & Pick<Signal, '
 
 const prefixOf = (jobId: string): string => `workflow-replies/${jobId}/`;
 
-/** Returns the `replyTo` of a request. With the run's token, no later run with the same id has the same. */
+/**
+ * Returns the `replyTo` address of a request. It derives from the run's token, so a run with another token gets a
+ * different address, even if it has the same id.
+ */
 export const replyAddressOf = (token: string | undefined, signal: Signal): string =>
   fingerprintOf([`${token} ${messageKey(signal)}`]).slice(0, 24);
 
@@ -32,7 +35,7 @@ export const replyAddressOf = (token: string | undefined, signal: Signal): strin
 export const rejectionAddressOf = (signal: Signal): string | undefined =>
   signal.replyTo ?? (signal.id.startsWith(OPERATOR_ID) ? replyAddressOf(undefined, signal) : undefined);
 
-/** Returns why their schemas have rejected the signals of operators, by the id of the signal. */
+/** Returns the error messages of the operators' signals that a schema has rejected, by the id of the signal. */
 export async function rejectionsOf(
   context: Context<unknown>,
   jobId: string,
@@ -64,7 +67,7 @@ export class Replies {
     this.#reads = new Batcher({ defer: BATCH.defer, itemsMax: REPLIES_PER_READ, concurrentMax: 1, send });
   }
 
-  /** Stores a reply, unless the request has one. */
+  /** Stores a reply, unless the request already has a reply. */
   async put(jobId: string, replyTo: string, reply: Reply): Promise<void> {
     const { backend, values } = this.#context;
     const key = prefixOf(jobId) + replyTo;

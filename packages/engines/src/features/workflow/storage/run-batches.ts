@@ -13,7 +13,9 @@ const BATCHED_VALUE_MAX_BYTES = 2 ** 16;
 export interface Records {
   readonly records: readonly string[];
   readonly isComplete: boolean;
-  /** Whether the read's `keyQueue` is known to have had no job of this run. */
+  /**
+   * True if the read has shown that its `keyQueue`, the workflow's signal queue, had no unfinished job for this run.
+   */
   readonly isWithoutKeyJobs: boolean;
 }
 
@@ -59,7 +61,8 @@ export class RunBatches {
     );
     return reads.map((read, index) => {
       const found = records[index] ?? [];
-      // A long list has filled the page. The reads behind it go ahead of its next page.
+      // An earlier read of a long list has filled the response, so this read got nothing. Queue it again now, so that
+      // it comes before the next page of the long list.
       if (index >= complete && found.length === 0) return this.reads.add(read);
       return { records: found, isComplete: index < complete, isWithoutKeyJobs: withoutKeyJobs?.[index] === true };
     });

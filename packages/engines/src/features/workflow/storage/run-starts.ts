@@ -11,12 +11,14 @@ import type { DeadlineTimers } from './deadline-jobs.ts';
 import { fieldsIn, runDataOf } from './format.ts';
 import { startFingerprintOf } from './generations.ts';
 
-/** What has become of a run that was to be started. */
+/** The result of an attempt to start a run. */
 export interface Start {
   readonly isNew: boolean;
-  /** Set if the last request has added it, and no earlier attempt. */
+  /**
+   * Set if this very request has added the run. `isNew` is also true if an earlier try of the same call has added it.
+   */
   readonly isAdded?: true;
-  /** Set if it exists with another input. */
+  /** Set if a run with this id already exists, and has a different input. */
   readonly mismatch?: EngineError;
 }
 
@@ -77,8 +79,8 @@ export class RunStarts {
   }
 
   /**
-   * Compares a start with the stored run. The token shows whose run that is, even if an earlier attempt of the same
-   * call has added it.
+   * Compares a start with the run that is stored under its id. If both have the same token, an earlier try of this call
+   * has added the run, so it still counts as new.
    */
   #startOf(job: NewQueueJob, stored: string | undefined): Start {
     if (stored === undefined || stored === job.data) return { isNew: true };

@@ -79,7 +79,7 @@ export class RunStore {
   readonly context: Context<unknown>;
   readonly workflow: string;
   readonly timeoutMs: number;
-  /** If set, the store cancels, redrives and deletes only these runs. */
+  /** The runs that an operator has seen and selected. If set, the store cancels, redrives and deletes only those. */
   readonly seen: Seen | undefined;
   readonly port: Port;
   readonly queue: string;
@@ -93,7 +93,10 @@ export class RunStore {
   readonly starts: RunStarts = new RunStarts(this);
   readonly #batches: RunBatches = new RunBatches(this);
   readonly #inboxes: InboxWriter;
-  /** A second writer for the signals of transactions, for which the first writer may be waiting. */
+  /**
+   * Writes the signals that are relayed from transactions. A write of `#inboxes` may wait for one of those signals, so
+   * one shared writer would deadlock.
+   */
   readonly #relays: InboxWriter;
 
   constructor(context: Context<unknown>, workflow: string, timeoutMs: number, seen?: Seen) {
@@ -131,26 +134,30 @@ export class RunStore {
 
   isSeen(job: StoredQueueJob): boolean {
     if (this.seen === undefined) return true;
-    // A run that has replaced another has the same job.
+    // A run that has replaced another through `startWith` reuses the old job, so its start time is that of its origin.
     return isSeen({ ...job, addedAtMs: Math.max(job.addedAtMs, fieldsIn(job.data).origin?.atMs ?? 0) }, this.seen);
   }
 
   /**
-   * Returns the length of the inbox, or undefined if the claim has ended or the write does not follow what is stored.
+   * Appends a record to a run's journal, and returns the length of the run's inbox. Returns undefined if the store
+   * refuses the write, because the claim has ended or a failover has lost records that the writer has seen.
    */
   append(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
     return this.#batches.appends.add({ ttlMs, ...write }, write.record.length + (write.lastRead?.record.length ?? 0));
   }
 
-  /** Like `append`, for a write that may have to wait for a transaction. No other run waits with it. */
+  /**
+   * Like `append`, for a write that may have to wait for a transaction. It gets a request of its own, so that it delays
+   * no other run.
+   */
   async appendAlone(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
     return (await this.#batches.sendAppends([{ ttlMs, ...write }]))[0];
   }
 
-  /** Stores the reply to a request, unless it has one. */
+  /** Stores the reply to a request, unless the request already has a reply. */
   async reply(id: string, replyTo: string, reply: Reply): Promise<void> {
     await this.request(() => this.context.state(Replies).put(id, replyTo, reply));
-    // The caller also polls.
+    // A failed announcement is harmless, because the sender of the request also polls for the reply.
     this.port.announceReply?.(this.queue).catch(() => {});
   }
 
@@ -174,7 +181,10 @@ export class RunStore {
       yield* itemsIn<ItemOf[List]>(this.context.values, record, 'inspect');
   }
 
-  /** Reads a whole list without its notes, or its first records if they have more than `lengthMax` characters. */
+  /**
+   * Reads the entries of a journal, without its notes, or the messages of an inbox. It stops early once it has read
+   * more than `lengthMax` characters, and `isComplete` is then false.
+   */
   async readAll<T extends Entry | Message>(
     job: StoredQueueJob,
     list: keyof ItemOf,
@@ -191,16 +201,19 @@ export class RunStore {
     return { items, isComplete: true };
   }
 
-  /** Sends a message that does not count as a signal. Returns false if the run does not exist or has finished. */
+  /**
+   * Sends a message without counting it towards the run's limits on signals. Returns false if the run does not exist or
+   * has finished.
+   */
   async post(id: string, message: Message): Promise<boolean> {
     return (await (message.kind === 'cancel' ? this.cancel(id, message) : this.#write(id, message))) !== 'ended';
   }
 
   /**
-   * Sends a cancellation. A `stuck` run is redriven. One that has never been claimed has nothing to compensate, so it
-   * ends here, without waiting for its key or a worker.
+   * Sends a cancellation to a run. A stuck run is also redriven, so that a worker handles the message. A run that has
+   * never been claimed has nothing to compensate, so it ends here, without waiting for its key or a worker.
    *
-   * @param isRepeat Whether an earlier attempt may have ended the run.
+   * @param isRepeat Whether an earlier try of this call may have ended the run already.
    */
   async cancel(id: string, message: Cancellation, isRepeat: boolean = false): Promise<PostResult> {
     const posted = await this.#write(id, message);
@@ -241,9 +254,9 @@ export class RunStore {
   }
 
   /**
-   * Reports the signals of a run that has ended without a worker.
+   * Warns of the unreceived signals of a run that has ended without a worker.
    *
-   * @param unread Has been given the run's journal.
+   * @param unread A tracker to which the caller has added the entries of the run's journal, if it has any.
    */
   async reportUnread(job: StoredQueueJob, unread: UnreadSignals): Promise<void> {
     const data = fieldsIn(job.data);
@@ -257,7 +270,7 @@ export class RunStore {
    * Sends a signal.
    *
    * @param limits By default, those that the run was started with.
-   * @param isLate Stores it although the run has ended, so that `get()` lists it.
+   * @param isLate Stores the signal even if the run has ended, so that `get()` lists it.
    * @param isUrgent Ends the delay of a run that has never been claimed.
    */
   signal(
@@ -315,7 +328,7 @@ export class RunStore {
     return withTimeout(this.context.env, this.timeoutMs, `request for workflow ${this.workflow}`, send);
   }
 
-  /** Like `request`, for a call of the application. A burst of those waits in the limiter. */
+  /** Like `request`, on behalf of the application. It passes through the limiter, which queues bursts of calls. */
   call<T>(send: () => Promise<T>): Promise<T> {
     return this.context.limiters.calls('queue').run(() => this.request(send));
   }
@@ -342,7 +355,8 @@ export class RunStore {
     signal?: Post['signal'],
     isUrgent: boolean = message.kind === 'cancel',
   ): Promise<PostResult> {
-    // The nonce tells a record from a repeat that takes its position after a failover.
+    // The nonce makes each record unique. After a failover, a repeat of a message may take the position of the lost
+    // original, and a worker that has read the original must notice the difference.
     const stored = { ...message, nonce: randomId(this.context.env).slice(-8) };
     const text = itemText(this.context.values, stored);
     const carriedBy = message.kind === 'signal' ? message.carriedBy : undefined;
@@ -360,7 +374,10 @@ export class RunStore {
 
 /** The stores of one coordinator. */
 export class RunStores {
-  /** By job id, the runs that this coordinator is executing. Each is told when it has been sent a message from here. */
+  /**
+   * A callback for each run that this coordinator is executing, by job id. It is called when this coordinator has
+   * stored a message for that run, so that the run need not wait for its next poll.
+   */
   readonly listeners: Map<string, () => void> = new Map();
   readonly #stores = new LruMap<RunStore>(STORES_MAX);
   readonly #context: Context<unknown>;
@@ -369,7 +386,10 @@ export class RunStores {
     this.#context = context;
   }
 
-  /** With a timeout other than the default, the store shares no requests. */
+  /**
+   * Returns the store of a workflow. Only stores with the default timeout are cached, and so batch the requests of
+   * different callers.
+   */
   of(workflow: string, timeoutMs: number = REQUEST_TIMEOUT_MS): RunStore {
     if (timeoutMs !== REQUEST_TIMEOUT_MS) return new RunStore(this.#context, workflow, timeoutMs);
     const store = this.#stores.get(workflow) ?? new RunStore(this.#context, workflow, timeoutMs);

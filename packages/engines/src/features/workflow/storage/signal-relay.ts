@@ -12,12 +12,13 @@ import type { Behind } from './inbox-writer.ts';
 import type { RelayedSignal, RunStore } from './run-store.ts';
 import { type StartingSignal, signalOrStart } from './start-with.ts';
 
-/** Bounds the size of a read, because each signal may have 512 KiB. */
+/** The most signals that one request reads. It is small, because each signal may have 512 KiB. */
 const SIGNALS_PER_READ = 16;
 
 /**
- * The time of a signal is that of its job, because a sender in a transaction cannot wait for the server's clock. Its
- * own estimate only decides the rounding, which keeps the signal in order with others that it has sent just then.
+ * Prepares a signal from the signal queue for the inbox. Its time becomes the time at which its job was added, because
+ * a sender in a transaction cannot wait to read the server's clock. The sender's own estimate may shift that by up to 1
+ * ms, which keeps the signal in order with others that the sender sent at the same moment.
  */
 function relayed(signal: Signal, addedAtMs: number): Signal {
   const atMs = Math.min(Math.max(signal.atMs, addedAtMs - 1), addedAtMs + 1);
@@ -60,7 +61,7 @@ export async function relay(
 /**
  * Delivers the committed signals of one run that were sent by `untilMs`, without waiting for their jobs to be claimed.
  *
- * @param isKnown Whether the inbox has a signal already.
+ * @param isKnown Whether a signal needs no delivery, for example because the inbox already has it.
  */
 export async function relayCommitted(
   store: RunStore,
@@ -86,7 +87,10 @@ export async function relayCommitted(
   }
 }
 
-/** A committed signal from SQL may have used the `dedupeKey` of this one first. */
+/**
+ * Returns the `behind` option for a signal with a `dedupeKey`. A signal from SQL with the same key may already be
+ * committed, and still be in the signal queue. That one came first, so it must reach the inbox first.
+ */
 export function committedTwinsOf(store: RunStore, jobId: string, signal: Signal): Behind {
   const relay = () => relayCommitted(store, jobId, STORE_LIMITS, Infinity, ({ id }) => id !== signal.id);
   return isKeyed(signal) ? { queue: store.signalQueue.name, relay } : undefined;

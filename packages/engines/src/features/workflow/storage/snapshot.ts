@@ -1,4 +1,7 @@
-/** Reads a run together with its lists. A restart between those requests would drop the records that are being read. */
+/**
+ * Reads a run's job together with its journal and inbox. If the run restarts between those requests, which drops the
+ * old records, the lists are read again.
+ */
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import type { Entry, Message } from './format.ts';
@@ -37,6 +40,7 @@ export async function snapshotOf(store: RunStore, first: StoredQueueJob, options
       return { job, journal: journal.items, inbox: inbox.items, isTruncated: !journal.isComplete || !inbox.isComplete };
     job = after;
   }
-  // The run restarts faster than it can be read. Empty lists are how its latest generation has begun.
+  // The run restarts faster than it can be read. Return empty lists, which were correct when its latest generation
+  // began.
   return { job, journal: [], inbox: [], isTruncated: true };
 }

@@ -1,6 +1,6 @@
 /**
- * Delivers a signal with `startWith`. Any step may be repeated, and may race with other senders and with the end of the
- * run, so each pass looks at the run again.
+ * Delivers a signal with `startWith`, and starts a run if none is active. Each request may be repeated, and may race
+ * with other senders or with the end of the run. So each pass of the loop reads the run's job again.
  */
 import { continuedJournal } from '@quorate/patterns/workflow';
 import type { StoredQueueJob } from '../../../ports/queue-store.ts';
@@ -30,7 +30,10 @@ import { copyFor, countRelays, hasReceivedStart, nextRunText, type RunCode } fro
 import { itemsIn } from './records.ts';
 import type { RunStore } from './run-store.ts';
 
-/** A new run waits for its first signal, which ends the delay. It begins without one only if its sender has died. */
+/**
+ * The start delay of a new run, which keeps it from beginning before its first signal is stored. That signal ends the
+ * delay, so it runs out only if the sender has crashed.
+ */
 const HELD_MS = 10_000;
 
 export interface StartingSignal {
@@ -43,7 +46,10 @@ export interface StartingSignal {
   code(): RunCode | Promise<RunCode>;
 }
 
-/** Call this after an inbox has refused the signal as `ended`. It returns `ended` only for a child's run. */
+/**
+ * Delivers a signal that the inbox has refused as `ended`, by starting a run or replacing the finished one. Returns
+ * `ended` only if the id belongs to a child run, which is never replaced.
+ */
 export async function signalOrStart(store: RunStore, sending: StartingSignal): Promise<PostResult> {
   const { id, signal, limits } = sending;
   const jobId = jobIdOf(store.workflow, id);
@@ -55,7 +61,8 @@ export async function signalOrStart(store: RunStore, sending: StartingSignal): P
       const posted = await store.signal(jobId, signal, limits, { isUrgent });
       if (posted !== 'ended') return posted;
       if (job === undefined) continue;
-      // The function has ended. Its worker cannot finish the run without reading this, and then begins the next.
+      // The function has ended, but its job has not finished. Store the signal as late. The worker must read it before
+      // it can finish the job, and then begins the next run.
       const late = await store.signal(jobId, { ...signal, isLate: true }, limits, { isLate: true });
       if (late === 'full') return late;
       job = await sending.job();
@@ -79,7 +86,10 @@ async function start(store: RunStore, { id, signal, code }: StartingSignal): Pro
   return started!.isNew;
 }
 
-/** Returns false if another sender has come first. Its run then ignores the copies that this call has made. */
+/**
+ * Replaces a finished run with a new one that gets the signal. Returns false if another sender has replaced it first.
+ * That sender's run ignores any copies of signals that this call has posted.
+ */
 async function replace(store: RunStore, job: StoredQueueJob, { signal, code }: StartingSignal): Promise<boolean> {
   const data = JSON.parse(job.data) as RunData;
   const { journal, inbox, received, unread, events } = await readSignals(store, job, data);
@@ -144,7 +154,8 @@ async function readSignals(store: RunStore, job: StoredQueueJob, data: RunData) 
       else unread.push(message);
     }
   }
-  // The copies come first, although newer signals may have reached the inbox before them.
+  // Signals copied from the previous generation are the oldest, so they go first, even if newer signals precede them in
+  // the inbox.
   unread.sort((a, b) => Number(a.carriedBy === undefined) - Number(b.carriedBy === undefined));
   return { journal, inbox, received, unread, events };
 }

@@ -5,13 +5,16 @@ import { type Entry, type Message, messageKey } from './format.ts';
 
 const NAMES_SHOWN = 5;
 
-/** The journal and the inbox may be added in any interleaving, but each in its own order. */
+/**
+ * Compares a run's inbox with its journal. Entries and messages may be added in any interleaving, as long as each list
+ * is added in its own order.
+ */
 export class UnreadSignals {
   #position = 0;
   readonly #keys = new Set<string>();
   /** The names of all signals, by position in the inbox. */
   readonly #names = new Map<number, string>();
-  /** The positions of those that have been received. The journal may mention them before the inbox has reached them. */
+  /** The inbox positions of the received signals. An entry may name a position whose message has not been added yet. */
   readonly #received = new Set<number>();
   readonly #unread = new Set<number>();
 
@@ -29,7 +32,11 @@ export class UnreadSignals {
     return this.#keys.has(messageKey(message));
   }
 
-  /** @param isIgnored Whether it only takes a position, because it does not belong to this generation. */
+  /**
+   * Adds the next message of the inbox.
+   *
+   * @param isIgnored Whether the run ignores the message, which then only occupies a position.
+   */
   addMessage(message: Message, isIgnored: boolean = false): void {
     const position = this.#position++;
     if (message.kind !== 'signal' || isIgnored || this.has(message)) return;
@@ -48,7 +55,7 @@ export class UnreadSignals {
     }
   }
 
-  /** Warns if there are any. Call it when the run ends. */
+  /** Warns if the run has unread signals. Call this when the run ends. */
   report({ warnings }: Context<unknown>, workflow: string, id: string): void {
     if (this.count === 0) return;
     const names = new Set(this.#unread.values().map((position) => shown(this.#names.get(position))));
