@@ -11,31 +11,42 @@ const LINGER_MS = 100;
 const RESUBSCRIBE_MS = 1000;
 const ROUND_GAP_MAX_MS = 500;
 
-/** The polling interval is this fraction of the time waited so far, within the following bounds. */
+/** The polling interval is this fraction of the time waited so far, between `POLL_MIN_MS` and `POLL_MAX_MS`. */
 const POLL_FRACTION = 0.1;
 const POLL_MIN_MS = 2;
 const POLL_MAX_MS = 500;
-/** The lower bound for at least this many callers. Polls fall on its multiples, so that the callers share them. */
+/**
+ * With at least `callers` callers waiting, the shortest polling interval is `ms`. Polls happen at multiples of `ms`, so
+ * that the callers share requests.
+ */
 const CROWDED_POLLS: readonly { readonly callers: number; readonly ms: number }[] = [
   { callers: 256, ms: 64 },
   { callers: 128, ms: 32 },
   { callers: 64, ms: 16 },
   { callers: 8, ms: 8 },
 ];
-/** Announcements are hints that can be lost, so polling continues, this many times slower. */
+/** Announcements can be lost, so polling continues during a subscription, but this many times slower. */
 const LISTENING_SLOWDOWN = 10;
 const LISTENING_POLL_MIN_MS = 1000;
-/** A write that began before the subscription may not be announced. So the first intervals double, from this one. */
+/**
+ * The first polling interval after subscribing. The intervals start short and double, because a write that began before
+ * the subscription may not be announced.
+ */
 const SUBSCRIBED_POLL_MS = 16;
 
 export interface AnnouncementOptions {
-  /** Opens the store's stream, which yields once it is listening. Returns undefined if the store has none. */
+  /**
+   * Opens the store's stream, which yields once it is listening. Returns undefined if the store makes no announcements.
+   */
   open(signal: AbortSignal): AnnouncementStream | undefined;
   /** Is called instead of the listeners for an announcement that names its jobs. */
   onNamed?(endings: readonly Ending[]): void;
-  /** If an announcement names no job, all listeners read. Each adds this to the pause between two rounds. */
+  /**
+   * An announcement that names no job wakes all listeners. The pause before they are all woken again is this many
+   * milliseconds per listener.
+   */
   readonly gapPerListenerMs: number;
-  /** Called when it has neither a listener nor a subscription. */
+  /** Called when the last listener has left and the subscription is closed. */
   onUnused?(): void;
 }
 
@@ -45,7 +56,7 @@ export class Announcements {
   readonly #options: AnnouncementOptions;
   readonly #listeners = new Set<() => void>();
   #subscription: AbortController | undefined;
-  /** Set while announcements arrive. */
+  /** When the subscription became active, or undefined while it is not. */
   #listeningSince: number | undefined;
   #lastLeftAt = 0;
   #isLingering = false;
@@ -61,12 +72,12 @@ export class Announcements {
     return this.#listeners.size;
   }
 
-  /** Whether announcements arrive. */
+  /** Whether the subscription is active, so that the store's announcements are received. */
   get isListening(): boolean {
     return this.#listeningSince !== undefined;
   }
 
-  /** Since when announcements have been arriving, if they do. */
+  /** When the subscription became active, or undefined while it is not. */
   get listeningSince(): number | undefined {
     return this.#listeningSince;
   }
@@ -81,7 +92,9 @@ export class Announcements {
     };
   }
 
-  /** Subscribes for as long as there are listeners. They are called once the store is listening. */
+  /**
+   * Subscribes to the store until the last listener has left. All listeners are called when the subscription is active.
+   */
   subscribe(): void {
     if (this.#subscription !== undefined) return;
     this.#subscription = new AbortController();
@@ -118,7 +131,8 @@ export class Announcements {
     const { env, shutdown, backend } = this.#context;
     this.#lastLeftAt = env.clock.monotonic();
     if (this.#isLingering) return;
-    // Subscribing within this process costs nothing, and a timer would outlast the application's test.
+    // The subscription does not linger on an in-process backend. Subscribing again costs nothing there, and the timer
+    // would keep running after an application's test has ended.
     this.#isLingering = this.isListening && backend.isInProcess !== true;
     while (this.#isLingering && this.#listeners.size === 0 && !shutdown.closing.aborted) {
       const leftMs = this.#lastLeftAt + LINGER_MS - env.clock.monotonic();
@@ -136,13 +150,22 @@ export class Announcements {
 
 export interface ReadPacerOptions {
   readonly signal: AbortSignal | undefined;
-  /** An announcement ends a pause only after the polling interval or this time, whichever is shorter. */
+  /**
+   * The longest time by which a read is put off after an announcement. Reads stay a tenth of the time waited apart, up
+   * to this limit, so that frequent announcements do not cause constant reads.
+   */
   readonly gapMaxMs: number;
-  /** While a sandbox skips time, which may be months, a pause lasts at least this fraction of the time waited. */
+  /**
+   * While a test sandbox fast-forwards its clock, perhaps by months, a pause lasts at least this fraction of the time
+   * waited. That limits the number of polls.
+   */
   readonly skippingFraction: number;
 }
 
-/** The pauses between the reads of one caller. Create it before the first read, so that it misses no announcement. */
+/**
+ * Times the reads of one waiting caller, by polling and by announcements. Create it before the first read, so that it
+ * misses no announcement.
+ */
 export class ReadPacer implements Disposable {
   readonly #context: Context<unknown>;
   readonly #announcements: Announcements;
@@ -173,7 +196,7 @@ export class ReadPacer implements Disposable {
     return this.#now - this.#startedAt;
   }
 
-  /** Ends the current pause, or else the next one. */
+  /** Ends the current pause. If the caller is not pausing, its next pause ends immediately. */
   wake(): void {
     this.#isWoken = true;
     this.#wait.wake();
@@ -182,7 +205,8 @@ export class ReadPacer implements Disposable {
   /**
    * Resolves when it is time for the next read, when the signal aborts, or when the coordinator closes.
    *
-   * @param hasRead False if the last read has failed. It may have been the one that an announcement had asked for.
+   * @param hasRead False if the last read has failed. That read may have followed an announcement, which is not
+   * repeated, so the next poll uses the short interval.
    */
   async pause(hasRead: boolean, limitMs: number = Number.POSITIVE_INFINITY): Promise<void> {
     const { signal, gapMaxMs } = this.#options;

@@ -46,7 +46,7 @@ const ERROR_MAX_LENGTH = 2000;
 
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 
-/** A handler of Quorate's own, such as that of a workflow, which decides how the claim ends. It never rejects. */
+/** An internal handler, such as that of a workflow, which returns the outcome of the claim itself. It never rejects. */
 export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>;
 
 export type HeldJob = Pick<
@@ -79,11 +79,11 @@ export interface WorkerConfig<Tx> {
   readonly settings: WorkSettings;
   /** The async context of the call that started the worker. */
   readonly asyncContext: OwnContext;
-  /** Whether the handler is Quorate's own, so that the option `around` does not wrap it. */
+  /** Whether the handler is Quorate's own, in which case the coordinator's `around` hook does not wrap it. */
   readonly isOwnHandler?: boolean;
 }
 
-/** What the attempts of one worker learn for each other. */
+/** The mutable state that all attempts of one worker share. */
 export interface WorkerState {
   readonly rateLimits: RateLimits;
   readonly stats: { started(attempt: Pick<Attempt<never>, 'job' | 'since' | 'receivedAt'>): void } | undefined;
@@ -101,28 +101,37 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   readonly shared: WorkerState;
   /** When the request that granted the claim was sent. */
   readonly claimedAt: Instant;
-  /** When its response arrived. */
+  /** When the response with the claimed job arrived. */
   receivedAt: Instant;
   /** When the request that last granted or extended the claim was sent. The claim lasts `ttlMs` from then at least. */
   renewedAt: Instant;
-  /** When the job was received, and once it has started, when that was. */
+  /** When the attempt started. Until it starts, this is when the job was received. */
   since: Instant;
   /** For how long the attempt has run, once it has ended. */
   tookMs: number | undefined;
   /** Progress that the store has not confirmed yet. */
   progress: string | undefined;
-  /** Set once a transaction may have completed the job. The end of the claim is then expected. */
+  /**
+   * Set once a transaction may have completed the job. If the store then reports that the claim has ended, the handler
+   * is not interrupted.
+   */
   mayBeCompleted = false;
   /** Set once the store has reported that the claim has ended. */
   isLost = false;
-  /** For an {@link OutcomeHandler}, which must also be notified of a lost claim after a shutdown. */
+  /**
+   * Called on every interruption, whereas `signal` reports only the first. An {@link OutcomeHandler} needs that to
+   * learn of a claim that is lost after a shutdown has begun.
+   */
   onInterrupt: ((kind: Interruption, reason: unknown) => void) | undefined;
   readonly history: JobHistory;
   /** The error with which the attempt has failed. */
   error: unknown;
   /** The latest renewal that includes this claim. */
   renewal: Promise<void> | undefined;
-  /** A claim is not renewed while it is being pinned. Afterwards, reports wait for its settlement. */
+  /**
+   * Whether the claim is pinned for a transaction. While it is `pinning`, the claim is not renewed. Once it is
+   * `pinned`, progress and log lines are stored only when the attempt ends.
+   */
   pin: 'none' | 'pinning' | 'pinned' = 'none';
   readonly #options: StoredOptions;
   #hasStarted = false;
@@ -130,7 +139,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
   #isCommitted = false;
   #postponement: QueueOutcome | undefined;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
-  /** Created on demand, because it costs more than a trivial job. */
+  /** Created on demand, because creating an `AbortController` costs more than running a trivial job. */
   #controller: AbortController | undefined;
 
   constructor(
@@ -208,7 +217,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     const settlement: QueueSettlement = Object.assign(this.claim, outcome);
     if (settlement.kind === 'complete') {
       const { keepMs, onCompleted } = this.config.settings;
-      // If the response is lost, the hook has to read whether the job was completed.
+      // With `keepMs: 0` the store may delete the job immediately, unless `onCompleted` is set. If the response is
+      // lost, the worker must read the job to decide whether to call that hook.
       return keepMs === 0 && onCompleted === undefined ? Object.assign(settlement, { isDiscarded: true }) : settlement;
     }
     if (settlement.kind === 'fail' && this.config.settings.holdsKeys) return { ...settlement, keepsSlot: true };
@@ -229,7 +239,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     return this.#controller.signal;
   }
 
-  /** Aborts the handler's signal. Only the first call counts. */
+  /** Aborts the handler's signal. The signal keeps the reason of the first interruption. */
   interrupt(kind: Interruption, reason: unknown): void {
     this.#interruption ??= { kind, reason };
     this.#controller?.abort(this.#interruption.reason);
@@ -245,7 +255,9 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     this.shared.stats?.started(this);
   }
 
-  /** Like `run`, but without retries. */
+  /**
+   * Runs an internal handler. Unlike `run`, it applies no retry policy, because the handler returns the outcome itself.
+   */
   async runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
     const { context, name } = this.config;
     const { key, attempt } = this.job;
@@ -257,7 +269,10 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     });
   }
 
-  /** Never rejects. Resolves with undefined if the claim should be left to expire, which counts as a crash. */
+  /**
+   * Runs the application's handler, and returns the outcome to store. Resolves with undefined if the claim should be
+   * left to expire, which counts as a crash. Never rejects.
+   */
   async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
     const { context, resultSchema } = this.config;
     const { rateLimits, pins } = this.shared;
@@ -283,7 +298,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     }
   }
 
-  /** Whether the attempt was interrupted through no fault of its own or of the worker. */
+  /** Whether a shutdown or a cancellation interrupted the attempt, as opposed to a timeout or a lost claim. */
   get #wasAskedToStop(): boolean {
     return this.#interruption?.kind === 'shutdown' || this.#interruption?.kind === 'cancelled';
   }
@@ -304,7 +319,7 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     return { kind: 'retry', error: context.values.encodeText(text), delayMs: decision.delayMs };
   }
 
-  /** The dead letter of a job that has been found to crash its workers. */
+  /** Returns the outcome that dead-letters a job which has been found to crash its workers. */
   crashFailure(): QueueOutcome {
     const text = `its worker crashed or stalled ${this.job.crashes} times`;
     if (this.config.handler.kind !== 'outcome')
@@ -343,7 +358,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     const isInBatch = this.config.handler.kind === 'batch';
     const callOnce = async (): Promise<unknown> => {
       const decoded = context.values.decode(data);
-      // A context that cannot be decoded must fail only its own job, and not the whole batch.
+      // The `around` hook of a batch needs the stored context of every job. Decoding it here first makes an invalid
+      // context fail only its own job, and not the whole batch.
       if (isInBatch && context.hooks.hasAround) context.values.decode(this.#options.context);
       const payload = schema === undefined ? decoded : await validated(schema, decoded, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
@@ -351,7 +367,8 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
       return awaitOutcome(this.config.context.env, 'the handler', await handler(jobViewOf(this, attempt, payload)));
     };
     const describe = isOwnHandler === true ? undefined : () => this.describe();
-    // In a batch, `handler` only joins the one call of the application's function.
+    // In a batch, `handler` is `Batch.join`. The batch itself uses `invoke`, for its single call of the application's
+    // handler.
     const run = isInBatch ? callOnce : () => invoke(describe, callOnce);
     if (!RUN.isObserved) return run();
     const traceContext = this.#options.trace;
@@ -388,13 +405,20 @@ export class Attempt<Tx> implements HandlerRun, JobOwner<Tx> {
     throw new EngineError('refused', `job ${this.id} of queue ${this.name} was postponed`, { reason: 'job-postponed' });
   }
 
-  /** For an {@link OutcomeHandler}. `hasConflicted` says that an earlier transaction has met a change of the job. */
+  /**
+   * Pins the claim if necessary, before an {@link OutcomeHandler} begins a transaction.
+   *
+   * @param hasConflicted Whether an earlier transaction failed because the job had changed concurrently.
+   */
   prepareTransaction(hasConflicted: boolean): Promise<void> {
     if (hasConflicted && this.shared.pins === 'if-needed') this.shared.pins = 'transactions';
     return pinClaim(this);
   }
 
-  /** The work has been done, so a result that cannot be stored must not make it run again. */
+  /**
+   * Encodes the handler's result. If the result cannot be stored, the text records why, because failing the attempt
+   * would make finished work run again.
+   */
   resultText(result: unknown): string | undefined {
     return this.config.context.values.encodeResult('the result', result, VALUE_MAX_BYTES);
   }

@@ -19,14 +19,16 @@ type Job<Tx> = QueueBatchJob<unknown, unknown, Tx>;
 export class Batch<Tx> {
   readonly #config: WorkerConfig<Tx>;
   readonly #attempts: readonly Attempt<Tx>[];
-  /** The jobs that have joined, by their position in the claim. */
+  /** The jobs that have called `join`, at the index of their attempt in `#attempts`. */
   readonly #joined: (Job<Tx> | undefined)[] = [];
-  /** The jobs without an outcome. */
+  /** The jobs that have joined and have no outcome yet. */
   readonly #open = new Set<Job<Tx>>();
-  /** The positions that have neither joined nor left. The handler is called when there are none. */
+  /**
+   * The indexes of the attempts that have called neither `join` nor `leave`. The handler is called when none is left.
+   */
   readonly #awaited: Set<number>;
   readonly #full: PromiseWithResolvers<void> = Promise.withResolvers();
-  /** Created on demand, because it needs the signals of all jobs. */
+  /** Aborts the batch's signal. It is created on demand, because it makes every job create a signal of its own. */
   #controller: AbortController | undefined;
 
   constructor(
@@ -58,7 +60,10 @@ export class Batch<Tx> {
       });
   }
 
-  /** Stands in for the handler of one job, and settles with that job's outcome. */
+  /**
+   * Adds a job to the batch. The job's attempt calls this in place of a handler, and the promise settles with that
+   * job's outcome.
+   */
   join(position: number, single: QueueJob<unknown, unknown, Tx>): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const end = (settle: (value: unknown) => void, value: unknown): void => {
@@ -90,7 +95,7 @@ export class Batch<Tx> {
     });
   }
 
-  /** Stops waiting for a job. It may have ended without joining, for example because of its rate limit. */
+  /** Stops waiting for a job to join. The job may have ended without joining, for example because of its rate limit. */
   leave(position: number): void {
     if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#full.resolve();
   }
@@ -111,7 +116,8 @@ export class Batch<Tx> {
         async () => awaitOutcome(env, 'the handler', await handler(jobs(), batch)),
       );
     await (BATCH.isObserved ? this.#traced(call) : call());
-    // Emptied first, because a batch that has succeeded must not be aborted.
+    // `#open` is cleared before the jobs succeed. Otherwise the last open jobs might all be aborted ones, and the
+    // signal of a successful batch would abort.
     const remaining = [...this.#open];
     this.#open.clear();
     for (const job of remaining) job.succeed();
@@ -125,7 +131,7 @@ export class Batch<Tx> {
   #describe(): StoredWork {
     const members = this.#members;
     const items = members.map(({ id, caller }) => ({ id, context: caller.context }));
-    // The sandbox repeats a handler, which may have ended all its jobs the first time.
+    // `members` can be empty: the test sandbox calls a handler again, and the first call may have ended all its jobs.
     return { ...(members[0] ?? this.#attempts[0]!).describe(), context: undefined, items };
   }
 
@@ -155,7 +161,10 @@ export class Batch<Tx> {
     return this.#controller.signal;
   }
 
-  /** Cancelling one job must not abort the work for the others. */
+  /**
+   * Aborts the batch's signal once the signals of all open jobs have aborted. Cancelling one job must not abort the
+   * work for the others.
+   */
   #abortIfUnwanted(): void {
     if (this.#controller === undefined) return;
     for (const { signal } of this.#open) if (!signal.aborted) return;

@@ -1,4 +1,6 @@
-/** Changes to many jobs. Each request is atomic and bounded, so they can be interrupted and repeated. */
+/**
+ * Bulk changes to the jobs of a queue. Each request is atomic and bounded, so a change can be interrupted and repeated.
+ */
 
 import { callListener } from '@quorate/patterns/base';
 import { type JobCondition, meets } from '../../ports/job-condition.ts';
@@ -9,22 +11,31 @@ import { boundOption, checkFunction } from '../../runtime/validation/arguments.t
 import { keyedIds, readKeyed, type Selection, type Target, UNFINISHED } from './keyed-jobs.ts';
 import { FOREVER_MS, type QueueBulkOptions } from './options.ts';
 
-/** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
+/**
+ * The most jobs in a page of a listing, or in one request of a bulk change. `addMany()` gets one `timeoutMs` for this
+ * many jobs.
+ */
 export const PAGE_MAX = 1000;
 
 export const FINISHED: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
-/** Delayed jobs come first, because they may become due meanwhile. */
+/**
+ * The states of jobs that have yet to run. Bulk changes handle delayed jobs first, so that a job that becomes due
+ * meanwhile is still found among the waiting ones.
+ */
 export const QUEUED: readonly ('delayed' | 'waiting')[] = ['delayed', 'waiting'];
 const STATES: readonly QueueJobState[] = [...UNFINISHED, ...FINISHED];
 
-/** How often `deleteAll` looks whether the running jobs have ended. */
+/** How often `deleteAll` checks whether the running jobs have ended. */
 const RUNNING_POLL_MS = 100;
 
 export interface BulkTarget extends Target {
   readonly env: EngineEnv;
 }
 
-/** One bulk change. It stops at the initial counts, because a state may fill as fast as it is emptied. */
+/**
+ * One bulk change. It handles about as many jobs as it counted at the start. Otherwise it might never end, because new
+ * jobs may arrive as fast as it handles them.
+ */
 export class BulkChange {
   readonly #target: BulkTarget;
   readonly #signal: AbortSignal | undefined;
@@ -52,7 +63,7 @@ export class BulkChange {
     return count;
   }
 
-  /** Deletes the ids that have outlived their jobs. */
+  /** Deletes the expired jobs: the chosen ids that retention has kept after deleting their completed jobs. */
   async #forgetIds(): Promise<void> {
     const { name, store } = this.#target;
     for (let count = PAGE_MAX; count === PAGE_MAX;)
@@ -68,9 +79,11 @@ export class BulkChange {
   }
 
   /**
-   * The queue is paused meanwhile, so that no job starts only to be cancelled.
+   * Cancels and deletes all jobs, and returns their number. The queue is paused meanwhile, so that no job starts only
+   * to be cancelled.
    *
-   * @param addedUntilMs Leaves the jobs that were added later. If there are any, the queue also keeps its pause.
+   * @param addedUntilMs Jobs that were added after this time are kept. If there are any, a queue that was paused before
+   * the call stays paused.
    */
   async deleteAll(waitMaxMs: number, addedUntilMs?: number): Promise<number> {
     const { env, name, store } = this.#target;
@@ -79,7 +92,8 @@ export class BulkChange {
     let staysPaused = isPaused;
     await this.#request(() => store.setPaused(name, true));
     try {
-      // A running job may be queued again meanwhile, and a claim that was in flight may still start a queued one.
+      // Running jobs are cancelled twice. They go first, because a running job may become queued again. They also go
+      // last, because a claim that was in flight before the pause may still start a queued job.
       for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state, condition, false);
       const deadline = env.clock.monotonic() + waitMaxMs;
       for (;;) {
@@ -115,7 +129,8 @@ export class BulkChange {
   ): AsyncGenerator<string[], void> {
     const { name, store } = this.#target;
     let cursor: string | undefined;
-    // Finished jobs come latest first, so their listing ends by itself.
+    // A listing of unfinished jobs stops at their initial count, because new jobs could extend it forever. Finished
+    // jobs are listed latest first, so new ones do not extend their listing.
     let left = UNFINISHED.includes(state) ? (await this.#counts())[state] : Number.POSITIVE_INFINITY;
     while (left > 0) {
       const { jobs, next } = await this.#request(() => store.list(name, state, PAGE_MAX, cursor, 0, range));
@@ -125,7 +140,7 @@ export class BulkChange {
     }
   }
 
-  /** Returns how many jobs are left, because they are running or locked, if only for a moment. */
+  /** Deletes the finished jobs. Returns how many jobs remain, because they were running or locked by a transaction. */
   async #purgeFinished(): Promise<number> {
     const { name, store } = this.#target;
     const counts = await this.#counts();
@@ -163,7 +178,10 @@ export class BulkChange {
     return redriven;
   }
 
-  /** The jobs that have a slot come last, so that no other job gets it only to be cancelled. */
+  /**
+   * Cancels the jobs of one key. Those that have a slot are cancelled last, so that no other job gets a freed slot and
+   * starts.
+   */
   async #cancelKey(states: readonly QueueJobState[], key: string): Promise<number> {
     const { name, store } = this.#target;
     const target = { name, store, request: <T>(send: () => Promise<T>): Promise<T> => this.#request(send) };
@@ -181,7 +199,8 @@ export class BulkChange {
 
   async #cancelIn(state: QueueJobState, condition: JobCondition | undefined, isProgress: boolean): Promise<number> {
     const { name, store } = this.#target;
-    // A job that has started since it was listed may complete, so it must not count.
+    // A job that has started since it was listed is left running. It could complete despite a cancellation, so it must
+    // not be counted as cancelled.
     const only = state === 'running' ? undefined : 'queued';
     let cancelled = 0;
     for await (const ids of this.idsIn(state, condition)) {

@@ -5,7 +5,7 @@
  *
  * A job that may be crashing its workers is `isolating` instead of prefetched, until no other work is running.
  *
- * One timer watches all of them, so a short job costs neither a timer nor a renewal.
+ * One timer checks the deadlines of all jobs, so a short job needs neither its own timer nor a renewal.
  */
 import { Instant } from '@quorate/patterns/base';
 import { type QueueOutcome, SUSPECT_CRASHES } from '../../ports/queue-store.ts';
@@ -20,7 +20,7 @@ import { Prefetch } from './prefetch.ts';
 import { cancellation } from './results.ts';
 
 const TICK_MAX_MS = 100;
-/** A prefetched job that has not started after this time is returned, because another worker may be idle. */
+/** A prefetched job that has not started after this time is released, because another worker may be idle. */
 const PREFETCHED_MAX_MS = 500;
 
 /** One call of the handler. It counts towards `concurrentMax` until all its jobs have ended. */
@@ -30,7 +30,9 @@ interface Call {
   readonly turn: Disposable | undefined;
 }
 
-/** The last attempt of a suspect. Its isolation lasts until the store has confirmed its outcome. */
+/**
+ * A suspect's attempt that runs in isolation. The isolation lasts until the store has confirmed the attempt's outcome.
+ */
 interface Isolated<Tx> {
   readonly attempt: Attempt<Tx>;
   readonly turn: IsolatedTurn;
@@ -41,8 +43,8 @@ export class ClaimedJobs<Tx> {
   readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
   readonly #prefetched = new Set<Attempt<Tx>>();
   /**
-   * One iterator over `#prefetched`, which is never exhausted. A new one would pass over the deleted entries again for
-   * each job.
+   * A single iterator over `#prefetched`, which is reused and never advanced past the end. A new iterator for each job
+   * would have to skip the set's deleted entries again.
    */
   readonly #nextPrefetched = this.#prefetched.values();
   readonly #isolating = new Set<Attempt<Tx>>();
@@ -52,7 +54,10 @@ export class ClaimedJobs<Tx> {
   readonly #onChange: () => void;
   readonly #onRoom: () => void;
   readonly #tickMs: number;
-  /** How long a claim is trusted. The margin lets a handler be interrupted before another worker can get its job. */
+  /**
+   * How long the worker treats a claim as valid after a renewal. It is slightly less than `ttlMs`, so that a handler is
+   * interrupted before another worker can claim its job.
+   */
   readonly #validMs: number;
   #timer: Disposable | undefined;
   #calls = 0;
@@ -90,7 +95,8 @@ export class ClaimedJobs<Tx> {
   get room(): number {
     const { concurrentMax, sizeMax, queueConcurrentMax } = this.#config.settings;
     if (this.#isHeldBack || this.#isolating.size > 0) return 0;
-    // A prefetched job would count towards the limit of the queue while another worker could run it.
+    // Nothing is prefetched with `queueConcurrentMax`. A prefetched job would count towards that limit without running,
+    // while another worker could run it.
     const callsAhead =
       queueConcurrentMax !== undefined ? 0 : Math.floor(this.#prefetch.size(concurrentMax * sizeMax) / sizeMax);
     return (concurrentMax - this.#calls + callsAhead) * sizeMax - this.#prefetched.size;
@@ -115,7 +121,7 @@ export class ClaimedJobs<Tx> {
     this.#watch();
   }
 
-  /** Returns all jobs that have not started. */
+  /** Releases the claims of all jobs that have not started. */
   returnPrefetched(): void {
     for (const attempt of [...this.#prefetched, ...this.#isolating]) this.#end(attempt, RELEASE);
   }
@@ -130,7 +136,7 @@ export class ClaimedJobs<Tx> {
     for (const attempt of this.#running.keys()) attempt.interrupt('shutdown', reason);
   }
 
-  /** Returns the running jobs without waiting for their handlers. */
+  /** Releases the claims of the running jobs, without waiting for their handlers. */
   returnRunning(): void {
     for (const attempt of this.#running.keys()) this.#end(attempt, RELEASE);
   }
@@ -152,7 +158,8 @@ export class ClaimedJobs<Tx> {
   #screen(crashed: readonly Attempt<Tx>[]): void {
     const { context, settings } = this.#config;
     for (const each of crashed) if (isCulprit(each.job, each.history.isolation)) this.#end(each, each.crashFailure());
-    // A crash counts against every claimed job. Those that were only prefetched must not become suspects.
+    // A crash counts against every claimed job, even one that was only prefetched and must not become a suspect. So if
+    // some jobs would have to wait for a slot, all that have not started are released and prefetching starts over.
     if (this.#prefetched.size > (settings.concurrentMax - this.#calls) * settings.sizeMax) {
       this.#prefetch.reset();
       for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
@@ -231,7 +238,7 @@ export class ClaimedJobs<Tx> {
     }
   }
 
-  /** After a pause of this process, another worker may already have the job. */
+  /** Whether the claim may have expired, as after a pause of this process. Another worker may then have the job. */
   #hasExpired({ renewedAt }: Attempt<Tx>, now: Instant = this.#now): boolean {
     return now - renewedAt >= this.#validMs;
   }
@@ -280,7 +287,8 @@ export class ClaimedJobs<Tx> {
 
   #finish(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
     attempt.tookMs ??= this.#now - attempt.since;
-    // More jobs of the same crash are likely to follow, and they must not be prefetched.
+    // A job that has crashed before does not raise the prefetch size. More jobs from the same crash are likely to
+    // follow, and they must not be prefetched.
     if (attempt.job.crashes === 0) this.#prefetch.finished(attempt.tookMs, attempt.job.data.length);
     this.#end(attempt, outcome);
     this.#startJobs();
@@ -346,7 +354,7 @@ export class ClaimedJobs<Tx> {
     const intervalMs = settings.ttlMs / 3;
     const all = [...this.#prefetched, ...this.#isolating, ...this.#running.keys(), ...this.ended.keys()];
     const isDue = all.some(({ renewedAt }) => sentAt - renewedAt >= intervalMs);
-    // Claims that will be due soon go along, so that they are renewed in batches.
+    // Once any claim is due for renewal, those that will be due soon are renewed with it, to save requests.
     const due = all.filter((each) => each.hasReport || (isDue && sentAt - each.renewedAt >= intervalMs / 2));
     if (due.length === 0) return;
     // A job that was lost and claimed again has two attempts here. Only the later one can be renewed.
@@ -375,7 +383,8 @@ export class ClaimedJobs<Tx> {
         if (cancelled.has(attempt.job.id)) attempt.interrupt('cancelled', cancellation(name, attempt.id));
       }
     } catch {
-      // The next tick tries again. The health monitor reports outages, and the worker reports refusals.
+      // The next tick tries again. The health monitor reports outages, and the worker's own requests report other
+      // errors.
     } finally {
       this.#isRenewing = false;
     }

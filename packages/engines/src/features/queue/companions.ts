@@ -1,6 +1,7 @@
 /**
  * The internal queues that a worker serves beside its own, such as the timers of its schedules. Most are never used. So
- * a companion has no worker until its queue has a job, and until then costs one lookup in the wait loop's request.
+ * a companion has no worker until its queue has a job, and until then costs only one lookup in the request of the
+ * coordinator's shared poller (`WaitLoop`).
  */
 import { OwnContext, rejects } from '@quorate/patterns/base';
 import type { DueAnswer } from '../../ports/due-work.ts';
@@ -17,8 +18,8 @@ import { type QueueEmptyOptions, type QueueWorkOptions, workSettings } from './o
 import { type QueueWorker, Worker } from './worker.ts';
 
 /**
- * How often a companion without a worker is checked for jobs. A shorter interval would keep the wait loop of an idle
- * process from slowing down.
+ * How often a companion without a worker is checked for jobs. A shorter interval would keep the shared poller
+ * (`WaitLoop`) of an idle process from slowing down.
  */
 const STANDBY_POLL_MS = 5000;
 
@@ -66,7 +67,7 @@ export class Standby {
     await this.#worker?.stopWhenEmpty(this.#companion.isRecurring === true ? {} : options);
   }
 
-  /** Stops watching for the first job. Returns false if that has happened before. */
+  /** Stops watching for the first job. Returns false if the companion had already left standby. */
   #leaveStandby(): boolean {
     if (!this.#isStandingBy) return false;
     this.#isStandingBy = false;
@@ -91,7 +92,10 @@ export class Standby {
     });
   }
 
-  /** Never rejects. If the backend fails, the owner's worker reports it. */
+  /**
+   * Whether the companion has unfinished jobs. Resolves with false if the backend fails, because the worker of the main
+   * queue reports that.
+   */
   async #hasJobs(): Promise<boolean> {
     const { queue } = this.#companion;
     const count = () => queueStoreOf(this.#context).counts(queue, 1);
@@ -118,7 +122,7 @@ export function withCompanions(
   const stop = async (): Promise<void> => void (await Promise.all([worker.stop(), stopCompanions()]));
   const stopWhenEmpty = async (emptyOptions: QueueEmptyOptions = {}): Promise<void> => {
     try {
-      // The companions go first, because they add jobs.
+      // The companions are drained first, because they add jobs to the worker's queue.
       await Promise.all(standbys.map((each) => each.stopWhenEmpty(emptyOptions)));
       await worker.stopWhenEmpty(emptyOptions);
     } catch (error) {

@@ -58,7 +58,7 @@ export async function runWithCrashes(seed: bigint): Promise<number> {
   };
   const nodes = ['a', 'b', 'c'].map((name) => world.node(name));
   for (const node of nodes) node.start((env) => work(node, env));
-  // Three faults cannot dead-letter an innocent job by themselves.
+  // A job is dead-lettered after five crashes at the earliest, so three faults alone cannot dead-letter a healthy job.
   for (let fault = 0; fault < 3; fault++)
     world.at(1 + dice.below(FAULTS_UNTIL_MS / 2), 'fault', () => {
       const node = nodes[dice.below(nodes.length)]!;

@@ -1,7 +1,8 @@
 /**
  * Decides whether crashes make a job a dead letter. A store counts every expired claim as a crash, even if the job had
- * not started or another job has ended the process. So the count alone proves nothing. The worker isolates the job's
- * last attempt, and notes that in the job before it starts. Only a crash that leaves this note behind is the job's own.
+ * not started or another job has ended the process. So the count alone proves nothing. After repeated crashes, the
+ * worker runs the job in isolation. It stores a note in the job before that attempt, and removes the note when the
+ * attempt ends. A crash is blamed on the job only if the note is still there.
  */
 
 import type { ClaimedQueueJob } from '../../ports/queue-store.ts';
@@ -10,8 +11,8 @@ import type { IsolationNote } from '../queue-jobs/new-jobs.ts';
 /** No job is dead-lettered after fewer crashes. */
 const CRASHES_MIN = 5;
 /**
- * The most isolated attempts. A job that waits for other work in its process never runs alone, so it is dead-lettered
- * after this many.
+ * A job is dead-lettered after this many isolated attempts have crashed, even if it never ran alone. A job that depends
+ * on other work in its process can never run alone.
  */
 const ROUNDS_MAX = 3;
 

@@ -1,4 +1,4 @@
-/** The conditions on the time at which a job or a run has finished. */
+/** Validates and applies the filters on the time at which a job or a run has finished. */
 import type { FinishRange, StoredQueueJob } from '../../ports/queue-store.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { QueueListFilter } from './options.ts';

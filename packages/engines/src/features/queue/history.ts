@@ -1,4 +1,7 @@
-/** The log, the errors and the worker of a job, and the note of its isolation. They are stored in its options. */
+/**
+ * The history of a job: its log lines, its errors, the name of its worker, and the note that marks an isolated attempt.
+ * All are stored in the job's `options`.
+ */
 import { truncate } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { byteLength } from '../../runtime/values/size.ts';
@@ -7,14 +10,14 @@ import type { IsolationNote } from '../queue-jobs/new-jobs.ts';
 import { HISTORY_FIELDS, type StoredError, type StoredLogLine, type StoredOptions } from '../queue-jobs/new-jobs.ts';
 
 /**
- * The size of options that every store accepts. Without a codec, the following limits leave room for the job's other
- * options.
+ * The largest `options` text that every store accepts. The limits below leave room for the job's other options, unless
+ * a codec enlarges the history.
  */
 const OPTIONS_MAX_BYTES = 49_152;
 const LOG_MAX_BYTES = 16_384;
 const ERRORS_MAX_BYTES = 20_480;
 const LINE_MAX_LENGTH = 2000;
-/** What remains of the message of an older error. */
+/** The length to which the message of an older error is truncated when the errors exceed their limit. */
 const SUMMARY_MAX_LENGTH = 200;
 
 const sizeOf = (value: unknown): number => byteLength(JSON.stringify(value));
@@ -32,14 +35,20 @@ function latest<T>(entries: readonly T[], maxBytes: number): readonly T[] {
   return entries.slice(start);
 }
 
-/** Older errors lose their stacks and causes first, so that as many attempts as possible stay listed. */
+/**
+ * Fits the errors into `ERRORS_MAX_BYTES`. Older errors lose their stacks and causes before any error is dropped, so
+ * that as many attempts as possible stay listed.
+ */
 function fitted(errors: StoredError[]): readonly StoredError[] {
   for (let index = 0; index < errors.length - 1 && sizeOf(errors) > ERRORS_MAX_BYTES; index++)
     errors[index] = { ...errors[index]!, error: summaryOf(errors[index]!.error) };
   return latest(errors, ERRORS_MAX_BYTES);
 }
 
-/** A handler may log in a tight loop, so lines are only trimmed in bulk until the log is stored. */
+/**
+ * The most log lines that are buffered until the log is next stored. At this limit the older half is dropped in one
+ * step, which stays cheap for a handler that logs in a tight loop.
+ */
 const LINES_MAX = 1000;
 
 export class JobHistory {
@@ -49,12 +58,15 @@ export class JobHistory {
   #lines: StoredLogLine[] = [];
   #unsaved: string | undefined;
 
-  /** @param worker It is stored with the next change, so that a job without one needs no write of its options. */
+  /**
+   * @param worker The name of this process. It is stored only along with another change, so that most jobs need no
+   * write of their options.
+   */
   constructor(values: Values, options: StoredOptions, worker?: string) {
     this.#values = values;
     this.#options = options;
     this.#worker = worker;
-    // Otherwise this attempt would seem to be that of the earlier worker.
+    // The name from an earlier attempt is replaced now. Otherwise this attempt would be attributed to that worker.
     if (options.worker !== undefined) this.recordWorker();
   }
 
@@ -86,7 +98,7 @@ export class JobHistory {
     return this.#options.errors?.at(-1)?.error;
   }
 
-  /** Replaces the errors of a workflow's run, which keeps only that of the step that it is retrying, if any. */
+  /** Sets the only error that a workflow's run keeps: that of the step which it is retrying. Undefined clears it. */
   setRetried(atMs: number, error: ErrorDetails | undefined): void {
     if (error !== undefined) this.#change({ errors: [{ attempt: 1, at: Math.floor(atMs), error }] });
     else if (this.#options.errors !== undefined) this.#change({ errors: undefined });
@@ -100,7 +112,10 @@ export class JobHistory {
     this.#change({ isolation });
   }
 
-  /** Encodes the context again, so that a job that never ends does not depend on an earlier key. Never throws. */
+  /**
+   * Encodes the stored context of the job's caller again with the current codec, so that a job that never ends does not
+   * depend on an old encryption key. Never throws.
+   */
   resealContext(): void {
     const { context } = this.#options;
     if (context === undefined || !this.#values.hasCodec) return;
@@ -116,7 +131,10 @@ export class JobHistory {
     this.#unsaved = this.#serialise();
   }
 
-  /** A codec makes the history larger, so that fewer entries may fit. */
+  /**
+   * Returns the options as JSON text. A codec can enlarge the history, so the older half of the log or of the errors is
+   * dropped until the text fits.
+   */
   #serialise(): string {
     const half = <T>(entries: readonly T[] | undefined): readonly T[] | undefined =>
       entries !== undefined && entries.length > 1 ? entries.slice(entries.length >> 1) : undefined;

@@ -1,4 +1,7 @@
-/** Calls a worker's `onCompleted` and `onDeadLetter`, and `onFailed`, once the store has confirmed the outcome. */
+/**
+ * Calls a worker's `onCompleted` and `onDeadLetter`, and the coordinator's `onFailed`, once the store has confirmed a
+ * job's outcome.
+ */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueJobState, QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
@@ -12,7 +15,10 @@ const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
 /** The attempt whose hook the current code runs in. */
 const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage();
 
-/** The key of the error in the outcome of an `OutcomeHandler` whose work has failed or needs an operator. */
+/**
+ * The property under which an `OutcomeHandler` attaches an error to its outcome, if its work has failed permanently or
+ * needs an operator.
+ */
 export const FINAL_ERROR: unique symbol = Symbol('final error');
 
 export interface WithFinalError {
@@ -20,7 +26,7 @@ export interface WithFinalError {
 }
 
 export class Hooks<Tx> {
-  /** A worker that stops waits for these. */
+  /** The attempts whose hooks are running. A stopping worker waits for them. */
   readonly running: PendingSet<Attempt<Tx>> = new PendingSet();
   readonly #config: WorkerConfig<Tx>;
   readonly #onIdle: () => void;
@@ -31,12 +37,20 @@ export class Hooks<Tx> {
     this.#onIdle = onIdle;
   }
 
-  /** Whether the caller may be one of the running hooks, which would wait for itself if it awaited them. */
+  /**
+   * Whether the calling code may be inside a running hook. It must then not wait for the hooks, because it would wait
+   * for itself.
+   */
   get mayBeCaller(): boolean {
     return current === undefined ? this.running.size > 0 : this.running.has(current.getStore() as Attempt<Tx>);
   }
 
-  /** @param isApplied False if the settlement was rejected. An earlier copy or a transaction may have ended the job. */
+  /**
+   * Calls the hooks that apply to a settled attempt, in the background.
+   *
+   * @param isApplied False if the store rejected the settlement. The job may still have ended through an earlier
+   * request with the same settlement, or through the handler's transaction.
+   */
   settled(attempt: Attempt<Tx>, outcome: QueueOutcome, isApplied: boolean): void {
     const { onCompleted, onDeadLetter } = this.#config.settings;
     const mayBeCompleted = outcome.kind === 'complete' || (attempt.mayBeCompleted && !isApplied);
@@ -58,7 +72,8 @@ export class Hooks<Tx> {
 
   async #call(attempt: Attempt<Tx>, outcome: QueueOutcome, isApplied: boolean): Promise<void> {
     const { context, name, settings, asyncContext } = this.#config;
-    // A run that has failed is released if the next run with its id begins immediately.
+    // If a workflow run fails and the next run with its id begins immediately, the outcome is a release. The failure
+    // must still be reported.
     if (outcome.kind === 'release' && FINAL_ERROR in outcome)
       return void (isApplied && context.hooks.failed(attempt.describe(), 'failed', outcome[FINAL_ERROR]));
     const ending = await this.#endingOf(attempt, outcome, isApplied);
@@ -101,8 +116,8 @@ export class Hooks<Tx> {
   }
 
   /**
-   * Finds out how a job has ended. Only a confirmed completion needs no read, because a job that fails is cancelled
-   * instead if that had been requested.
+   * Finds out how a job has ended. A confirmed completion needs no read. A confirmed failure does, because the store
+   * cancels the job instead of dead-lettering it if a cancellation had been requested.
    */
   async #endingOf(
     attempt: Attempt<Tx>,

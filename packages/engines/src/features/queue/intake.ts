@@ -1,6 +1,7 @@
 /**
- * Moves the jobs that `quorate_add_job()` has stored into their queue. Each has an id, so a repeat adds nothing. Workers
- * move all of them. Any other process moves those that a call names, so that a committed job always exists.
+ * Moves the jobs that `quorate_add_job()` has stored in the intake into their real queue. Each job has a fixed id, so
+ * moving it twice adds nothing. Workers move all jobs. Any other process moves the jobs that one of its calls refers
+ * to, so that the call finds every committed job.
  */
 import { Batcher } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
@@ -47,7 +48,7 @@ interface Move {
 
 const hasOrder = ({ isNamed, key }: RequestedJob): boolean => isNamed === true || key !== undefined;
 
-/** Whether no retry can add the job. */
+/** Whether the error rejects the job permanently, so that a retry cannot add it. */
 const isRejection = (error: unknown): boolean =>
   error instanceof EngineError &&
   (error.code === 'mismatch' || error.code === 'invalid-argument' || error.reason === 'too-large') &&
@@ -85,13 +86,18 @@ export class Intake {
     };
   }
 
-  /** Moves the job with this id, if it is in the intake, behind the earlier ones of its key. */
+  /**
+   * Moves the job with this id into the queue, if it is in the intake. Earlier jobs with the same key are moved first.
+   */
   async adopt(id: string): Promise<void> {
     for (const row of await this.#rowsOf(id))
       await (row.key === undefined ? this.#take([row]) : this.#adoptKey(row.key, row.id));
   }
 
-  /** Calls `add` for jobs that must not overtake those with their id or key. If there are any, it moves them first. */
+  /**
+   * Adds jobs through `add`, without overtaking jobs in the intake that have the same id or key. If the store reports
+   * any, they are moved into the queue first, and `add` is called again.
+   */
   addBehind(jobs: readonly RequestedJob[], add: IntakeTarget['add']): Promise<AddedIds> {
     if (!jobs.some(hasOrder)) return add(jobs);
     const ordered = (job: RequestedJob): RequestedJob & OrderedQueueJob => {
@@ -122,10 +128,11 @@ export class Intake {
     }
   }
 
-  /** @param lastId The row at which to stop. */
+  /** Moves the jobs of one key in order, up to and including the row `lastId` if that is set. */
   async #adoptKey(key: string, lastId?: string): Promise<void> {
     const { store, request } = this.#target;
-    // Rejected rows stay in their line until a worker has made dead letters of them.
+    // Rows that could not be added stay in the key's line until a worker dead-letters them. So each read asks for
+    // `rejected` more rows, to get past them.
     for (let seen = new Set<string>(), rejected = 0; !seen.has(lastId!);) {
       const ids = await request(() => store.jobsOfKey!(this.#name, key, rejected + ROWS_PER_READ));
       const page = ids.filter((id) => !seen.has(id));
@@ -154,7 +161,10 @@ export class Intake {
     return rows.filter(({ state }) => UNFINISHED.includes(state)).sort((a, b) => ids.indexOf(a.id) - ids.indexOf(b.id));
   }
 
-  /** Moves rows without claiming them, and returns how many were rejected. A worker may only repeat these moves. */
+  /**
+   * Moves rows into the queue without claiming them, and returns how many were rejected. If a worker claims one of the
+   * rows meanwhile, it only repeats the move, which is harmless.
+   */
   async #take(rows: readonly Row[]): Promise<number> {
     if (rows.length === 0) return 0;
     const { name, store, request } = this.#target;
@@ -180,7 +190,10 @@ export class Intake {
     return this.#moves.add({ row, job: { ...job, replacesCancelled: false } }, job.data.length);
   }
 
-  /** Usually one request. If an id is in use, or the batch is refused, the jobs concerned are added one by one. */
+  /**
+   * Adds the jobs of a batch of moves, usually in one request. If an id is in use, or the batch is refused, the jobs
+   * concerned are added one by one.
+   */
   async #addAll(moves: readonly Move[]): Promise<Promise<void>[]> {
     const jobs = moves.map(({ job }) => job);
     const isDistinct = new Set(jobs.map(({ id }) => id)).size === jobs.length;
@@ -196,9 +209,9 @@ export class Intake {
   }
 
   /**
-   * Adds one job from the intake. It replaces a job that was cancelled before the SQL call. If that job was cancelled
-   * later, this move is a repeat, and must not bring it back. For a job that had started, the time of the cancellation
-   * request is not known.
+   * Adds one job from the intake, whose id may belong to a cancelled job. If that job was cancelled before the SQL
+   * call, it is replaced. If it was cancelled later, this move is a repeat, and must not bring it back. If it had
+   * started, the time of the cancellation request is unknown, so it is replaced unless this row is being retried.
    */
   async #addOne({ row, job }: Move, isRepeat: boolean): Promise<void> {
     const { name, store, request, add } = this.#target;

@@ -97,7 +97,10 @@ export class JobAdder<In, Tx> {
     return this.#context.values.decode(data);
   }
 
-  /** A call in a transaction waits for no other, which might need the transaction's connection or its locks. */
+  /**
+   * Calls `add` after this coordinator's earlier calls for the same ordered key or debounce. A call in a transaction
+   * does not wait, because an earlier call might need that transaction's connection or locks.
+   */
   #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
     return this.#context.state(PendingAdds).run(jobs, tx === undefined ? sequencesOf(this.#name, jobs) : [], add);
   }

@@ -14,27 +14,38 @@ import { LOOKUP_MAX_MS } from '../stats/uncommitted.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 import { FINAL_ERROR, type WithFinalError } from './hooks.ts';
 
-/** Counting takes time in proportion to the result, so it stops here. */
+/** The backlog is counted only up to this number, because counting takes time in proportion to the count. */
 const BACKLOG_MAX = 100_000;
-/** Failures are reported as a problem for this long. */
+/**
+ * A failure is shown to operators as a problem for this long. If its job is deleted sooner, it counts as `discarded`.
+ */
 const REPORTED_MS = 3_600_000;
-/** A mark is read for at least an hour. */
+/**
+ * How often a worker renews the mark that tells producers that it deletes finished jobs quickly (`markBrief`). A mark
+ * is valid for at least an hour.
+ */
 const MARK_MS = 1_800_000;
 
-/** The key, in the outcome of a claim, of the run that has ended with it. */
+/** The property under which a workflow attaches the statistics of a finished run to the outcome of its claim. */
 export const RUN_END: unique symbol = Symbol('run end');
 
 export interface WithRunEnd {
   readonly [RUN_END]?: { readonly hasCompleted: boolean; readonly tookMs: number; readonly startsNext: boolean };
 }
 
-/** Returns undefined for the internal queues other than those of workflows, whose names are also their subjects. */
+/**
+ * Returns the name under which a queue's statistics are recorded. A workflow's queue uses its own name. Other internal
+ * queues have no statistics, and return undefined.
+ */
 export function subjectOfQueue(name: string): Subject | undefined {
   if (name.startsWith('workflow/')) return name as Subject;
   return name.startsWith('quorate/') || name.startsWith('workflow-signals/') ? undefined : `queue/${name}`;
 }
 
-/** Short counts share one request. A long one is made by only one process in each minute. */
+/**
+ * Counts the waiting jobs of each queue. Counts up to `MERGED_COUNT_MAX` share one request. A larger backlog is
+ * expensive to count, so only one process counts it in each minute.
+ */
 const countWaiting: BacklogProbe = async (context, subjects) => {
   const count = async (subject: Subject, limit: number): Promise<number> => {
     const counts = () => queueStoreOf(context).counts(queueOfSubject(subject), limit);
@@ -59,7 +70,10 @@ type Counted = Pick<
   'id' | 'job' | 'since' | 'receivedAt' | 'renewedAt' | 'tookMs' | 'mayBeCompleted' | 'history'
 >;
 
-/** Whether a job that was added in a transaction may be gone before its producer has looked it up. */
+/**
+ * Whether this worker may delete a finished job too soon for the statistics of its producer. A producer looks up the
+ * jobs that it added in a transaction, to learn whether the transaction has committed.
+ */
 function keepsBriefly({ context: { backend }, settings }: Config): boolean {
   const { keepMs = Number.POSITIVE_INFINITY, keepDeadMs, keepMax, keepDeadMax } = settings;
   const hasTransactions = (backend.queues?.completeWithin ?? backend.syncTransactions) !== undefined;
@@ -98,14 +112,20 @@ export class JobStats {
     void this.#meter.markBrief();
   }
 
-  /** @param response Whether the store has applied the settlement, and if not, whether it was sent before. */
+  /**
+   * Records the end of an attempt.
+   *
+   * @param response `applied` if the store applied the settlement. Otherwise `repeated` if the request was a retry, and
+   * `rejected` if it was not.
+   */
   settled(
     attempt: Counted,
     outcome: QueueOutcome & WithFinalError & WithRunEnd,
     response: 'applied' | 'rejected' | 'repeated',
     now: Instant,
   ): void {
-    // While a claim lasts, only its own transaction or an earlier copy of its settlement can have ended it.
+    // If the store refuses to settle a claim that has not expired, this attempt must have ended the claim itself: in
+    // its transaction, or with an earlier request whose response was lost.
     const isOwnEnd = response !== 'applied' && now - attempt.renewedAt < this.#config.settings.ttlMs;
     const isCommitted = attempt.mayBeCompleted && (isOwnEnd || outcome.kind === 'complete');
     if (!(response === 'applied' || isCommitted || (response === 'repeated' && isOwnEnd))) return;

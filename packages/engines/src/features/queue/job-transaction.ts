@@ -16,8 +16,12 @@ import type { WorkSettings } from './options.ts';
 const CALLBACK = 'the callback of job.transaction()';
 
 /**
- * When claims are pinned. At first the store decides for `job.transaction()`. After a conflict, the transactions are
- * known to have a snapshot. If it was a handler's own transaction, the claim is pinned before the handler starts.
+ * When a worker pins its claims. It starts with `if-needed`, and moves on when a conflict shows that transactions use a
+ * snapshot.
+ *
+ * - `if-needed`: before `job.transaction()`, if the store considers it necessary.
+ * - `transactions`: before every `job.transaction()`.
+ * - `handlers`: before the handler starts, because the conflict was in a transaction that a handler began itself.
  */
 export type PinPolicy = 'if-needed' | 'transactions' | 'handlers';
 
@@ -126,15 +130,15 @@ export async function pinClaim<Tx>(attempt: Attempt<Tx>): Promise<void> {
 }
 
 /**
- * Fails the attempt unless the transaction that completed the job has committed. If it commits later, the store
- * rejects the failure, because the claim has ended.
+ * Fails the attempt unless the transaction that completed the job has committed. If the transaction commits after this
+ * check, it ends the claim, so the store rejects the failure.
  */
 export async function checkCommitted<Tx>(attempt: Attempt<Tx>): Promise<void> {
   const { context, name, store } = attempt.config;
   const [stored] = await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, () =>
     store.get(name, [attempt.job.id], 0),
   ).catch((cause: unknown) => {
-    // The error of the read may be permanent, which must not make a dead letter of the job.
+    // The error is wrapped so that the attempt is retried. A non-retryable read error would dead-letter the job.
     throw new Error(`could not check whether the job's transaction has committed: ${reasonOf(cause)}`, { cause });
   });
   if (stored === undefined || stored.state === 'completed') return;

@@ -1,4 +1,4 @@
-/** `queue.on()`. A job's id is derived from its event, so a repeated delivery adds nothing. */
+/** Implements `queue.on()`. A job's id is derived from its event, so a repeated delivery of the event adds nothing. */
 
 import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -18,7 +18,7 @@ import type { TriggerTarget } from './triggers.ts';
 export type QueueTriggerAction<D = unknown> = Omit<QueueEntry<D>, 'whenUsed'>;
 
 const { whenUsed: _whenUsed, ...FIELDS } = { ...JOB_OPTIONS.add, data: true } as const;
-/** The payloads of one request stop at this many characters. */
+/** A request gets no further jobs once its payloads and options have this many characters. */
 const LENGTH_MAX = 2 ** 21;
 
 interface Owner {
@@ -37,8 +37,10 @@ export function* inRequests<Job extends NewQueueJob>(jobs: readonly Job[]): Gene
 }
 
 /**
- * Splits jobs so that none is merged into an earlier one with the id of its event. In a repeated batch, that job may
- * have started long ago. Only the first and the last job of a dedupe key are needed, which bounds the requests.
+ * Splits jobs into parts, so that jobs with the same dedupe key are in different requests. Debounces are exempt. Within
+ * a request, a later job would be merged into the first, whose id is derived from its event. If the events are
+ * redelivered, that first job may have started long ago, and the later job would be lost. Only the first and the last
+ * job of each dedupe key are kept, which limits the number of requests.
  */
 function apartFromTwins(jobs: readonly RequestedJob[]): RequestedJob[][] {
   const byKey = Map.groupBy(jobs, ({ dedupeKey, replaces }) => (replaces ? undefined : dedupeKey));
@@ -74,11 +76,12 @@ export function jobTargetOf(
       const caller = hooks.callerOf(onBehalfOf(cause.event));
       if (action.dedupeKey !== undefined) {
         const job = newJob(env, data, action, name, caller);
-        // If a debounce skipped some events of a replay, an older payload could end up as the last.
+        // A debounced job keeps its generated id. With an id derived from the event, a redelivery would skip some
+        // events and apply others, so an older payload could end up as the last.
         return job.replaces ? job : { ...job, id: storedIdOf(name, cause.id()) };
       }
       const job = newJob(env, data, { ...action, id: action.id ?? cause.id() }, name, caller);
-      // A repeat must not bring back a job that has been cancelled meanwhile.
+      // A redelivered event must not bring back a job that has been cancelled meanwhile.
       return withContent(values, { ...job, replacesCancelled: false }, action.data, { whenUsed: 'ignore' });
     },
     async apply(jobs, signal) {

@@ -42,13 +42,16 @@ const METHODS = checked(
   JOB,
 );
 
-/** The key of a function that returns the job's attempt. As a function, the attempt is hidden when a job is logged. */
+/**
+ * The property that holds a function which returns the job's attempt. Wrapping the attempt in a function keeps it out
+ * of the output when a job is logged.
+ */
 const READ_OWNER = Symbol('attempt');
 type Owned = { readonly [READ_OWNER]: () => Owner };
 
 /**
- * All jobs share this getter. With one of its own, V8 would store each job as a hash table, which costs more than a
- * trivial handler.
+ * The getter of `job.signal`, which all jobs share. If each job had its own getter, V8 would store the job as a hash
+ * table, which costs more than running a trivial handler.
  */
 const SIGNAL: PropertyDescriptor = {
   enumerable: true,
@@ -58,7 +61,7 @@ const SIGNAL: PropertyDescriptor = {
   },
 };
 
-/** The call that added a job, for work that its handler adds on that call's behalf. */
+/** Returns the context and the trace of the call that added a job. Work that the handler adds can then inherit them. */
 export function callerOfJob(job: Pick<QueueJob, 'id'>): Caller {
   const { context, trace } = (job as unknown as Owned)[READ_OWNER]().caller;
   return { context, trace };
@@ -67,7 +70,7 @@ export function callerOfJob(job: Pick<QueueJob, 'id'>): Caller {
 /** Builds the job for a handler. Its functions are bound, so that the handler can destructure it. */
 export function jobViewOf<Tx>(attempt: JobOwner<Tx>, number: number, data: unknown): QueueJob<unknown, unknown, Tx> {
   const owner = attempt as Owner;
-  // V8 would name a function under a computed key at run time, which is slow.
+  // Declared outside the literal. Under a computed key, V8 would set the function's name at run time, which is slow.
   const readOwner = (): Owner => owner;
   const view = {
     id: owner.id,

@@ -31,7 +31,7 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
   log(message: string): void;
   /**
    * Ends this attempt by throwing, and runs the job again later. The attempt does not count, even if the handler
-   * catches the error. An ordered key stays held back meanwhile.
+   * catches the error. If the job has an ordered key, the later jobs of that key wait meanwhile.
    *
    * @example
    * if (!(await isReady(job.data))) return job.postpone({ delayMs: 60_000 });
@@ -43,8 +43,8 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
    * with `unsupported` on a backend without transactions. On SQLite, `work` must be synchronous.
    *
    * It works at every isolation level. On PostgreSQL above `read committed`, progress and log lines from inside it are
-   * stored only when the attempt ends. If your own code raises the level, a worker learns that from its first conflict,
-   * which costs one attempt.
+   * stored only when the attempt ends. If your own code raises the isolation level, a worker detects that only through
+   * its first serialization failure, which costs one attempt.
    */
   transaction(work: (tx: Own) => R | Promise<R>): Promise<R>;
   /**
@@ -65,7 +65,9 @@ export type QueueHandler<D = unknown, R = unknown, Tx = never, Own extends Tx = 
 /** A job in a batch. Only its first outcome counts. */
 export interface QueueBatchJob<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx>
   extends Omit<QueueJob<D, R, Tx, Own>, 'postpone'> {
-  /** Runs this job again later, without counting the attempt. Unlike that of a single job, it returns. */
+  /**
+   * Runs this job again later, without counting the attempt. Unlike `postpone()` of a single job, it does not throw.
+   */
   postpone(until: QueueDelay): void;
   /** Completes this job now, without waiting for the rest of the batch. */
   succeed(result?: R): void;
@@ -74,8 +76,8 @@ export interface QueueBatchJob<D = unknown, R = unknown, Tx = never, Own extends
 }
 
 /**
- * Runs several jobs at once. The jobs that have no outcome yet are completed if it resolves, and fail if it rejects.
- * The batch's `signal` aborts when the signals of all those jobs have.
+ * Runs several jobs at once. The jobs that have no outcome yet are completed if the handler resolves, and fail if it
+ * rejects. The batch's `signal` aborts once the signals of all those jobs have aborted.
  */
 export type QueueBatchHandler<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> = (
   jobs: readonly QueueBatchJob<D, R, Tx, Own>[],
@@ -92,7 +94,7 @@ export interface QueueLogLine {
   readonly message: string;
 }
 
-/** The error of one attempt. Older ones lose their stack and causes if a job's errors exceed 20 KiB. */
+/** The error of one attempt. Older errors lose their stack and causes if a job's errors exceed 20 KiB. */
 export interface QueueAttemptError extends ErrorDetails {
   /** The attempt that failed. The count starts over after a redrive. */
   readonly attempt: number;
@@ -114,7 +116,7 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
   readonly priority: number;
   /** The number of attempts so far, including one that is running. */
   readonly attempts: number;
-  /** How many of them ended because their worker crashed or stalled. */
+  /** How many attempts ended because their worker crashed or stalled. */
   readonly crashes: number;
   /** When it was added. */
   readonly addedAt: Date;

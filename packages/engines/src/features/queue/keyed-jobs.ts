@@ -13,7 +13,7 @@ export const KEYED_STATES: readonly QueueJobState[] = [...UNFINISHED, 'dead'];
 
 const SCAN_PAGE = 1000;
 
-/** A page that may have large values has at most this many jobs, of up to 1 MiB each. */
+/** The most jobs in a page that may include large payloads or results, which can have 1 MiB each. */
 const LARGE_JOBS_MAX = 100;
 
 export interface Target {
@@ -25,7 +25,7 @@ export interface Target {
 /** Selects jobs by either a key or a dedupe key. */
 export type Selection = { readonly key?: string | undefined; readonly dedupeKey?: string | undefined };
 
-/** Returns the filter of a call on the jobs in `state`, or undefined if it has none. */
+/** Validates the `key` or `dedupeKey` option of a call on the jobs in `state`. Returns undefined if neither is set. */
 export function selectionOf({ key, dedupeKey }: Selection, state: QueueJobState): Selection | undefined {
   if (dedupeKey === undefined) return key === undefined ? undefined : { key: checkName(key, 'key') };
   if (key !== undefined || state !== 'dead') throw invalid('dedupeKey selects only dead letters, and without a key');
@@ -38,7 +38,10 @@ function isSelected(job: StoredQueueJob, { key, dedupeKey }: Selection): boolean
   return stored !== undefined && (stored === dedupeKey || stored === storedDedupeKeyOf(dedupeKey, job.key));
 }
 
-/** Returns a page of the ids of the key's dead letters, or else of its unfinished jobs. */
+/**
+ * Returns a page of the ids of the selected dead letters if `isDead` is set, and otherwise of the selected unfinished
+ * jobs.
+ */
 async function keyedPage(
   { name, store, request }: Target,
   filter: Selection & { readonly isDead: boolean },
@@ -71,7 +74,7 @@ export async function keyedIds(target: Target, filter: Parameters<typeof keyedPa
   return [...found];
 }
 
-/** Yields the jobs of a state in pages, without their values. */
+/** Yields the jobs of a state in pages, without their payloads and results. */
 async function* pagesOf(
   { name, store, request }: Target,
   state: QueueJobState,
@@ -84,7 +87,9 @@ async function* pagesOf(
   } while (cursor !== undefined);
 }
 
-/** Whether a job is running, or will start without an operator. */
+/**
+ * Whether the queue has jobs that are running, or that will start without an operator's action. False if it is paused.
+ */
 export async function hasJobsToWaitFor(target: Target): Promise<boolean> {
   const { name, store, request } = target;
   const { waiting, delayed, running, dead, isPaused } = await request(() => store.counts(name, 1));
@@ -92,7 +97,7 @@ export async function hasJobsToWaitFor(target: Target): Promise<boolean> {
   return delayed + running > 0 || dead === 0 || !(await areAllHeld(target));
 }
 
-/** Whether every waiting job is behind a dead letter. */
+/** Whether every waiting job is blocked by a dead letter that holds its ordered key. */
 async function areAllHeld(target: Target): Promise<boolean> {
   const held = new Set<string | undefined>();
   for await (const jobs of pagesOf(target, 'dead')) for (const { key, holdsKey } of jobs) if (holdsKey) held.add(key);
@@ -101,7 +106,7 @@ async function areAllHeld(target: Target): Promise<boolean> {
   return true;
 }
 
-/** Reads jobs in order, if they have the key and one of the states. */
+/** Reads the jobs with these ids, in order. Returns those that match the filter's key or dedupe key, and its states. */
 export async function readKeyed(
   { name, store, request }: Target,
   filter: Selection & { readonly states: readonly QueueJobState[] },

@@ -6,23 +6,28 @@ import type { Retention } from './retention.ts';
 
 /** Old finished jobs are deleted at this interval. */
 const CLEANUP_MS = 10_000;
-/** The interval with a limit on their number, which would otherwise be far exceeded. */
+/**
+ * Replaces `CLEANUP_MS` if `keepMax` or `keepDeadMax` is set. A longer interval would let a busy queue far exceed them.
+ */
 const COUNTED_CLEANUP_MS = 250;
-/** The pause if maintenance has achieved nothing, because the due jobs are locked by a transaction. */
+/**
+ * The pause before `maintain` is repeated if it has made no job claimable, as when a transaction has locked the due
+ * jobs.
+ */
 const CONTENDED_MS = 25;
 
 export class MaintenanceSchedule<Tx> implements Disposable {
   readonly #config: WorkerConfig<Tx>;
   readonly #retention: Retention;
-  /** The pause of the worker's loop. */
+  /** The wait in which the worker's loop sleeps. It is woken when a cleanup becomes due. */
   readonly #pause: WakeableWait;
-  /** When to call `maintain` for due jobs, and when for old ones. */
+  /** When to call `maintain` next: `#maintainAt` for jobs that become due, and `#cleanUpAt` to delete old jobs. */
   #maintainAt: number = Number.POSITIVE_INFINITY;
   #cleanUpAt: number = Number.NEGATIVE_INFINITY;
   /** True from a `maintain` until the next exchange. */
   #hasJustMaintained = false;
   #maintainedAt: number = Number.NEGATIVE_INFINITY;
-  /** While the worker is idle, the wait loop looks for old jobs on its behalf. */
+  /** While the worker is idle, the coordinator's shared poller (`WaitLoop`) checks for old jobs to delete. */
   #retentionWatch: Disposable | undefined;
 
   constructor(config: WorkerConfig<Tx>, retention: Retention, pause: WakeableWait) {
@@ -40,7 +45,9 @@ export class MaintenanceSchedule<Tx> implements Disposable {
     return Number.isFinite(this.#maintainedAt);
   }
 
-  /** Whether a worker that stops must still delete jobs, because they are kept only briefly or up to a number. */
+  /**
+   * Whether a stopping worker must run a last cleanup, because finished jobs are kept only briefly or up to a count.
+   */
   get owesCleanup(): boolean {
     return this.#cleanupMs < CLEANUP_MS && this.#cleanUpAt < Number.POSITIVE_INFINITY;
   }
@@ -71,7 +78,10 @@ export class MaintenanceSchedule<Tx> implements Disposable {
     this.#maintainAt = this.#cleanUpAt = this.#now + this.#config.settings.pollMs;
   }
 
-  /** A busy worker deletes old jobs without asking whether there are any. */
+  /**
+   * Schedules a cleanup after jobs have ended. A busy worker calls `maintain` at intervals, instead of first polling
+   * for old jobs.
+   */
   cleanUpSoon(endedCount: number): void {
     this.#retention.ended(endedCount);
     this.#retentionWatch?.[Symbol.dispose]();

@@ -20,7 +20,7 @@ import {
 import type { QueueDelay, QueueJobOptions } from '../queue-jobs/job-options.ts';
 import type { QueueSchema } from '../queue-jobs/schema.ts';
 
-/** What a schema with the output `T` accepts if it has defaults. */
+/** The input type of a schema whose output is `T`. Every field is optional, because the schema may have defaults. */
 type WithDefaults<T> = T extends object ? { [Key in keyof T]?: WithDefaults<T[Key]> | undefined } : T | undefined;
 
 /** Options of {@link Coordinator.queue}. `In` is the type that `add()` accepts, and `D` the one that handlers get. */
@@ -37,14 +37,16 @@ export interface QueueOptions<In = unknown, D = In, R = unknown> {
   readonly result?: QueueSchema<NoInfer<WithDefaults<R>>, R> | undefined;
   /**
    * Spreads the queue over the nodes of a Redis Cluster, in up to 256 shards. The number is fixed at first use. Other
-   * backends ignore it. By default, a queue has the number that is stored, or else no shards.
+   * backends ignore it. By default, a queue keeps its stored number of shards, and a new queue has none.
    *
-   * Another number rejects with `mismatch`, and so does a queue that already has jobs without shards. With shards:
+   * Calls reject with `mismatch` if the number differs from the stored one, or if the queue already has jobs without
+   * shards. With shards:
    * - Arrival order and `priority` apply within a shard, and `addMany()` stores all or none of the jobs of one shard.
    * - `queueConcurrentMax` is refused. `queueRateLimit` applies to the whole queue.
    * - `keepMax` and `keepDeadMax` are divided among the shards, so not exactly the latest jobs are kept.
    * - `pause()` and `resume()` change one shard after another. Repeat a call that has rejected.
-   * - A call that takes an id needs two requests, and adding a job with a `key` and an `id` or `dedupeKey` three.
+   * - A call that takes an id needs two requests, and adding a job with both a `key` and an `id` or `dedupeKey` needs
+   *   three.
    */
   readonly shards?: number | undefined;
   /**
@@ -54,7 +56,7 @@ export interface QueueOptions<In = unknown, D = In, R = unknown> {
   readonly timeoutMs?: number | undefined;
 }
 
-/** What {@link Queue.update} changes. The job keeps what is left out. */
+/** What {@link Queue.update} changes. Omitted fields stay unchanged. */
 export interface QueueJobUpdate extends QueueDelay {
   /** The new priority, from -1,000 to 1,000. */
   readonly priority?: number | undefined;
@@ -92,8 +94,8 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
   /** How many jobs this worker runs at once, up to 10,000. Default 10. */
   readonly concurrentMax?: number | undefined;
   /**
-   * This worker starts no job while so many of the queue are running in all processes. Set it on every worker. It also
-   * stops the worker from claiming jobs ahead of its free slots.
+   * The most jobs of the queue that may run at once, across all processes. Set it on every worker. It also stops the
+   * worker from claiming jobs ahead of its free slots.
    */
   readonly queueConcurrentMax?: number | undefined;
   /** Starts at most `max` attempts in any `windowMs`, across all workers. Set it on every worker. */
@@ -113,13 +115,13 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
   readonly ttlMs?: number | undefined;
   /**
    * How often an idle worker looks for jobs that it was not notified of, in milliseconds. Default 1,000, or 5,000 after
-   * 30 idle seconds where notifications are known to arrive.
+   * 30 idle seconds if the backend's notifications are known to arrive.
    */
   readonly pollMs?: number | undefined;
   /**
    * How long completed and cancelled jobs and their ids are kept, in milliseconds. 0 deletes them as they finish. By
-   * default, jobs are kept for an hour and chosen ids for seven days. The queue remembers a period of more than an
-   * hour, and the workers that do not set this option follow it.
+   * default, jobs are kept for an hour and chosen ids for seven days. A period of more than an hour is stored with the
+   * queue, and workers that do not set this option use it too.
    *
    * Once a job is deleted, `result()` rejects with `not-found`, and an `add()` whose response was lost can add it
    * again. Keep jobs for a minute or more if that matters.
@@ -128,15 +130,15 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
   /** How long dead letters are kept, in milliseconds. By default they stay until they are redriven or deleted. */
   readonly keepDeadMs?: number | undefined;
   /**
-   * Keeps only this many of the latest completed jobs, and as many cancelled ones. Above 1,000, each worker may exceed
-   * it by a tenth for up to a minute. Unlimited by default.
+   * Keeps only this many of the latest completed jobs, and as many cancelled ones. If the limit is above 1,000, each
+   * worker may exceed it by a tenth for up to a minute. Unlimited by default.
    */
   readonly keepMax?: number | undefined;
   /** Like `keepMax`, for dead letters. Unlimited by default. */
   readonly keepDeadMax?: number | undefined;
   /**
-   * Called when a job that this worker ran has been stored as completed. A crash in between skips the call. Like
-   * `onDeadLetter`, it does not count towards `concurrentMax`.
+   * Called when a job that this worker ran has been stored as completed. If the process crashes just after that, the
+   * call is skipped. Like `onDeadLetter`, it does not count towards `concurrentMax`.
    */
   readonly onCompleted?: ((job: QueueFinishedJob<D>, result: R) => unknown) | undefined;
   /**
@@ -144,11 +146,17 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
    * deleted. With `skip`, they continue. Default `hold-key`.
    */
   readonly whenPoisoned?: 'hold-key' | 'skip' | undefined;
-  /** Called with the last error when this worker has dead-lettered a job. A crash in between skips the call. */
+  /**
+   * Called with the last error when this worker has dead-lettered a job. If the process crashes just after that, the
+   * call is skipped.
+   */
   readonly onDeadLetter?: ((job: QueueFinishedJob<D>, error: unknown) => unknown) | undefined;
 }
 
-/** Options of {@link Queue.workBatches}. All except these two apply to each job. */
+/**
+ * Options of {@link Queue.workBatches}. `sizeMax` and `concurrentMax` apply to batches, and all other options to each
+ * job.
+ */
 export interface QueueBatchOptions<D = unknown, R = unknown> extends QueueWorkOptions<D, R> {
   /** The maximum number of jobs in a batch, up to 1,000. A worker does not wait for a batch to fill. Default 100. */
   readonly sizeMax?: number | undefined;
@@ -168,13 +176,13 @@ export interface QueueBulkOptions {
 export interface QueueRedriveAllOptions extends QueueBulkOptions {
   /** Redrives only the dead letters with this key. */
   readonly key?: string;
-  /** Redrives only those with this dedupe key, such as one that holds back a debounce. */
+  /** Redrives only the dead letters with this dedupe key, such as one that blocks later debounced jobs. */
   readonly dedupeKey?: string;
 }
 
 /** Options of {@link Queue.cancelAll}. */
 export interface QueueCancelAllOptions extends QueueBulkOptions {
-  /** Cancels only the jobs in this state. By default it cancels both. */
+  /** Cancels only the jobs in this state. By default, both waiting and delayed jobs are cancelled. */
   readonly state?: 'waiting' | 'delayed';
   /** Cancels only the jobs with this key. */
   readonly key?: string;
@@ -253,18 +261,26 @@ export interface WorkSettings
   readonly keyRateLimit: Quota | undefined;
   readonly ttlMs: number;
   readonly pollMs: number;
-  /** Whether the worker may look less often than `pollMs`. */
+  /** Whether an idle worker may poll less often than every `pollMs`. */
   readonly backsOff: boolean;
-  /** Undefined unless the application has set it. `defaults` applies then. */
+  /** The application's `keepMs` option. If it is undefined, the queue's stored period or `defaults` applies. */
   readonly keepMs: number | undefined;
   readonly defaults: Pick<QueueRetention, 'keepMs' | 'keepIdsMs'> & { readonly sweeper?: Sweeper };
   /** The versions of the jobs that the worker claims, besides the jobs without one. */
   readonly versions?: readonly number[] | undefined;
-  /** As in a `QueueClaimRequest`. */
+  /**
+   * Set by workflows, so that a claim also returns the end of each job's journal and inbox. See `QueueClaimRequest`.
+   */
   readonly keyQueue?: string | undefined;
-  /** For jobs that the application knows as something else, such as the runs of a workflow. Must not throw. */
+  /**
+   * Returns the kind, name and id by which the application knows a job, for example as a workflow's run. Must not
+   * throw.
+   */
   readonly identify?: ((job: ClaimedQueueJob) => Pick<Work, 'kind' | 'name' | 'id'>) | undefined;
-  /** For the worker of a companion queue. It is not listed or traced, and crashes are not blamed on its jobs. */
+  /**
+   * True for the worker of a companion queue. That worker is not listed or traced, and crashes are not blamed on its
+   * jobs.
+   */
   readonly isInternal?: boolean;
 }
 
@@ -307,7 +323,9 @@ export function workSettings(env: EngineEnv, options: QueueWorkOptions): WorkSet
   };
 }
 
-/** Validates the `whenPoisoned` of a worker or a relay, and returns whether a dead letter holds its key. */
+/**
+ * Validates the `whenPoisoned` of a queue worker or an outbox relay, and returns whether a dead letter holds its key.
+ */
 export function holdsKeys({ whenPoisoned = 'hold-key' }: Pick<QueueWorkOptions, 'whenPoisoned'>): boolean {
   if (whenPoisoned === 'hold-key' || whenPoisoned === 'skip') return whenPoisoned === 'hold-key';
   throw invalid(`whenPoisoned must be 'hold-key' or 'skip', not ${shown(whenPoisoned)}`);
@@ -329,7 +347,7 @@ export function checkState<State extends QueueJobState>(state: State, allowed: r
 
 /** Deletes old completed and cancelled jobs in place of the store, because some of them must outlast `keepMs`. */
 export interface Sweeper {
-  /** Whether the store must leave those jobs alone. */
+  /** Whether the sweeper is in charge, so that the store must not delete completed and cancelled jobs by age. */
   readonly isActive: boolean;
   /** The monotonic time at which `sweep` has work. */
   readonly dueAt: number;

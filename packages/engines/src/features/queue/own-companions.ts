@@ -1,4 +1,6 @@
-/** What the worker of a plain queue serves beside its jobs. */
+/**
+ * The companion queues that the worker of an application's queue serves: its intake and the timers of its schedules.
+ */
 
 import type { AddedIds, NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -21,7 +23,7 @@ export function scheduleTargetOf({ env, values, hooks }: Context<unknown>, queue
     failureOf: ({ error }) => values.inspectText(error),
     start(id, input = values.encode('input', null, VALUE_MAX_BYTES), options) {
       const job = newJob(env, input, { ...options, id }, queue.name, hooks.callerOf(options));
-      // A repeat must not bring back a job that has been cancelled meanwhile.
+      // If a scheduled time is started again, that must not bring back a job that has been cancelled meanwhile.
       return queue.addJobs([{ ...job, replacesCancelled: false }]);
     },
   };

@@ -10,7 +10,10 @@ import type { PendingCalls } from '../../runtime/limiter/pending-calls.ts';
 /** Resolves when a call has ended: with its error if that was transient, and otherwise with undefined. */
 type Ending = Promise<unknown>;
 
-/** Names the sequences in which the order of `jobs` matters: ordered keys, and debounces, of which the last wins. */
+/**
+ * Returns the names of the sequences that `jobs` belong to. A sequence is a set of jobs that must be added in order:
+ * those of one ordered key, or those of one debounce, where the last job wins.
+ */
 export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string[] {
   const sequences = new Set<string>();
   for (const { key, keyConcurrentMax, dedupeKey, replaces } of jobs) {
@@ -21,8 +24,8 @@ export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string
 }
 
 /**
- * Concurrent requests overtake each other on a pool's connections and when they are retried, so calls that share a
- * sequence run one after another.
+ * Runs the calls that share an ordered key or a debounce one after another. Concurrent requests could overtake each
+ * other, on different connections of a pool or when they are retried.
  */
 export class PendingAdds {
   readonly #all = new Set<Ending>();
@@ -44,8 +47,8 @@ export class PendingAdds {
       earlier.length === 0
         ? add()
         : Promise.all(earlier).then((errors) => {
-            // A call fails with an earlier call's transient error. Otherwise each would use up its own retries, one
-            // after another, and the waiting calls would pile up.
+            // If an earlier call has failed with a transient error, this call fails without being sent. Otherwise each
+            // waiting call would use up its own retries in turn, and calls would pile up during an outage.
             outage = errors.find((error) => error !== undefined);
             return outage === undefined ? add() : Promise.reject(notSent(outage));
           });

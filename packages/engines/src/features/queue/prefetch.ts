@@ -6,11 +6,14 @@ const HORIZON_MS = 50;
 const JOBS_MAX = 900;
 /** The approximate limit of the prefetched jobs' payloads, in characters. */
 const LENGTH_MAX = 8 * 2 ** 20;
-/** What a job occupies beyond its payload, which may have two bytes per character. */
+/** The estimated memory of a job without its payload. The payload is counted separately, at two bytes per character. */
 const JOB_BYTES = 1000;
 /** The weight of the latest job in the moving averages. */
 const WEIGHT = 0.1;
-/** The weight of a duration within the horizon. A brief pause of the process lengthens all running jobs at once. */
+/**
+ * Replaces `WEIGHT` for a duration of up to `HORIZON_MS`. It is lower because a brief pause of the process lengthens
+ * all running jobs at once, which would distort the average.
+ */
 const SHORT_WEIGHT = 0.01;
 
 /**
@@ -20,7 +23,10 @@ const SHORT_WEIGHT = 0.01;
 export class Prefetch {
   #durationMs = 0;
   #length = 0;
-  /** Grows by one with each job, so that a few fast jobs do not lead to a large claim. */
+  /**
+   * The number of jobs that have finished since the last reset. It caps the prefetch size, so that a few fast jobs do
+   * not lead to a large claim.
+   */
   #evidence = 0;
   readonly #memory: MemoryAccount;
 
@@ -35,7 +41,7 @@ export class Prefetch {
     this.#length += Math.max(WEIGHT, share) * (payloadLength - this.#length);
   }
 
-  /** Starts over, because prefetched jobs had to be returned. */
+  /** Restarts the prefetch size from 0. Called when prefetched jobs had to be released. */
   reset(): void {
     this.#evidence = 0;
     this.#memory.reserve(0);

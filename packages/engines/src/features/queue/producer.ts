@@ -1,4 +1,7 @@
-/** Writes new jobs to the store of one queue, with tracing, retries and the comparison of used ids. */
+/**
+ * Writes new jobs to the store of one queue, with tracing and retries. If an id is in use, the fingerprints are
+ * compared.
+ */
 import type { AddedIds, QueueStore } from '../../ports/queue-store.ts';
 import { retry } from '../../runtime/async/retry.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -39,7 +42,7 @@ export class Producer<Tx> {
     this.#meter = subject?.startsWith('queue/') ? Meter.of(options.context, subject) : undefined;
   }
 
-  /** @param intake Has jobs that must be added first, if they have the same id or key. */
+  /** @param intake The queue's intake. Jobs in it that have the same id or key as one of `jobs` are added first. */
   add(jobs: readonly RequestedJob[], tx: Tx | undefined, intake?: Intake): Promise<AddedIds> {
     const write = (own: readonly RequestedJob[]): Promise<AddedIds> =>
       intake?.addBehind(own, (each) => this.#write(each, tx)) ?? this.#write(own, tx);
@@ -86,7 +89,8 @@ export class Producer<Tx> {
         return clock.monotonic() - startedAt < timeoutMs;
       return isTransient(error) && failures < ATTEMPTS_MAX;
     };
-    // A large batch can take seconds, and repeating it meanwhile would only slow it down.
+    // The timeout grows with the batch. A large batch can take seconds, and retrying it meanwhile would only slow it
+    // down.
     const batchTimeoutMs = timeoutMs * Math.ceil(jobs.length / PAGE_MAX);
     const send = (): Promise<AddedIds> =>
       this.usedIds.add(jobs, (own) => request(() => store.add(name, own), batchTimeoutMs));
@@ -96,7 +100,10 @@ export class Producer<Tx> {
     return this.#count(jobs, ids, false);
   }
 
-  /** A duplicate has another id than its job, or none. */
+  /**
+   * Counts the new jobs in the statistics, and returns `ids`. Duplicates are not counted: for them, `ids` has the id of
+   * the existing job, or undefined.
+   */
   #count(jobs: readonly RequestedJob[], ids: AddedIds, isInTransaction: boolean): AddedIds {
     this.#meter?.addedJobs(
       jobs.filter(({ id }, at) => ids[at] === id).map(({ id }) => id),

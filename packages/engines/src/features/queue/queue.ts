@@ -74,7 +74,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   readonly #hasShards: boolean;
   readonly #producer: Producer<Tx>;
   readonly #adder: JobAdder<In, Tx>;
-  /** Whether a feature adds the jobs. The application may only inspect and manage such a queue. */
+  /**
+   * Whether the queue belongs to a Quorate feature, such as a workflow. The application may only inspect and manage it.
+   */
   readonly #isInternal: boolean;
   #schedules: Schedules<In, Tx> | undefined;
   #ownIntake: Intake | undefined;
@@ -152,7 +154,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /**
    * Like `work()`, but passes the handler up to `sizeMax` jobs at once. `job.succeed()` and `job.fail()` end one job
-   * immediately. The others share the handler's outcome. A batch never has two jobs of an ordered key.
+   * immediately. The remaining jobs share the handler's outcome. A batch never has two jobs of an ordered key.
    *
    * @example
    * events.workBatches((jobs, { signal }) => insertAll(jobs.map((job) => job.data), { signal }), { sizeMax: 500 });
@@ -280,7 +282,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#changeOne(id, (ids) => this.#store.update(this.name, ids, { priority, due }));
   }
 
-  /** Ends the delay of a job, also that before a retry. Returns false unless it is waiting or delayed. */
+  /**
+   * Makes a delayed job due now, even if it is waiting for a retry. Returns false unless the job is waiting or delayed.
+   */
   runNow(id: string): Promise<boolean> {
     return this.update(id, { delayMs: 0 });
   }
@@ -309,8 +313,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Makes one dead letter run again, with a fresh count of attempts. If it has `holdsKey`, it runs before the jobs that
-   * wait for it. Returns false if the job is not a dead letter.
+   * Makes one dead letter run again, with a fresh count of attempts. If it has `holdsKey`, it runs before the later
+   * jobs of its key. Returns false if the job is not a dead letter.
    */
   redrive(id: string): Promise<boolean> {
     return this.#changeOne(id, (ids) => this.#store.redrive(this.name, ids));
@@ -332,7 +336,10 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return (await isChanged()) || ((await this.#adopt(id)) && isChanged());
   }
 
-  /** Moves a job from SQL into the queue. Returns whether to look again, because a worker may also just have moved it. */
+  /**
+   * Moves a job that a SQL function has added from the intake into the queue. Returns whether the caller should look
+   * for the job again. That is true whenever there is an intake, because a worker may also just have moved the job.
+   */
   async #adopt(id: string): Promise<boolean> {
     await this.#intake?.adopt(id);
     return this.#intake !== undefined;
@@ -340,7 +347,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   get #intake(): Intake | undefined {
     if (this.#store.hasIntake !== true || this.#isInternal) return undefined;
-    // The intake's adds skip `PendingAdds`, because the call that is first there for a key may be waiting for them.
+    // The intake adds its jobs without waiting in `PendingAdds`. The pending `add()` for the same key may itself be
+    // waiting for the intake, which would be a deadlock.
     this.#ownIntake ??= new Intake(this.#context, {
       ...this.#target,
       add: (jobs) => this.#producer.add(jobs, undefined),
@@ -356,7 +364,10 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return { env: this.#context.env, name: this.name, store: this.#store, request: (send) => this.#request(send) };
   }
 
-  /** Lists this queue's workers in all processes, from a second after their start to 90 seconds after a crash. */
+  /**
+   * Lists this queue's workers in all processes. A worker appears a second after it starts, and may stay listed for 90
+   * seconds after a crash.
+   */
   async workers(): Promise<readonly QueueWorkerInfo[]> {
     return (await listWorkers(this.#context, this.#timeoutMs)).filter(({ queue }) => queue === this.name);
   }
@@ -397,7 +408,10 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return { jobs: jobs.map((job) => infoOf(this.#context.values, job)), next };
   }
 
-  /** A burst of calls waits in the limiter, where the timeout does not run yet. */
+  /**
+   * Sends a request through the concurrency limiter. The timeout starts only once the limiter admits the request, so
+   * waiting behind a burst of calls does not count towards it.
+   */
   #request<T>(send: () => Promise<T>, timeoutMs: number = this.#timeoutMs): Promise<T> {
     const { env, limiters } = this.#context;
     return limiters.calls('queue').run(() => withTimeout(env, timeoutMs, `request for queue ${this.name}`, send));

@@ -13,7 +13,10 @@ import type { WorkSettings } from './options.ts';
 /** How long a job is put off if its rate limit cannot be checked. */
 const UNCHECKED_DELAY_MS = 1000;
 
-/** The numbers of the limits that all workers of a queue count together. */
+/**
+ * Returns the values of the limits that apply across all workers of a queue, so that two workers' settings can be
+ * compared.
+ */
 export const sharedLimitsOf = ({ queueRateLimit, keyRateLimit, queueConcurrentMax }: WorkSettings): unknown[] => [
   ...[queueRateLimit, keyRateLimit].flatMap((quota) => [quota?.max, quota?.windowMs]),
   queueConcurrentMax,
@@ -22,7 +25,10 @@ export const sharedLimitsOf = ({ queueRateLimit, keyRateLimit, queueConcurrentMa
 export class RateLimits {
   /** The worker starts and claims no job before this time, because the limit of the queue is used up. */
   resumesAt: number = Number.NEGATIVE_INFINITY;
-  /** The most jobs to claim at once. It starts over after each refusal, so that few are claimed in vain. */
+  /**
+   * The most jobs to claim at once. It drops to 1 when the queue's rate limit refuses a job, and grows with each job
+   * that is admitted, so that few jobs are claimed only to be released.
+   */
   claimMax: number;
   readonly #context: Context<unknown>;
   readonly #queue: string;
@@ -41,8 +47,10 @@ export class RateLimits {
   }
 
   /**
-   * Returns undefined if a job may start, and otherwise the delay with which to release it. Over the queue's limit, it
-   * goes back to the front. Over its key's limit, it keeps its slot, so that the key's backlog is not claimed in vain.
+   * Checks the rate limits for one job. Returns undefined if the job may start, and otherwise the delay with which to
+   * release it. If the queue's limit is exceeded, the delay is 0, so the job returns to the front of the queue. If its
+   * key's limit is exceeded, the job keeps its slot during the delay, so later jobs of that key are not claimed in
+   * vain.
    */
   async refusal(key: string | undefined): Promise<number | undefined> {
     const { queueRateLimit, keyRateLimit } = this.#settings;

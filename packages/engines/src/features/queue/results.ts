@@ -2,8 +2,9 @@
  * Waits for the results of jobs. A worker of the same coordinator hands a result over directly. For other jobs, the
  * store announces when some have finished, or is polled if it cannot. Callers that wait on one queue share requests.
  *
- * An announcement can carry a small result. It may be late, and the id may belong to another job by then. So it counts
- * only if the caller has read a job with the same payload.
+ * An announcement can carry a small result. The announcement may be late, and its id may belong to another job by then.
+ * So it includes a digest of the payload, and its result is used only if the job that the caller has read has the same
+ * digest.
  */
 import { hashKey } from '@quorate/patterns/partitioning';
 import type { Ending, StoredQueueJob } from '../../ports/queue-store.ts';
@@ -18,10 +19,17 @@ import type { Values } from '../../runtime/values/values.ts';
 import { historyIn } from '../queue-jobs/new-jobs.ts';
 import { Announcements, ReadPacer } from './announcements.ts';
 
-/** A busy queue announces all the time. So a caller's reads are up to this far apart, and further for each caller. */
+/**
+ * A busy queue announces finished jobs constantly, so the resulting reads are spaced out. After an announcement, a
+ * caller puts off its read by up to `GAP_MAX_MS`. Between two wake-ups of all callers, there is also a pause of
+ * `GAP_PER_CALLER_MS` per caller.
+ */
 const GAP_MAX_MS = 10;
 const GAP_PER_CALLER_MS = 0.25;
-/** While a sandbox skips time, a pause lasts this fraction of the time waited. A sandbox loses no announcement. */
+/**
+ * While a test sandbox fast-forwards its clock, a pause lasts at least this fraction of the time waited. Long pauses
+ * delay no result there, because a sandbox loses no announcement.
+ */
 const SKIPPING_FRACTION = 0.1;
 /** A read may take this long even if `waitMaxMs` ends sooner, so that a result that exists is always returned. */
 const READ_MIN_MS = 1000;
@@ -29,14 +37,18 @@ const READ_MAX_MS = 60_000;
 /** The number of jobs per request. */
 const PAGE_MAX = 100;
 /**
- * Larger values are read only once their job has completed. A job with a value beyond the second size is read alone.
+ * A poll reads payloads and results up to `POLLED_MAX_BYTES`. Larger ones are read only once their job has completed:
+ * together up to `BATCHED_MAX_BYTES`, and one job per request above that.
  */
 const POLLED_MAX_BYTES = 512;
 const BATCHED_MAX_BYTES = 65_536;
-/** A read of few jobs divides this size among them instead. */
+/** A poll divides this size among its jobs. If there are few, each may therefore exceed `POLLED_MAX_BYTES`. */
 const POLL_MAX_BYTES = 4096;
 
-/** Returns undefined for a payload that is too large for the callers to have read it. */
+/**
+ * Hashes a payload, to match an announced result to its job. Returns undefined if the payload is too large for
+ * `result()` polls to read.
+ */
 export const payloadDigestOf = (data: string): number | undefined =>
   data.length > POLL_MAX_BYTES ? undefined : hashKey(data);
 
@@ -52,7 +64,9 @@ export interface ResultRequest {
   readonly read: (ids: readonly string[], valueMaxBytes?: number) => Promise<readonly StoredQueueJob[]>;
 }
 
-/** What the callers need of a job. The payload is left out, because thousands of jobs may be awaited. */
+/**
+ * The part of a job that callers of `result()` need. The payload is left out, because thousands of jobs may be awaited.
+ */
 export interface Status
   extends Pick<StoredQueueJob, 'state'>,
     Partial<Pick<StoredQueueJob, 'result' | 'error' | 'options'>> {
@@ -61,9 +75,12 @@ export interface Status
 
 interface Waiter {
   readonly pacer: ReadPacer;
-  /** Set by a worker of this coordinator. */
+  /** How the job has finished, if a worker of this coordinator has run it and reported that through `notify`. */
   status?: Status | undefined;
-  /** The latest result that has been announced for its id, and the digest of the payload that it has read. */
+  /**
+   * The latest result announced for the job's id. It is used only if its digest equals `payloadDigest`, the digest of
+   * the payload that this waiter has read.
+   */
   announced?: Exclude<Ending, string>;
   payloadDigest?: number | undefined;
   /** Stops waiting for the read that is in flight. */
@@ -167,7 +184,7 @@ export class Results {
     return endings;
   }
 
-  /** Returns `unknown` during an outage. */
+  /** Reads the status of a job. Returns undefined if the job does not exist, and `unknown` during an outage. */
   async #read(
     { queue, signal, read }: ResultRequest,
     id: string,
@@ -194,7 +211,9 @@ export class Results {
     const ids = [...this.#wanted.get(queue)!];
     this.#wanted.delete(queue);
     const found = new Map<string, Status>();
-    /** Returns the jobs whose results were left out. */
+    /**
+     * Reads jobs into `found`. Returns the ids of the completed jobs whose payload or result exceeds `valueMaxBytes`.
+     */
     const take = async (some: readonly string[], valueMaxBytes?: number): Promise<string[]> => {
       const abridged: string[] = [];
       for (const { id, state, data, result, error, options, isAbridged } of await read(some, valueMaxBytes)) {

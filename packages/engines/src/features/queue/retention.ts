@@ -1,6 +1,7 @@
 /**
- * Decides how long a worker keeps finished jobs. Every worker deletes the old jobs of the whole queue, so one that has
- * the default period would cut short a longer one that another has set. Such a period is therefore stored in a record.
+ * Decides how long a worker keeps finished jobs. Every worker deletes the old jobs of the whole queue, so a worker with
+ * the default `keepMs` would delete jobs that another worker is meant to keep for longer. A `keepMs` above the default
+ * is therefore stored in a record, which workers without the option read.
  */
 import type { QueueRetention } from '../../ports/queue-store.ts';
 import type { RecordStore, StoredRecord } from '../../ports/record-store.ts';
@@ -9,13 +10,14 @@ import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { FOREVER_MS, type WorkSettings } from './options.ts';
 
-/** The record is read at most this often, and only before maintenance. */
+/** The stored `keepMs` is read at most this often, and only before maintenance. */
 const RECHECK_MS = 10_000;
 const TIMEOUT_MS = 1000;
 
 /**
- * A store finds the jobs beyond `keepMax` by skipping those that it keeps. For a limit above this, it does so only when
- * the worker has finished a tenth as many jobs, or after a millisecond for each kept job.
+ * A `keepMax` or `keepDeadMax` up to this number is enforced at every maintenance. A larger limit is expensive, because
+ * the store must skip all the jobs that it keeps. It is enforced only once the worker has finished a tenth of that many
+ * jobs, or after one millisecond per kept job (a minute at most).
  */
 const ALWAYS_COUNTED_MAX = 1000;
 const COUNTED_FRACTION = 0.1;
@@ -23,7 +25,7 @@ const COUNT_WAIT_MAX_MS = 60_000;
 
 const keyOf = (queue: string): string => `queue-retention/${fingerprintOf([queue])}`;
 
-/** Stores the period of a queue, or with undefined deletes it. */
+/** Stores the `keepMs` of a queue. Passing undefined deletes the record. */
 export async function storeKeepMs(records: RecordStore, queue: string, keepMs: number | undefined): Promise<void> {
   const stored = await records.get(keyOf(queue));
   if (keepMsIn(stored) === keepMs) return;
@@ -42,11 +44,13 @@ export class Retention {
   readonly #settings: WorkSettings;
   #checkedAt: number = Number.NEGATIVE_INFINITY;
   #hasFailed = false;
-  /** Undefined until the record has been read. */
+  /** The worker's own `keepMs`, or else the stored or default one. Undefined until the stored one has been read. */
   #keepMs: number | undefined;
-  /** The smallest limit above `ALWAYS_COUNTED_MAX`, or infinity. */
+  /**
+   * The smaller of `keepMax` and `keepDeadMax`, counting only those above `ALWAYS_COUNTED_MAX`. Infinity if neither is.
+   */
   readonly #largeMax: number;
-  /** When the large limits were last enforced, and how many jobs have ended since. */
+  /** When the limits above `ALWAYS_COUNTED_MAX` were last enforced, and how many jobs have ended since. */
   #countedAt: number = Number.NEGATIVE_INFINITY;
   #uncounted = 0;
 
@@ -58,7 +62,10 @@ export class Retention {
     this.#largeMax = Math.min(...[settings.keepMax ?? 0, settings.keepDeadMax ?? 0].filter(isLarge));
   }
 
-  /** When to maintain the queue again even if no job is old, because work has failed or was put off. */
+  /**
+   * When to call `maintain` again even if no job is old: to retry a failed `refresh`, to enforce a large limit that was
+   * put off, or to run the sweeper.
+   */
   get retryAt(): number {
     const isCountOwed = this.#uncounted > 0 && Number.isFinite(this.#largeMax);
     const sweepAt = (this.#keepMs === undefined ? undefined : this.#settings.defaults.sweeper?.dueAt) ?? Infinity;
@@ -75,7 +82,8 @@ export class Retention {
   }
 
   /**
-   * Calls `maintain` with the limits that are due, and returns its result.
+   * Calls `maintain` with the current retention, and returns its result. Limits above `ALWAYS_COUNTED_MAX` are left out
+   * unless they are due to be enforced.
    *
    * @param isLast Whether the worker is stopping, so that nothing may be put off.
    */
@@ -106,7 +114,10 @@ export class Retention {
     return { keepMs, keepIdsMs, keepDeadMs, keepMax, keepDeadMax };
   }
 
-  /** Never rejects, because jobs must still be promoted and recovered while the record cannot be reached. */
+  /**
+   * Stores this worker's `keepMs`, or reads the stored one if the worker has none. Never rejects, because maintenance
+   * must still promote delayed jobs and end expired claims while the record is unreachable.
+   */
   async refresh(): Promise<void> {
     const { env, backend } = this.#context;
     const { keepMs, defaults } = this.#settings;

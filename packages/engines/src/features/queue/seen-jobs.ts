@@ -1,5 +1,6 @@
 /**
- * Changes the jobs that an operator has seen, and no others. See docs/decisions/0059-dashboard-actions-and-problems.md.
+ * Applies a dashboard action only to the jobs that the operator saw, and not to jobs that arrived later. See
+ * docs/decisions/0059-dashboard-actions-and-problems.md.
  */
 
 import { type JobCondition, meets } from '../../ports/job-condition.ts';
@@ -17,8 +18,8 @@ import { storeKeepMs } from './retention.ts';
 export interface Seen {
   readonly condition: JobCondition;
   /**
-   * The stored ids of the jobs that were seen. No store records when a job has entered an unfinished state, so a time
-   * cannot replace this list.
+   * The stored ids of the jobs that were seen. A cut-off time in `condition` cannot replace this list, because no store
+   * records when a job has entered an unfinished state.
    */
   readonly ids?: ReadonlySet<string> | undefined;
 }
@@ -34,14 +35,17 @@ export class SeenJobs {
   readonly #seen: Seen;
   readonly #range: FinishRange | undefined;
 
-  /** @param period Narrows a list of finished jobs. One that has finished again since fails the condition. */
+  /**
+   * @param period Selects finished jobs by their finish time. It only filters the listing: a job that has finished
+   * again since the operator saw it is excluded by `seen.condition`.
+   */
   constructor(context: Context<unknown>, queue: string, seen: Seen, period: QueueListFilter = {}) {
     this.#range = finishRangeOf(period);
     this.#target = targetOf(context, queue);
     this.#seen = seen;
   }
 
-  /** Yields their stored ids. A page may be empty. */
+  /** Yields the stored ids of the selected jobs, in pages. A page may be empty. */
   async *ids(): AsyncGenerator<readonly string[], void> {
     const { condition, ids } = this.#seen;
     if (ids === undefined)
@@ -50,7 +54,7 @@ export class SeenJobs {
     else for (const left = [...ids]; left.length > 0;) yield left.splice(0, PAGE_MAX);
   }
 
-  /** Changes them page by page, and yields how many each page has changed. */
+  /** Changes the selected jobs page by page, and yields the number of jobs changed in each page. */
   async *change(change: JobChange): AsyncGenerator<number, void> {
     const { name, store, request } = this.#target;
     const { condition } = this.#seen;
@@ -60,7 +64,7 @@ export class SeenJobs {
   }
 }
 
-/** Like `Queue.deleteAll`, without the schedules, and without the jobs that were added after a time. */
+/** Like `Queue.deleteAll`, but keeps the schedules and the jobs that were added after `untilMs`. */
 export async function deleteJobsAddedUntil(
   context: Context<unknown>,
   queue: string,

@@ -23,7 +23,10 @@ export function nextSettlements<Tx>(ended: Iterable<Ended<Tx>>): Ended<Tx>[] {
   return [...byJob.values()];
 }
 
-/** The work has been done, so a result that the server refuses must not keep the worker repeating its request. */
+/**
+ * Replaces the largest result with a "too large" error, after the server has refused a request for its size. The job
+ * still completes, because its work is done. Otherwise the worker would retry the same request forever.
+ */
 export function dropLargestResult(settlements: QueueSettlement[]): void {
   const refused = refusedResult('the server refuses requests of that size', 'too-large');
   const lengths = settlements.map((each) => (each.kind === 'complete' ? (each.result?.length ?? 0) : 0));
@@ -31,7 +34,10 @@ export function dropLargestResult(settlements: QueueSettlement[]): void {
   if (index >= 0) settlements[index] = { ...settlements[index]!, kind: 'complete', result: refused };
 }
 
-/** How a job has finished, for the callers of `result()` in this process. With `keepMs: 0` they could not read it. */
+/**
+ * Returns how a job has finished, to be passed directly to the callers of `result()` in this process. With `keepMs: 0`,
+ * the job is deleted before they could read it.
+ */
 export function statusAfter<Tx>(attempt: Attempt<Tx>, outcome: QueueOutcome): Status | undefined {
   if (outcome.kind === 'complete')
     return outcome.isAbandoned ? undefined : { state: 'completed', result: outcome.result };

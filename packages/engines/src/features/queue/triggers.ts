@@ -10,15 +10,15 @@ import type { StreamSource } from '../stream/source.ts';
 
 /** Options of `workflow.on()` and `queue.on()`. */
 export interface TriggerOptions extends StreamConsumeOptions {
-  /** The name of the consumer group. Default: that of the workflow or queue. */
+  /** The name of the consumer group. Default: the name of the workflow or queue. */
   readonly group?: string | undefined;
   /** Where a new trigger starts. It is required if the stream already has events. */
   readonly from?: StreamConsumeOptions['from'];
 }
 
 /**
- * Decides what an event does: one action, several, or with undefined or null nothing. It may be called more than once for an
- * event, so it must have no effects, and must return the same actions each time.
+ * Returns the actions for an event: one, several, or undefined or null for none. It may be called more than once for an
+ * event, so it must have no side effects, and must return the same actions each time.
  */
 export type TriggerFunction<E, Action> = (event: StreamEvent<E>) => Actions<Action> | PromiseLike<Actions<Action>>;
 
@@ -61,11 +61,14 @@ export interface TriggerTarget<Action, Effect> {
   readonly name: string;
   /** Validates an action, and stores nothing. */
   prepare(action: Action, cause: Cause): Promise<Effect>;
-  /** Stores the effects of consecutive events. A repetition must change nothing. */
+  /** Stores the effects of consecutive events. Applying the same effects again must change nothing. */
   apply(effects: readonly Effect[], signal: AbortSignal): Promise<void>;
 }
 
-/** The code of streams is reached only through the object, so that a queue alone does not load it. */
+/**
+ * Returns the internal source of a stream. It is read from the stream object instead of being imported, so that an
+ * application that uses only queues does not load the code of streams.
+ */
 export function sourceOf(stream: StreamReference): StreamSource {
   const source = (stream as { readonly source?: StreamSource } | undefined)?.source;
   if (typeof source?.consume === 'function') return source;
@@ -83,7 +86,8 @@ export function startTrigger<E, Action, Effect>(
   const { kind, name } = target;
   const { group = name } = options;
   const { hooks } = source.log.context;
-  // The events of a batch can belong to different tenants, so the option `around` wraps each call.
+  // The events of a batch can belong to different tenants, so the coordinator's `around` hook wraps each call of
+  // `decide` separately.
   const decideOn = (event: StreamEvent<E>, attempt: number): ReturnType<typeof decide> => {
     if (!hooks.hasAround) return decide(event);
     const { context } = onBehalfOf(event)[CALLER]!;

@@ -20,24 +20,26 @@ import { type CompanionOptions, Standby } from './companions.ts';
 import { UNFINISHED } from './keyed-jobs.ts';
 
 export interface Line<Stage> {
-  /** A waiter is in at most one line of each stage. */
+  /** Identifies this line among those that a waiter passes in order. A waiter is in at most one line of each stage. */
   readonly stage: Stage;
   readonly key: string;
   readonly slots: number;
-  /** How long after its ticket has got a slot a waiter is first checked. */
+  /** The time from when a ticket gets a slot until the first check that its waiter still needs the slot. */
   readonly checkMs: number;
 }
 
-/** Wakes a waiter, so that it calls `placeOf`. Returns false if it may have missed the wake-up. */
+/** Wakes a waiter, so that it calls `placeOf`. Returns false if the waiter may have missed the wake-up. */
 type Wake<Waiter> = (waiter: Waiter) => Promise<boolean>;
 
-/** A waiter is a list of strings that identifies it. */
+/** The options of {@link WaitLines}. `Waiter` is a list of strings that identifies one waiter. */
 export interface WaitLinesOptions<Waiter, Stage> {
   readonly queue: string;
   /** The stages of the lines, in the order in which waiters pass them. */
   readonly stages: readonly Stage[];
   readonly wake: Wake<Waiter>;
-  /** Whether a waiter whose turn has begun still needs its place. It may have ended without leaving. */
+  /**
+   * Whether a waiter whose ticket has a slot still needs that slot. The waiter may have ended without calling `leave`.
+   */
   isWaiting(waiter: Waiter, turn: { readonly sinceMs: number; readonly isWoken: boolean }): Promise<boolean>;
 }
 
@@ -127,7 +129,10 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     return hasWoken;
   }
 
-  /** Whether a newcomer would overtake others. It costs a request only after this process has put a waiter there. */
+  /**
+   * Whether all slots of a line are in use, so that a waiter who skipped the line would overtake others. It returns
+   * false without a request unless this process has recently put a waiter into that line.
+   */
   async isBusy({ key, slots }: Line<Stage>): Promise<boolean> {
     if (this.#busy.get(key) === undefined) return false;
     const page = await this.#request(() => queueStoreOf(this.#context).listKey(this.#options.queue, key, slots));
@@ -138,7 +143,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
 
   /**
    * Puts a waiter into the first of `lines`. It joins each further line once it has a slot in the one before. Returns
-   * false if it may have been there already, as after a crash. It may then have a slot, so it must call `placeOf`.
+   * false if the waiter may have been in the line already, as after a crash. The waiter may then have a slot, so it
+   * must call `placeOf`.
    */
   async join(waiter: Waiter, lines: readonly Line<Stage>[]): Promise<boolean> {
     const { stage, key, slots } = lines[0]!;
@@ -155,7 +161,10 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     return isNew;
   }
 
-  /** Returns those of `lines` that a waiter is in, and whether it waits for its turn in the last of them. */
+  /**
+   * Returns the stages of the lines in which a waiter has a ticket, and whether it is still waiting for its turn in the
+   * last of those lines.
+   */
   async placeOf(
     waiter: Waiter,
     lines: readonly Line<Stage>[],
@@ -167,7 +176,10 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     return { stages: stages.filter((_, index) => tickets[index] !== undefined), isWaiting };
   }
 
-  /** Removes a waiter's tickets. Never rejects, because a ticket that is left behind ends at a later check. */
+  /**
+   * Removes a waiter's tickets. Never rejects, because a ticket that is left behind is removed by a later `isWaiting`
+   * check.
+   */
   async leave(waiter: Waiter, stages: readonly Stage[] = this.#options.stages): Promise<void> {
     await Promise.allSettled(stages.map((stage) => this.#removals.add(this.#idOf(waiter, stage))));
   }
@@ -177,7 +189,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   #standby(options: CompanionOptions, wake: Wake<Waiter>): Standby {
-    // The health monitor reports outages.
+    // A ticket whose handling fails is retried later. The error is not logged, because the health monitor reports
+    // outages.
     const handle = (held: HeldJob): Promise<QueueOutcome> =>
       this.#handle(held, wake).catch(() => ({ kind: 'release', delayMs: RETRY_MS }));
     const companion = { queue: this.#options.queue, concurrentMax: TICKETS_AT_ONCE, handler: () => handle };
@@ -185,8 +198,9 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
   }
 
   /**
-   * Handles a ticket that has a slot: passes its waiter on to the next line or wakes it, and later checks that it still
-   * waits. Releasing the ticket with a delay keeps its slot.
+   * Handles a ticket that has a slot. The first time, it puts the waiter into its next line, or wakes the waiter if
+   * there is none. Later it checks that the waiter still needs the slot. In between, the ticket is released with a
+   * delay, which keeps its slot.
    */
   async #handle({ job }: HeldJob, wake: Wake<Waiter>): Promise<QueueOutcome> {
     const { waiter, lines }: Ticket<Waiter, Stage> = JSON.parse(job.data);
@@ -196,7 +210,8 @@ export class WaitLines<Waiter extends readonly string[], Stage extends string> {
     const nowMs = Math.floor(this.#context.serverClock.now());
     const { sinceMs = nowMs, isPassedOn: wasPassedOn = false }: Partial<Turn> = JSON.parse(job.options ?? '{}');
     const isJoined = wasPassedOn || (later.length > 0 && (await this.join(waiter, later)));
-    // A join must not be repeated, because the waiter may have left that line again.
+    // If there is a next line, the waiter counts as passed on even if it may have missed the wake-up. Otherwise the
+    // next check would join that line again, which the waiter may have left by then.
     const isPassedOn = isJoined || (await wake(waiter)) || later.length > 0;
     const isWoken = wasPassedOn && later.length === 0;
     if ((wasPassedOn || !isPassedOn) && !(await isWaiting(waiter, { sinceMs, isWoken }))) {

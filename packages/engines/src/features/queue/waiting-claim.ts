@@ -1,6 +1,6 @@
 /**
- * The claim that an idle worker leaves in the server, so that a new job arrives without a further round trip. It takes
- * the worker's free slots until it ends. Settlements and maintenance go on beside it.
+ * The claim that an idle worker leaves in the server, so that a new job arrives without a further round trip. The claim
+ * reserves the worker's free slots until it ends. Settlements and maintenance continue meanwhile.
  */
 import { waitAtMost } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
@@ -10,19 +10,24 @@ import { QUIET_MS } from '../../runtime/async/wait-loop.ts';
 import { followWakeups } from '../../runtime/async/wakeups.ts';
 import type { WorkerConfig } from './attempt.ts';
 
-/** A worker that is paused or cut off can be given jobs for this long. They then wait until the claim expires. */
+/**
+ * How long a waiting claim stays in the server without a renewal. A paused or unreachable worker can receive jobs for
+ * this long, and those jobs then wait until their claim expires.
+ */
 const SILENT_MAX_MS = 1000;
 /** Replaces `SILENT_MAX_MS` while jobs are rare, so that an idle process sends few requests. */
 const QUIET_SILENT_MAX_MS = 5000;
 /**
- * A coordinator with more workers than this uses no waiting claims, because each needs a connection and regular
- * requests.
+ * A coordinator with more workers than this uses no waiting claims, because each waiting claim needs a connection and
+ * regular requests.
  */
 const WORKERS_MAX = 4;
-/** A stopping worker waits this long for jobs that are on their way to it. */
+/**
+ * After cancelling its waiting claim, a worker waits up to this long for the response, which may still contain jobs.
+ */
 const CANCEL_MAX_MS = 1000;
 
-/** The workers of one coordinator whose claims could wait. */
+/** Counts the workers of one coordinator that could use waiting claims. */
 class WaitingWorkers {
   count = 0;
 }
@@ -49,7 +54,7 @@ export class WaitingClaim<Tx> {
   #hasStarted = false;
 
   /**
-   * Also delivers the wake-ups of a store that has no waiting claims.
+   * If this worker cannot use waiting claims, the constructor subscribes `listener` to the store's wake-ups instead.
    *
    * @param onEnd Called when a claim has ended, with undefined if its outcome is unknown.
    */
@@ -62,7 +67,8 @@ export class WaitingClaim<Tx> {
     this.#config = config;
     this.#onEnd = onEnd;
     this.#startedAt = context.env.clock.monotonic();
-    // With `queueConcurrentMax`, adding a job does not make it claimable, so no claim waits for that.
+    // Workers of companions use no waiting claims. Nor do workers with `queueConcurrentMax`, because that limit may
+    // forbid claiming a job when it is added.
     const couldWait = settings.isInternal !== true && settings.queueConcurrentMax === undefined;
     this.#waiter = couldWait ? store.claimWaiter?.(name, listener) : undefined;
     if (this.#waiter === undefined) {
@@ -91,13 +97,14 @@ export class WaitingClaim<Tx> {
   }
 
   /**
-   * Returns false if the store cannot let a claim wait now.
+   * Leaves a waiting claim in the server. Returns false if the store cannot accept one now.
    *
    * @param workedAt When the worker last had a job.
    */
   start(ordinary: QueueClaimRequest, workedAt: number = this.#startedAt): boolean {
     const { clock } = this.#config.context.env;
-    // An expired claim counts as a crash. Paused workers can therefore make a job a suspect, but no more than that.
+    // A waiting claim accepts no suspect. If its worker is paused, the claim of a received job expires, which counts as
+    // a crash. Paused workers can therefore make a job a suspect, but cannot get it dead-lettered.
     const request = { ...ordinary, acceptsSuspect: false };
     const controller = new AbortController();
     const silentMaxMs = (): number => (clock.monotonic() - workedAt < QUIET_MS ? SILENT_MAX_MS : QUIET_SILENT_MAX_MS);
@@ -112,7 +119,7 @@ export class WaitingClaim<Tx> {
     return true;
   }
 
-  /** Ends the claim soon. It may still receive jobs. */
+  /** Asks the store to end the waiting claim. The claim may still receive jobs before it ends. */
   cancel(): void {
     if (this.#pending === undefined || this.#pending.controller.signal.aborted) return;
     const { request, controller, ended } = this.#pending;
@@ -120,7 +127,10 @@ export class WaitingClaim<Tx> {
     void waitAtMost(this.#config.context.env, CANCEL_MAX_MS, ended).then(() => this.#end(request, undefined));
   }
 
-  /** Returns a claim whose response was lost, once. An exchange must repeat it. */
+  /**
+   * Returns the request of a waiting claim whose response was lost, and forgets it. The next exchange must repeat that
+   * request, to recover any jobs that it has claimed.
+   */
   takeUnconfirmed(): QueueClaimRequest | undefined {
     const request = this.#unconfirmed;
     this.#unconfirmed = undefined;

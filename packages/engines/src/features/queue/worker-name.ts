@@ -1,9 +1,9 @@
 import type { Context } from '../../runtime/context.ts';
 import { identityOf } from '../../runtime/process-directory.ts';
 
-/** The name of this process in the jobs that it runs. */
+/** The name that identifies this process in the history of the jobs that it runs. */
 export class WorkerName {
-  /** `host:pid`, or undefined if the runtime has none. */
+  /** `host:pid`, or undefined if the runtime provides no host name. */
   readonly text: string | undefined;
 
   constructor(context: Context<unknown>) {

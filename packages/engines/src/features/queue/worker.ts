@@ -1,4 +1,7 @@
-/** The loop that exchanges finished jobs for new ones. It has one request in flight, so batches form by themselves. */
+/**
+ * The loop that exchanges finished jobs for new ones. It keeps one request in flight. The jobs that finish meanwhile
+ * are settled together by the next request.
+ */
 
 import { WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
@@ -56,11 +59,13 @@ export class Workers {
   }
 }
 
-/** While prefetched jobs are left, settlements wait this long for them. */
+/**
+ * While prefetched jobs have yet to start, settlements are held back for up to this long, so that more share a request.
+ */
 const GATHER_MS = 10;
 /**
- * A claim that was not filled has probably emptied the queue. The next one waits this long, so that the handlers start
- * first, and a quick one's settlement goes along.
+ * The pause after a claim that returned fewer jobs than it asked for, and so has probably emptied the queue. It lets
+ * the handlers start first, so that the next request can also settle the jobs that finish quickly.
  */
 const RECHECK_MS = 1;
 
@@ -81,13 +86,13 @@ export class Worker<Tx> implements QueueWorker {
   readonly #waiting: WaitingClaim<Tx>;
   readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
-  /** `#done` follows when the hooks have ended too. */
+  /** `#jobsDone` resolves when the worker's loop has ended, and `#done` when its hooks have ended too. */
   readonly #jobsDone: Promise<void>;
   readonly #done: Promise<void>;
   #phase: Phase = 'working';
   /** When to look for jobs. */
   #claimAt: number = Number.NEGATIVE_INFINITY;
-  /** While the worker is idle, the wait loop looks for jobs on its behalf. */
+  /** While the worker is idle, the coordinator's shared poller (`WaitLoop`) checks for new jobs on its behalf. */
   #jobsWatch: Disposable | undefined;
   #workedAt: number | undefined;
   readonly #pause: WakeableWait;
@@ -109,10 +114,11 @@ export class Worker<Tx> implements QueueWorker {
     const listener = { onWakeup: this.#lookForJobs, retryMs: settings.pollMs, signal: this.#stopped.signal };
     this.#waiting = new WaitingClaim(config, listener, (received) => this.#receive(received));
     this.#hooks = new Hooks(config, () => {
-      // A hook may have added a job.
+      // The last hook has ended. It may have added a job, so `stopWhenEmpty` must look for jobs again.
       if (this.#emptying !== undefined) this.#lookForJobs();
     });
-    // As a holding, the worker is interrupted by `close()` and SIGTERM, and is released when their time is up.
+    // The worker registers with the shutdown like a held lock. `close()` and SIGTERM first interrupt its handlers, and
+    // release its jobs when the grace period ends.
     const holding: Holding = {
       name: `the jobs of queue ${name}`,
       interrupt: (reason) => {
@@ -189,7 +195,9 @@ export class Worker<Tx> implements QueueWorker {
     return this.#phase === 'working' && this.#jobs.room > 0;
   }
 
-  /** When to ask for jobs next. While some are prefetched, every slot is busy, and the next settlement asks. */
+  /**
+   * When to claim jobs next. While jobs are prefetched, every slot is busy, so the claim goes with the next settlement.
+   */
   get #nextClaim(): number {
     if (!this.#wantsJobs || this.#jobs.hasPrefetched) return Number.POSITIVE_INFINITY;
     return Math.max(this.#claimAt, this.#shared.rateLimits.resumesAt);
@@ -200,10 +208,12 @@ export class Worker<Tx> implements QueueWorker {
     // No handler may run before `work()` has returned.
     await undefined;
     while (!closed.aborted && !this.#isFinished) {
-      // Waits briefly for the prefetched jobs. Otherwise every other request would carry only the few that ended first.
+      // Waits briefly until the prefetched jobs have started. Otherwise every second request would settle only the few
+      // jobs that ended first.
       if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
         await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
-      // Settlements go before maintenance, which would take a finished job with an expired claim for a crash.
+      // Settlements are sent before maintenance. If a finished job's claim has expired, maintenance would count a
+      // crash.
       if (this.#jobs.ended.size > 0 || this.#now >= this.#nextClaim) await this.#exchange();
       if (this.#now >= this.#nextMaintenance) await this.#maintain();
       if (this.#jobs.ended.size > 0 || this.#isFinished) continue;
@@ -217,12 +227,12 @@ export class Worker<Tx> implements QueueWorker {
     return this.#phase === 'working' ? this.#maintenance.nextAt : Number.POSITIVE_INFINITY;
   }
 
-  /** @param isOver Whether a wake-up ends the pause. */
+  /** @param isOver Called at each wake-up. The pause ends early if it returns true. */
   async #pauseUntil(at: number, isOver: () => boolean = () => true): Promise<void> {
     if (at > this.#now) await this.#pause.until(at, isOver);
   }
 
-  /** Leaves a claim in the server if the last one has found no job. Returns whether it has done so. */
+  /** Leaves a waiting claim in the server if the last claim has found no job. Returns whether it has done so. */
   #waitInServer(): boolean {
     if (!this.#waiting.isAvailable || this.#claimAt < Number.POSITIVE_INFINITY || this.#emptying) return false;
     const claim = this.#claimRequest(this.#jobs.freeSlots);
@@ -253,14 +263,14 @@ export class Worker<Tx> implements QueueWorker {
     const settlements = ended.map(([attempt, outcome]) => attempt.settlement(outcome));
     const isWaiting = this.#waiting.limit > 0;
     const room = isWaiting ? this.#jobs.freeSlots - this.#waiting.limit : this.#jobs.room;
-    // Settlements must not pile up, so nothing is claimed while some are left over.
+    // If the settlements do not all fit into this request, it claims nothing, so that settlements cannot pile up.
     const settlesAll = ended.length === this.#jobs.ended.size;
     const claim = this.#waiting.takeUnconfirmed() ?? this.#claimRequest(settlesAll ? room : 0);
     let [sentAt, isRepeat] = [this.#now, false];
     const firstSentAt = sentAt;
     const send = (number: number): Promise<QueueExchange> => {
       [sentAt, isRepeat] = [this.#now, number > 1];
-      // A wake-up that arrives during the request moves this forward again.
+      // Cleared before the request is sent, so that a wake-up during the request schedules another claim.
       this.#claimAt = Number.POSITIVE_INFINITY;
       this.#jobsWatch?.[Symbol.dispose]();
       return this.#request(() =>
@@ -272,7 +282,7 @@ export class Worker<Tx> implements QueueWorker {
       retryIf: (error) => {
         if (error instanceof EngineError && error.reason === 'too-large') dropLargestResult(settlements);
         else this.#stopIfRefused(error);
-        // A stopping worker gives up when its claims have expired, or at once if it has nothing to report.
+        // A stopping worker gives up when its claims have expired, or immediately if it has no settlements.
         return this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs);
       },
       signals: [context.shutdown.closed],
@@ -280,7 +290,7 @@ export class Worker<Tx> implements QueueWorker {
     this.#forget(ended, response?.rejected, isRepeat);
     if (response === undefined) return;
     if (ended.length > 0 && response.hasKeptNone !== true) this.#maintenance.cleanUpSoon(ended.length);
-    // A repeated settlement is also rejected if the first one was applied.
+    // A retry causes no warning, because its settlements are also rejected if the first request was applied.
     if (!isRepeat) warnOfRejected(this.#config, ended, response.rejected);
     const outdated = settlements.filter(({ id, follows }) => follows !== undefined && response.rejected.includes(id));
     if (outdated.length > 0) await this.#release(outdated);
@@ -296,7 +306,8 @@ export class Worker<Tx> implements QueueWorker {
     else if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
     else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
     else {
-      // Quick polls after work would find nothing that a waiting claim does not.
+      // With `workedAt`, the poller checks more often just after a job. That is unnecessary with a waiting claim, which
+      // receives new jobs anyway.
       const workedAt = this.#waiting.hasStarted ? undefined : this.#workedAt;
       const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt, workedAt };
       this.#jobsWatch = context.waitLoop.watch(
@@ -323,7 +334,10 @@ export class Worker<Tx> implements QueueWorker {
     }
   }
 
-  /** Called when a claim has found no job. A wake-up during that request or a due job means that there may be more. */
+  /**
+   * Stops the worker for `stopWhenEmpty`, after a claim has found no job. The worker continues if it still has work, if
+   * a wake-up arrived during that claim, or if maintenance is due.
+   */
   async #stopIfEmpty({ includeDelayed }: QueueEmptyOptions, dueInMs: number): Promise<void> {
     const { name, store, settings } = this.#config;
     const isIdle = this.#jobs.isEmpty && dueInMs > 0 && this.#claimAt > this.#now && this.#maintenance.hasMaintained;
@@ -336,7 +350,10 @@ export class Worker<Tx> implements QueueWorker {
     this.#drain();
   }
 
-  /** A worker outlasts any error, except in a script that waits for it to finish. */
+  /**
+   * Stops the worker on a permanent error if `stopWhenEmpty` is waiting, which then rejects with that error. Any other
+   * worker keeps retrying.
+   */
   #stopIfRefused(error: unknown): void {
     if (this.#emptying === undefined || isTransient(error)) return;
     this.#emptying.refusal ??= error;
@@ -354,7 +371,10 @@ export class Worker<Tx> implements QueueWorker {
     return { claimId, isRepeat: false, limit, ttlMs, acceptsSuspect, runningMax, versions, keyQueue };
   }
 
-  /** A job whose outcome did not follow what is stored is still claimed. If this fails, its claim expires instead. */
+  /**
+   * Releases jobs whose settlement was rejected because `follows` did not match their stored journal and inbox. These
+   * jobs are still claimed. If the release fails, their claims expire instead.
+   */
   async #release(claims: readonly QueueClaim[]): Promise<void> {
     const { name, store } = this.#config;
     const releases = claims.map(({ id, claimId }) => ({ id, claimId, kind: 'release', delayMs: 0 }) as const);
@@ -387,7 +407,7 @@ export class Worker<Tx> implements QueueWorker {
     try {
       return await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, send);
     } catch (error) {
-      // The health monitor reports outages.
+      // Outages cause no warning here, because the health monitor reports them.
       if (!isOutage(error))
         context.warnings.once('QUORATE_QUEUE', `the worker of queue ${name} keeps retrying: ${reasonOf(error)}`, {
           error,

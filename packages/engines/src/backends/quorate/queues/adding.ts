@@ -1,9 +1,9 @@
 /**
  * Adds jobs, all or none. Producers do not conflict with each other or with workers.
  *
- * Jobs that fit into one request are added by it. Others are first stored as the chunks of a batch. One write commits
- * the batch, and its chunks are then turned into jobs in order. If the process fails, `maintain` finishes a committed
- * batch and deletes any other.
+ * If the jobs fit into one request, that request adds them. Otherwise they are first stored as the chunks of a batch.
+ * One write commits the batch, and its chunks are then turned into jobs in order. If the process fails, `maintain`
+ * finishes a committed batch and deletes an uncommitted one.
  */
 
 import type { AddedIds, NewQueueJob } from '../../../ports/queue-store.ts';
@@ -22,9 +22,12 @@ import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
 import { bundleWrites, jobWrites } from './job-writes.ts';
 import { BACKLOG, dedupeKey, ifShort, positionOf } from './layout.ts';
 
-/** A batch is left to its process for this long. */
+/** The time that a process has to finish its batch. After that, `maintain` treats the batch as abandoned. */
 const BATCH_MS = 10_000;
-/** The payloads of a bundle are written in one request. With larger ones, a bundle would save little. */
+/**
+ * The longest payload of a bundled job. All payloads of a bundle must fit into one request, and bundling jobs with
+ * larger payloads would save little.
+ */
 const BUNDLED_LENGTH_MAX = 8192;
 
 interface Addition {
@@ -40,9 +43,12 @@ interface Insertion {
   readonly change: Change;
 }
 
-/** The value of `batch/<id>`. The id is derived from those of its jobs, so a repeated call continues the same batch. */
+/**
+ * The value of `batch/<id>`. The batch's id is derived from the ids of its jobs, so a retried `add` continues the same
+ * batch.
+ */
 interface Batch {
-  /** The revision in the positions of its jobs. */
+  /** The cluster revision from which the positions of the batch's jobs are computed. See `positionOf`. */
   readonly revision: number;
   readonly until: number;
   readonly isCommitted: boolean;
@@ -51,7 +57,10 @@ interface Batch {
 /** Maps the id of each duplicate to that of the existing job. A named job that has been inserted maps to itself. */
 type Twins = Map<string, string>;
 
-/** Encodes a chunk as one line of JSON, followed by the raw payloads. Escaping them could make it too large. */
+/**
+ * Encodes a chunk as one line of JSON, followed by the raw payloads. Escaping the payloads as JSON could make the chunk
+ * too large for a request.
+ */
 const chunkText = (additions: readonly Addition[]): string =>
   `${JSON.stringify(additions.map(({ data: _data, ...fields }) => fields))}\n${additions.map(({ data }) => data).join('')}`;
 
@@ -75,7 +84,8 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     table.load(idsToAdmit(specs)),
     specs.length === 1 ? readCandidates(table) : [],
   ]);
-  // A repeated call must finish its batch, even if one of its jobs has been cancelled since.
+  // `admit` refuses to replace a cancelled job that is still running. But a retried call must finish its `earlier`
+  // batch even if one of its jobs has been cancelled since, so it hides those jobs from `admit`.
   const existing = former.map(({ job }) => job).filter((job) => earlier === undefined || !isStopping(job));
   const replaced = new Set(admit(specs, existing));
   if (earlier === undefined && backlog.count + specs.length > backlogMax)
@@ -92,16 +102,17 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
     replaces: spec.replaces,
     waitMaxMs: spec.waitMaxMs,
   }));
-  // Workers take turns, so the claim that has waited longest gets the job.
+  // Of the waiting claims, the one that has waited longest gets the job, so that jobs are spread over the workers.
   const candidate = candidates.findLast((each) => canTake(each, additions[0]!.job));
   if (candidate !== undefined && (await insertFor(table, candidate, additions[0]!))) return [specs[0]!.id];
   const insertions = bundledInsertions(table, additions);
   const twins: Twins = new Map();
-  // A debounce takes a second request.
+  // Replacing the twin of a debounced job takes a second request. So several jobs that include a debounce are added as
+  // a batch, to keep the call all or none.
   if (specs.length === 1 || (requestsOf(insertions).length === 1 && !specs.some(({ replaces }) => replaces)))
     await insert(table, insertions, twins);
   else {
-    // A chunk has a record for each job, so it is measured without bundles.
+    // A chunk stores a full record for each job. So the chunks are sized as if no jobs were bundled.
     const requests = requestsOf(additions.map((addition) => insertion(table, addition)));
     const chunks = requests.map(({ length }) => additions.splice(0, length));
     await addBatch(table, batchId, { revision, until: now + BATCH_MS, isCommitted: false }, chunks, twins);
@@ -114,7 +125,10 @@ export async function addJobs(table: JobTable, specs: readonly NewQueueJob[], ba
   return specs.map(({ id, isNamed }) => twins.get(id) ?? (isNamed ? undefined : id));
 }
 
-/** Compares the jobs whose ids another producer has taken between the read and the write. */
+/**
+ * Checks the jobs whose ids another producer took between this call's read and its write. Throws `UsedIdsError` if a
+ * stored job has a different fingerprint.
+ */
 async function checkOvertaken(table: JobTable, specs: readonly NewQueueJob[], hasOthers: boolean): Promise<void> {
   const found = await table.load(idsToAdmit(specs)).catch((error: unknown) => {
     throw hasOthers && error instanceof EngineError ? asUnknown(error) : error;
@@ -128,7 +142,10 @@ async function checkOvertaken(table: JobTable, specs: readonly NewQueueJob[], ha
 
 const requestsOf = (insertions: readonly Insertion[]): Change[][] => inRequests(insertions.map((each) => each.change));
 
-/** Stores a job as claimed, if the claim is still waiting. Returns false, and does nothing, if the job exists. */
+/**
+ * Stores a new job and hands it to the waiting claim `candidate`. If that claim has stopped waiting, the job is stored
+ * as ready. Returns false, and does nothing, if the job exists.
+ */
 async function insertFor(table: JobTable, candidate: Candidate, { job, data }: Addition): Promise<boolean> {
   const { directory } = table;
   const writesOf = (each: Job): Operation[] => jobWrites(directory, undefined, each, job.seq, copyOf(each, data));
@@ -139,7 +156,10 @@ async function insertFor(table: JobTable, candidate: Candidate, { job, data }: A
   return (await directory.commit([directory.isAt(`job/${job.id}`, 0)], [], writes)) !== undefined;
 }
 
-/** Stores a job unless it exists. For a duplicate, it reads the id of the twin instead. */
+/**
+ * Returns the change that stores a job unless its id exists. If its dedupe key is taken, the change reads the id of the
+ * twin instead.
+ */
 function insertion({ directory }: JobTable, addition: Addition): Insertion {
   const { job, data } = addition;
   const additions = [addition];
@@ -151,7 +171,7 @@ function insertion({ directory }: JobTable, addition: Addition): Insertion {
   return { additions, change: change(isNew, [change([directory.isAt(key, 0)], writes, [directory.read(key)])]) };
 }
 
-/** Stores a bundle unless one of its jobs exists. */
+/** Returns the change that stores a bundle unless one of its jobs exists. */
 function bundleInsertion({ directory }: JobTable, additions: readonly Addition[]): Insertion {
   const jobs = positioned(additions.map(({ job }) => job));
   const payloads = jobs.every(isSmall) ? additions.map(({ data }) => data) : undefined;
@@ -162,7 +182,7 @@ function bundleInsertion({ directory }: JobTable, additions: readonly Addition[]
   return { additions, change: change(areNew, writes) };
 }
 
-/** Bundles the consecutive jobs that are alike. */
+/** Returns the changes that store the jobs. Consecutive jobs are stored as a bundle where they can share a record. */
 function bundledInsertions(table: JobTable, additions: readonly Addition[]): Insertion[] {
   const insertions: Insertion[] = [];
   for (let start = 0; start < additions.length; start += insertions.at(-1)!.additions.length) {
@@ -176,7 +196,12 @@ function bundledInsertions(table: JobTable, additions: readonly Addition[]): Ins
 const twinIn = (reply: Reply | undefined): Uint8Array | undefined =>
   reply?.responses?.[0]?.responses?.[0]?.kvs?.[0]?.value;
 
-/** Returns false, and does nothing, if `chunk` is given and has been deleted. */
+/**
+ * Stores the jobs, records duplicates in `twins`, and applies debounces.
+ *
+ * @param chunk The key of the chunk that holds these jobs, if any. If another process has applied and deleted that
+ * chunk, the function stops and returns false.
+ */
 async function insert(
   table: JobTable,
   insertions: readonly Insertion[],
@@ -198,7 +223,7 @@ async function insert(
     const replacing = new Map<string, Addition>();
     for (const [index, { additions }] of left.entries()) {
       const reply = replies[index]!;
-      // A repeated call may combine jobs that exist with others.
+      // A bundle is refused if one of its jobs exists, as can happen on a retry. Its jobs are then inserted one by one.
       if (additions.length > 1 && !reply.succeeded) unbundled.push(...additions);
       const addition = additions[0]!;
       const twin = twinIn(reply);
@@ -213,7 +238,7 @@ async function insert(
       { wakes: true, also: ({ id }) => [directory.put(`data/${id}`, replacing.get(id)!.data)] },
     );
     for (const { id } of replaced) replacing.delete(id);
-    // The remaining twins have started meanwhile.
+    // The twins that could not be replaced have started meanwhile, so their duplicates are inserted as new jobs.
     for (const { job } of replacing.values()) twins.delete(job.id);
     left = [...unbundled, ...replacing.values()].map((addition) => insertion(table, addition));
   }
@@ -239,7 +264,7 @@ async function addBatch(
   try {
     for (const chunk of chunks) {
       const isOwn = await applyChunk(table, keyOf(chunk), chunk, twins);
-      // The ids of its twins are unknown.
+      // Another process has applied this chunk, so this call cannot tell which of its jobs were duplicates.
       if (!isOwn && chunk.some(({ job }) => job.dedupe !== undefined)) throw takenOver();
     }
     await deleteBatch(table, id);
@@ -259,7 +284,10 @@ async function deleteBatch({ directory }: JobTable, id: string, revision?: numbe
   await directory.commit(guard, [], [directory.delete(`batch/${id}`), directory.deleteAll(`chunk/${id}/`)]);
 }
 
-/** Takes one step with each abandoned batch. Returns whether there were any. */
+/**
+ * Continues abandoned batches: applies the next chunk of a committed batch, and deletes a batch that is uncommitted or
+ * has no chunk left. Returns whether any batch was abandoned.
+ */
 export async function recoverBatches(table: JobTable): Promise<boolean> {
   const { entries } = await table.directory.scan('batch/', { limit: 10 });
   const abandoned = entries.filter(({ value }) => (JSON.parse(value) as Batch).until <= table.now);

@@ -3,7 +3,7 @@
  * completing all of them then takes the writes of one job. See docs/internals/queues.md#bundles.
  *
  * Bundles are only a way to store jobs. Reads return their jobs as if each had its own record and index key, and
- * `job-writes.ts` splits a bundle into those as soon as its jobs differ.
+ * `job-writes.ts` splits a bundle into separate records and index keys as soon as its jobs differ.
  */
 
 import { hex, type Job, rankKey, TIME_DIGITS } from '../../queue-model/job.ts';
@@ -12,11 +12,17 @@ import type { Directory, Entry, Page, ScanOptions } from './directory.ts';
 import { BACKLOG, hasOneIndexKey, ID_LENGTH, POSITION_LENGTH, stageKey, stagePrefix } from './layout.ts';
 import type { Bundle, StoredJob } from './stored-job.ts';
 
-/** Every bundle has this many jobs, so counting their keys counts their jobs. It is part of the stored format. */
+/**
+ * Every bundle has this many jobs, so the number of bundled jobs follows from a count of keys. The number is part of
+ * the stored format.
+ */
 export const BUNDLE_JOBS = 25;
 
 const INDEX_DIGITS = 2;
-/** The jobs of a split bundle each get its record, and must still fit into one request. */
+/**
+ * The longest record that a bundle may have. Splitting a bundle writes a copy of the record for each job, and all
+ * copies must fit into one request.
+ */
 const RECORD_MAX_LENGTH = 4096;
 /** The index keys of bundles are under this prefix. */
 const BUNDLED = 'bundled/';
@@ -29,8 +35,8 @@ const PREFIXES: ReadonlySet<string> = new Set([READY, stagePrefix('running'), st
 const OWN_FIELDS: ReadonlySet<string> = new Set<keyof Job>(['id', 'seq', 'place', 'size', 'resultSize']);
 
 /**
- * The optional fields of a job, which JSON omits. They are preset, because a spread that adds a property is several
- * times slower than one that replaces it.
+ * The optional fields of a job, which JSON omits. `bundleIn` sets them to undefined in advance, because a spread that
+ * adds a property is several times slower than one that replaces it.
  */
 const UNSET = {
   resultSize: undefined,
@@ -55,7 +61,9 @@ interface StoredBundle {
 }
 
 export interface IndexEntry extends Entry {
-  /** Set if the job is in a bundle. It has the job's payload if the bundle's entry has. */
+  /**
+   * Set if the job is in a bundle. `data` is the job's payload, if the bundle's index entry has copies of the payloads.
+   */
   readonly bundled?: StoredJob & { readonly data: string | undefined };
 }
 
@@ -71,8 +79,8 @@ export const bundleIndexKey = (jobs: readonly Job[]): string => BUNDLED + stageK
 export const isBundleId = (value: string): boolean => value.length === ID_LENGTH;
 
 /**
- * Gives the jobs of a bundle positions that extend the first job's, so that no job of a concurrent `add` sorts between
- * them.
+ * Assigns the positions of a bundle's jobs. Each is the first job's position and id, followed by an index. The common
+ * prefix keeps any job of a concurrent `add` from sorting between them.
  */
 export function positioned(jobs: readonly Job[]): Job[] {
   const base = jobs[0]!.seq + jobs[0]!.id;
@@ -96,7 +104,8 @@ export function canBundle(jobs: readonly Job[]): boolean {
     PREFIXES.has(stagePrefix(first.stage)) &&
     hasOneIndexKey(first) &&
     (first.terms ?? first.version ?? first.named) === undefined &&
-    // Comparing in a ring also finds a field that only one job has.
+    // `isAlike` checks only the fields of its first argument. Comparing each job with the next, and the last with the
+    // first, also finds a field that only one job has.
     jobs.every((job, index) => isAlike(job, jobs[(index + 1) % BUNDLE_JOBS]!)) &&
     JSON.stringify(first).length <= RECORD_MAX_LENGTH
   );
@@ -138,8 +147,8 @@ function entriesIn({ value, revision }: Entry): IndexEntry[] {
 }
 
 /**
- * Like `Directory.scan` for the index of a stage, with an entry for each job of a bundle. If a bound lies within a
- * bundle, the count includes all its jobs.
+ * Like `Directory.scan` for the index of a stage, with an entry for each job of a bundle. If `from` or `to` lies within
+ * a bundle, `count` includes all jobs of that bundle.
  */
 export async function scanIndex(directory: Directory, prefix: string, options: ScanOptions): Promise<IndexPage> {
   if (!PREFIXES.has(prefix)) return directory.scan(prefix, options);
@@ -156,7 +165,8 @@ export async function scanIndex(directory: Directory, prefix: string, options: S
     directory.scan(BUNDLED + prefix, ofBundles),
   ]);
   const { revision } = single;
-  // A bundle that is split between the two reads would be in both, or in neither.
+  // Both scans must see the same revision. If a bundle were split between them, its jobs would appear twice or not at
+  // all.
   if (options.revision === undefined && bundles.revision !== revision)
     bundles = await directory.scan(BUNDLED + prefix, { ...ofBundles, revision });
   if (bundles.count === 0) return single;
@@ -170,7 +180,7 @@ export async function scanIndex(directory: Directory, prefix: string, options: S
   return { revision, entries: entries.slice(0, limit), count: single.count + bundles.count * BUNDLE_JOBS };
 }
 
-/** Drops the last entries if they are only a part of their bundle, which claiming them would split. */
+/** Drops the last entries if they cover only a part of a bundle, because claiming that part would split the bundle. */
 export function withoutPartialBundle(entries: readonly IndexEntry[]): readonly IndexEntry[] {
   const last = entries.at(-1)?.bundled;
   if (last === undefined || last.job === last.bundle!.jobs.at(-1)) return entries;

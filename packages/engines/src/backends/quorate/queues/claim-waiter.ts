@@ -1,4 +1,4 @@
-/** The worker's side of `handovers.ts`: it keeps its claim in the cluster, and watches for jobs and wake-ups. */
+/** The worker's side of `handovers.ts`: stores a waiting claim in the cluster, and watches for jobs and wake-ups. */
 import type { AwaitedClaim, ClaimWait, ClaimWaiter, WakeupListener } from '../../../ports/queue-claims.ts';
 import type { QueueClaimRequest } from '../../../ports/queue-store.ts';
 import { type EngineEnv, sleepUnlessAborted, withTimeout } from '../../../runtime/async/time.ts';
@@ -13,9 +13,9 @@ import { type Handover, type WaitingClaim, waitingKey, wakeRevisions } from './h
 import type { JobTable } from './job-table.ts';
 import { scanClaimable } from './reservations.ts';
 
-/** A claim is renewed after this part of the time for which it accepts a job. */
+/** A waiting claim is renewed when this fraction of its lifetime (`silentMaxMs`) has passed. */
 const RENEWAL_FRACTION = 0.7;
-/** After a failure, no claim waits for this long. */
+/** After a request has failed, the worker starts no waiting claim for this long. */
 const RETRY_MS = 1000;
 
 /** One waiting claim. */
@@ -31,10 +31,10 @@ interface Wait extends ClaimWait {
 export class QuorateClaimWaiter implements ClaimWaiter {
   readonly #env: EngineEnv;
   readonly #table: JobTable;
-  /** The revision of `wake` of which the worker has been told. It is undefined unless the watch is open. */
+  /** The latest revision of the key `wake` that was reported to the worker. Undefined while the watch is not open. */
   #wake: number | undefined;
   #wait: Wait | undefined;
-  /** The key of a claim that a wake-up has ended. The next claim deletes it. */
+  /** The key of a waiting claim that a wake-up has ended. The write that stores the next waiting claim deletes it. */
   #leftKey: string | undefined;
   #retryAt = Number.NEGATIVE_INFINITY;
 
@@ -45,7 +45,8 @@ export class QuorateClaimWaiter implements ClaimWaiter {
       this.#wake = revision;
       if (this.#wait === undefined) return listener.onWakeup();
       this.#leftKey = this.#wait.key;
-      // The end of a claim without jobs is a wake-up too, and frees the worker's slots first.
+      // Ending the waiting claim with no jobs frees its slots and wakes the worker, so `listener.onWakeup()` is
+      // unnecessary.
       this.#wait.end([]);
     };
     void followWakeups(env, { ...listener, open: () => this.#watch(listener.signal), onWakeup });
@@ -97,14 +98,17 @@ export class QuorateClaimWaiter implements ClaimWaiter {
       leave();
       reject(error);
     });
-    // A job that is handed over has only just become due.
+    // A job is handed over in the write that makes it claimable, so it has not waited.
     const claims = (await promise).map((claim) => ({ ...claim, waitedMs: 0 }));
     const jobs = await this.#request(() => withPayloads(table, claims, request));
     const leftMs = Math.min(request.ttlMs, ...claims.map(({ job }) => job.due - table.now));
     return { jobs, dueInMs: undefined, ageMs: request.ttlMs - leftMs };
   }
 
-  /** Stores the claim and renews it. Withdraws it in the end, unless the watch has ended it. */
+  /**
+   * Stores the waiting claim, and renews it until it should stop waiting. Then deletes it, unless a handover or a
+   * wake-up has already ended it.
+   */
   async #stay(wait: Wait): Promise<void> {
     const { request, key, signal, over } = wait;
     const table = this.#table;
@@ -116,7 +120,7 @@ export class QuorateClaimWaiter implements ClaimWaiter {
       do await sleepUnlessAborted(this.#env, RENEWAL_FRACTION * wait.silentMaxMs(), signal, over.signal);
       while (!signal.aborted && !over.signal.aborted && (await this.#request(() => this.#renew(wait))));
     } catch {
-      // The worker's ordinary claim reports the error.
+      // The worker falls back to an ordinary claim, which reports the error if it persists.
     }
     if (this.#wait !== wait) return;
     const wasWaiting = await this.#request(() =>
@@ -131,7 +135,10 @@ export class QuorateClaimWaiter implements ClaimWaiter {
     return directory.put(key, taggedJson(claim));
   }
 
-  /** Returns whether to go on waiting. No wake-up announces a job that another worker has meant to claim itself. */
+  /**
+   * Renews the waiting claim, and returns whether it should keep waiting. It also looks for claimable jobs, because a
+   * worker that expects to claim a job itself writes no wake-up for that job.
+   */
   async #renew(wait: Wait): Promise<boolean> {
     const table = this.#table;
     const spans = versionSpans(wait.request.versions);

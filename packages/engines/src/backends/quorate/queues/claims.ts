@@ -15,7 +15,7 @@ import { dedupeKey, idIn, stagePrefix } from './layout.ts';
 import { type Choice, chooseReady, scanClaimable } from './reservations.ts';
 import type { StoredJob } from './stored-job.ts';
 
-/** The running jobs that are read at a time to find those of a repeated claim. */
+/** The page size with which `reclaim` scans the running jobs. */
 const RUNNING_PAGE = 5000;
 
 /** A job that has been claimed, with its payload if its index entry had a copy. */
@@ -23,11 +23,11 @@ export interface Claim {
   readonly job: Job;
   readonly data?: string | undefined;
   readonly waitedMs?: number | undefined;
-  /** The last records of its lists, where they are known. */
+  /** The last records of the job's journal and inbox, if they are known without a read. */
   readonly last?: Readonly<Record<(typeof CLAIMED_LISTS)[number], string | undefined>>;
 }
 
-/** Returns the jobs whose settlement was applied. */
+/** Ends claims, and returns the jobs whose settlement was applied. */
 export async function settle(
   table: JobTable,
   settlements: readonly QueueSettlement[],
@@ -57,7 +57,8 @@ export async function settle(
   const done = await table.update(
     [...byId.keys()],
     (job, at) => settled(job, byId.get(job.id)!, at),
-    // A worker that claims nothing will not take the jobs that it has returned or unblocked.
+    // `isLast` means that this exchange claims no jobs. Other workers must then be woken for the jobs that it releases
+    // or unblocks.
     { wakes: isLast, also: values, onWritten, keepsOrder: settlements.every(({ kind }) => kind === 'complete') },
     (id) => table.running.take(byId.get(id)!),
   );
@@ -71,7 +72,10 @@ export async function settle(
   return done;
 }
 
-/** If this loses a conflict, the job has started or another job has the key. */
+/**
+ * Restores the dedupe key of a released job. A conflict is not retried, because it means that the job has started or
+ * that another job has the key.
+ */
 async function restoreDedupeKey(table: JobTable, id: string, key: string): Promise<void> {
   const onlyIf = [table.directory.isAt(dedupeKey(key), 0)];
   await table.tryUpdate(await table.load([id]), (job) => withDedupeKey(job, key), { wakes: false, onlyIf });
@@ -95,7 +99,10 @@ export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimReq
   return held.map((job) => ({ job }));
 }
 
-/** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
+/**
+ * Returns how many jobs may be claimed without exceeding `runningMax`, and the epoch that the claim must check. The
+ * running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged.
+ */
 async function roomFor(
   table: JobTable,
   { runningMax }: QueueClaimRequest,
@@ -105,7 +112,7 @@ async function roomFor(
   return { room: runningMax - (await table.scan('running', { limit: 0 })).count, epoch };
 }
 
-/** A worker that gets none of the jobs that it has chosen tries the next ones. */
+/** Chooses jobs and claims them. If other workers have taken all the chosen jobs, it chooses again. */
 async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Claim[]> {
   for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
     const { room, epoch } = await roomFor(table, claim);
@@ -114,7 +121,8 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
     const spans = versionSpans(claim.versions);
     const [suspects, ready] = await Promise.all([
       claim.acceptsSuspect ? scanClaimable(table, 'suspect', spans, 1) : undefined,
-      // With `runningMax`, only one of several concurrent claims succeeds anyway, and it should have the first jobs.
+      // A claim with `runningMax` makes no reservation. Only one of several concurrent claims can succeed then, and
+      // that one should get the first jobs.
       chooseReady(table, spans, limit, epoch === undefined ? claim.claimId : undefined),
     ]);
     if (ready === undefined) return [];
@@ -124,7 +132,8 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
     ];
     if (ids.length === 0) return [];
     const copies = new Map<string, CopiedJob>();
-    // Copies are not used with `runningMax`: an outdated copy needs a second write, and the epoch admits only one.
+    // Copies are not used with `runningMax`. An outdated copy would need a second write, which would fail because the
+    // first write has advanced the epoch.
     for (const copy of epoch === undefined ? ready.entries.map(copiedIn) : []) if (copy) copies.set(copy.job.id, copy);
     const chosen = { ...ready, ids: ids.slice(0, limit), suspect, copies, epoch };
     const claims = await claimChosen(table, claim, chosen);
@@ -136,12 +145,12 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Cla
 interface Chosen extends Pick<Choice, 'revision' | 'release'>, Pick<UpdateOptions, 'epoch'> {
   /** The ids of the jobs, in the order in which they should start. */
   readonly ids: readonly string[];
-  /** The only one of them that may be a suspect. */
+  /** The id of the only chosen job that may be a suspect. */
   readonly suspect: string | undefined;
   readonly copies: ReadonlyMap<string, CopiedJob>;
 }
 
-/** Claims those of the jobs that still can be claimed. */
+/** Claims the chosen jobs that are still claimable. */
 async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Chosen): Promise<Claim[]> {
   const { ids, suspect, copies, revision, epoch, release } = chosen;
   const loaded = await table.load(ids, (id) => copies.get(id), revision);
@@ -152,7 +161,8 @@ async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Ch
   for (const stored of won) table.running.add(stored);
   const waits = new Map(jobs.map(({ job }) => [job.id, table.now - job.due]));
   const claims = won.map(({ job }): Claim => ({ job, data: copies.get(job.id)?.data, waitedMs: waits.get(job.id) }));
-  // A job whose copy is outdated may still be ready, and every later claim would lose it again.
+  // A job with an outdated copy may still be ready, and every later claim that uses the copy would fail too. So these
+  // jobs are tried again with their real records.
   const again = lost.filter((id) => copies.has(id));
   if (again.length === 0) return claims;
   claims.push(...(await claimChosen(table, claim, { ...chosen, ids: again, copies: new Map(), release: [] })));
@@ -160,7 +170,10 @@ async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Ch
   return ids.flatMap((id) => byId.get(id) ?? []);
 }
 
-/** The record of a job has the lengths of its lists, and the records before them never change. */
+/**
+ * Reads the last record of a claimed job's journal and inbox. The job has the lengths of both lists, and stored records
+ * never change, so the reads need no common snapshot.
+ */
 async function readLists({ directory }: JobTable, { job, last }: Claim): Promise<ClaimedLists> {
   const [journal, inbox] = await Promise.all(
     CLAIMED_LISTS.map((list) => {
@@ -172,7 +185,9 @@ async function readLists({ directory }: JobTable, { job, last }: Claim): Promise
   return listsOf(job, (list) => ({ journal, inbox })[list]);
 }
 
-/** Reads the payloads that are still missing, and the ends of the lists if the claim asks for them. */
+/**
+ * Reads the payloads that are still missing, and the last journal and inbox records if the request has a `keyQueue`.
+ */
 export async function withPayloads(
   table: JobTable,
   claims: readonly Claim[],

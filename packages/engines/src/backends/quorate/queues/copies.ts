@@ -1,6 +1,6 @@
 /**
- * The `ready` index entry of a small new job repeats what the job was created from. A worker can then claim it after
- * one scan, without looking up its record and its payload.
+ * The `ready` index entry of a small new job holds a copy of the job's payload and options. A worker can then claim the
+ * job after one scan, without looking up its record and its payload.
  *
  * The entry is written together with the record, so the copy is current as long as the record has the entry's revision.
  * The claim's compare-and-set checks exactly that. No other write has to maintain the copy.
@@ -14,7 +14,7 @@ import type { IndexEntry } from './bundles.ts';
 import { idIn, placeIn } from './layout.ts';
 import type { StoredJob } from './stored-job.ts';
 
-/** The most characters of payload and options that are kept twice while the job waits. */
+/** A job gets a copy only if its payload and options together have at most this many characters. */
 const COPIED_LENGTH_MAX = 256;
 
 type Copy = readonly [

@@ -2,13 +2,19 @@
 import { endOf } from '../../keyspace/keyspace.ts';
 import { asked, bytes, type Compare, type Operation, type QuorateClient, type Reply, text } from '../client.ts';
 
-/** A request has at most 1.5 MiB, and this leaves room for its encoding. */
+/** A request has at most 1.5 MiB, and this limit leaves room for the encoding. */
 const REQUEST_MAX_BYTES = 1_400_000;
 const OVERHEAD_BYTES = 16;
-/** A list has at most 128 operations, a limit that nested lists share. So changes are nested in groups. */
+/**
+ * The most changes in one group. A transaction has at most 128 operations, counted together with those of a transaction
+ * nested in it. So a request nests its changes in several groups.
+ */
 const GROUP_MAX = 50;
 const CHANGES_MAX = 500;
-/** A request has at most 16,384 comparisons and operations, and this leaves room for those besides its changes. */
+/**
+ * A request has at most 16,384 comparisons and operations. This limit on its changes leaves room for its guard and its
+ * other writes.
+ */
 const OPERATIONS_MAX = 16_000;
 
 /** A nested transaction. It succeeds or fails independently of the others in its request. */
@@ -22,7 +28,7 @@ export interface Entry {
 }
 
 export interface Page {
-  /** The revision of the cluster. Every write that had been acknowledged before the read is included in it. */
+  /** The cluster's revision at the time of the read. It includes every write that was acknowledged before the read. */
   readonly revision: number;
   readonly entries: readonly Entry[];
   /** The number of keys in the range, regardless of the limit. */
@@ -30,13 +36,13 @@ export interface Page {
 }
 
 export interface ScanOptions {
-  /** 0 only counts. */
+  /** The most entries to return. With 0, the keys are only counted. */
   readonly limit: number;
-  /** The first suffix to include, and the first to exclude. */
+  /** The bounds of the scan, as the part of a key after the prefix. `from` is inclusive, and `to` is exclusive. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
   readonly isReversed?: boolean;
-  /** Orders the keys by their creation, and those of one request by name. */
+  /** Orders the keys by when they were created. Keys that one request has created are ordered by name. */
   readonly isByAge?: boolean;
   /** Reads the state at this revision instead of the latest. */
   readonly revision?: number;
@@ -66,7 +72,7 @@ function countOf(operation: Operation): number {
   return count;
 }
 
-/** The fraction of a request that a change takes. */
+/** The fraction of a request's capacity that a change uses, in bytes or in operations, whichever is greater. */
 const shareOf = (operation: Operation): number =>
   Math.max(sizeOf(operation) / REQUEST_MAX_BYTES, countOf(operation) / OPERATIONS_MAX);
 
@@ -87,10 +93,10 @@ function inParts<T>(items: readonly T[], countMax: number, share: (item: T) => n
   return parts;
 }
 
-/** Splits changes into the requests that can carry them. */
+/** Splits changes into lists that each fit into one request. */
 export const inRequests = (changes: readonly Change[]): Change[][] => inParts(changes, CHANGES_MAX, shareOf);
 
-/** The outcome of a request whose guard held. */
+/** The outcome of a request whose guard (its top-level comparisons) has succeeded. */
 export interface Committed {
   /** The revision of its writes. */
   readonly revision: number;
@@ -155,7 +161,7 @@ export class Directory {
     for await (const _ of this.values(key, revision, signal)) yield;
   }
 
-  /** Like `changes`, with the values that the key has had since the previous yield. */
+  /** Like `changes`, but yields the values that were written since the previous yield. */
   async *values(key: string, revision: number, signal: AbortSignal): AsyncGenerator<string[], void> {
     for await (const entries of this.entries(key, revision, signal)) yield entries.map(({ value }) => value);
   }
@@ -171,7 +177,7 @@ export class Directory {
       }));
   }
 
-  /** Holds if the key was last written at `revision`. A missing key has the revision 0. */
+  /** Returns a comparison that succeeds if the key was last written at `revision`. A missing key has the revision 0. */
   isAt(key: string, revision: number): Compare {
     return { key: this.#bytes(key), target: 'mod', result: 'equal', operand: revision };
   }
@@ -180,7 +186,7 @@ export class Directory {
     return { key: this.#bytes(key), target: 'mod', result: 'greater', operand: 0 };
   }
 
-  /** Hold if the key exists, and its value sorts between the two texts. */
+  /** Returns comparisons that succeed if the key exists and its value sorts strictly between `low` and `high`. */
   isBetween(key: string, low: string, high: string): Compare[] {
     return [
       { key: this.#bytes(key), target: 'value', result: 'greater', operand: bytes(low) },
@@ -210,7 +216,7 @@ export class Directory {
     return { kind: 'delete-range', key: this.#bytes(prefix), rangeEnd: endOf(this.#prefix + prefix) };
   }
 
-  /** Deletes the keys with a prefix whose remainder is less than `to`. */
+  /** Deletes the keys that start with `prefix` and sort before `prefix + to`. */
   deleteBefore(prefix: string, to: string): Operation {
     return { kind: 'delete-range', key: this.#bytes(prefix), rangeEnd: this.#bytes(prefix + to) };
   }

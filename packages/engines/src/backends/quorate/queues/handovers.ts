@@ -1,9 +1,11 @@
 /**
- * A waiting claim is a key. The write that would make a job ready claims it for one of them instead, and the worker
- * receives the job through its watch. See docs/internals/queues.md#waiting-claims.
+ * Hands jobs directly to idle workers. Each waiting claim is stored as a key. A write that would make a job ready
+ * instead claims the job for a waiting claim, and the worker receives the job through its watch. See
+ * docs/internals/queues.md#waiting-claims.
  *
- * A waiting claim counts only while `wake` is unchanged since its worker found no job. So a job that is handed over
- * overtakes no other, and a worker that has been woken need not withdraw its claim.
+ * The key `wake` is written when jobs may have become claimable. A waiting claim is valid only while `wake` is
+ * unchanged since its worker found no job. So a job that is handed over overtakes no other job, and a worker that has
+ * been woken need not withdraw its claim.
  */
 import type { QueueClaimRequest } from '../../../ports/queue-store.ts';
 import { type Job, timeKey } from '../../queue-model/job.ts';
@@ -15,24 +17,25 @@ import type { JobTable } from './job-table.ts';
 
 const WAKE = 'wake';
 /**
- * The key of the latest handover. It starts like {@link WAKE}, so that one watch delivers the writes of both in order.
+ * The key of the latest handover. It has {@link WAKE} as a prefix, so that one watch delivers the writes of both keys
+ * in order.
  */
 const HANDED = 'wake/handed';
 const WAITING = 'waiting/';
 
-/** The most recent claims, of which a producer chooses one. */
+/** A producer reads at most this many of the most recent waiting claims, and chooses one of them. */
 const CANDIDATES_MAX = 8;
-/** A producer whose clock is further behind a worker's than this hands that worker no job. */
+/** A producer hands a worker no job if the producer's clock is behind the worker's by more than this. */
 const SKEW_MAX_MS = 1000;
-/** A claim that has not been renewed for this long is deleted. */
+/** Maintenance deletes a waiting claim that has been expired for this long. */
 const ABANDONED_MS = 10_000;
 const SWEPT_MAX = 50;
 
 /** The value of `waiting/<time><claim id>`. */
 export interface WaitingClaim extends Pick<QueueClaimRequest, 'claimId' | 'ttlMs' | 'versions'> {
-  /** The revision of `wake` that its worker has acted on. */
+  /** The latest revision of the key `wake` that the worker had seen when it found no job. */
   readonly wake: number;
-  /** The time in which it accepts a job, on its worker's clock. */
+  /** The claim accepts a job between the times `from` and `until`, on its worker's wall clock. */
   readonly from: number;
   readonly until: number;
 }
@@ -41,12 +44,16 @@ export interface Candidate extends WaitingClaim {
   readonly key: string;
 }
 
-/** The value of `wake/handed`. The write of the job has the same revision. */
+/**
+ * The value of `wake/handed`. It is written in the same request as the job's record, so both have the same revision.
+ */
 export interface Handover {
   readonly job: Job;
   /** The payload of a new job. */
   readonly data?: string | undefined;
-  /** For a job that a message has woken: the revision of its previous record, and the message. */
+  /**
+   * Set if a message has woken a suspended run: the revision of the job's record before the handover, and the message.
+   */
   readonly previous?: number | undefined;
   readonly message?: string | undefined;
 }
@@ -66,9 +73,10 @@ export const canTake = ({ versions }: WaitingClaim, { stage, version, dedupe }: 
   stage === 'ready' && dedupe === undefined && (version === undefined || versions?.includes(version) === true);
 
 /**
- * Returns the write that gives a ready job to a claim. If that has stopped waiting, the job is stored as it is.
+ * Returns the write that hands a ready job to a waiting claim. If the claim is no longer valid, or the queue is paused,
+ * the write stores the job as ready instead.
  *
- * @param writesOf Returns the writes that store the job in either state.
+ * @param writesOf Returns the writes that store the job, whether it is claimed or ready.
  */
 export function handingOver(
   table: JobTable,
@@ -86,7 +94,10 @@ export function handingOver(
   );
 }
 
-/** Yields the revision of `wake`, and again after its writes. Handovers that precede such a write are reported first. */
+/**
+ * Yields the current revision of the key `wake`, and then its new revision whenever it is written. Handovers that
+ * precede a write of `wake` are passed to `onHandover` before that write is yielded.
+ */
 export async function* wakeRevisions(
   { directory }: JobTable,
   signal: AbortSignal,
@@ -101,7 +112,7 @@ export async function* wakeRevisions(
   }
 }
 
-/** Deletes the claims that workers have left behind, and the last handover, which has a copy of a payload. */
+/** Deletes abandoned waiting claims. Also deletes the latest handover, because it may hold a copy of a payload. */
 export async function sweepHandovers({ directory, now }: JobTable): Promise<void> {
   const [waiting, handed] = await Promise.all([
     directory.scan(WAITING, { limit: SWEPT_MAX, to: timeKey(now - ABANDONED_MS) }),

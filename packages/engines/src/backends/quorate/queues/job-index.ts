@@ -1,11 +1,14 @@
-/** The index of jobs. Its keys are among those of `indexOf`, so they change with their job. */
+/**
+ * The index by which workflow runs are searched. `indexOf` in `layout.ts` includes its keys, so they change atomically
+ * with their job.
+ */
 import type { JobIndexSearch, JobPhase, UnindexedJob } from '../../../ports/job-index.ts';
 import { indexed } from '../../queue-model/job-index.ts';
 import { keyRangeOf, positionIn } from '../../support/job-index.ts';
 import type { JobTable } from './job-table.ts';
 import { TERMS } from './layout.ts';
 
-/** A response of the cluster has a limited size. */
+/** The most keys per scan, because a response of the cluster has a limited size. */
 const PAGE_KEYS = 5000;
 
 export async function search({ directory }: JobTable, wanted: JobIndexSearch, limit: number): Promise<string[]> {

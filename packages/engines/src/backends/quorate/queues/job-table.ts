@@ -16,12 +16,12 @@ import { idIn, listsPrefix, positionOf, stagePrefix } from './layout.ts';
 import type { RunningJobs } from './running-jobs.ts';
 import type { LoadedJob, StoredJob } from './stored-job.ts';
 
-/** How often a call starts over because other processes have changed its jobs. */
+/** How many times a call tries to change jobs that other processes keep changing, before it fails. */
 export const CONFLICTS_MAX = 20;
 
 /**
- * The most job ids in one announcement of finished jobs. The cluster keeps every version of that key, `ended`, until it
- * is compacted.
+ * The most job ids that are written to the key `ended` to announce finished jobs. The limit exists because the cluster
+ * keeps every version of that key until compaction.
  */
 const ENDED_IDS_MAX = 250;
 
@@ -40,13 +40,13 @@ export interface UpdateOptions {
   readonly also?: (job: Job, before: Job) => readonly Operation[];
   /** Called with each record that `update` has written. */
   readonly onWritten?: (stored: StoredJob) => void;
-  /** Writes that go with the last request. */
+  /** Further writes that are sent only once, with the last request if the update needs several. */
   readonly last?: readonly Operation[];
-  /** Conditions for the change of each job, besides that it is unchanged. */
+  /** Further conditions for the change of each job. That the job is unchanged since it was read is always checked. */
   readonly onlyIf?: readonly Compare[];
   /**
-   * A key that must still be at this revision, and that the change writes. So only one of several concurrent changes
-   * succeeds.
+   * A key that must still be at this revision, and that the update also writes. So of several concurrent updates that
+   * have read the same revision, only one succeeds.
    */
   readonly epoch?: { readonly key: string; readonly revision: number } | undefined;
 }
@@ -54,7 +54,7 @@ export interface UpdateOptions {
 /** Returns the next state of a job, or undefined to leave it alone. */
 export type Transition = (job: Job, at: Moment) => Job | undefined;
 
-/** Returns the record of a job if this process has it. */
+/** Returns the record of a job if this process has it in memory. */
 export type KnownJobs = (id: string) => StoredJob | undefined;
 
 export class JobTable {
@@ -77,7 +77,10 @@ export class JobTable {
     return scanIndex(this.directory, stagePrefix(stage), options);
   }
 
-  /** Returns the entries of the first jobs of a stage. For a stage that is ordered by time, `upToMs` limits it. */
+  /**
+   * Returns the entries of the first jobs of a stage. For a stage that is ordered by time, `upToMs` is the latest time
+   * to include.
+   */
   async first(stage: JobStage, limit: number, upToMs?: number): Promise<readonly IndexEntry[]> {
     if (limit <= 0) return [];
     const to = upToMs === undefined ? undefined : timeKey(upToMs + 1);
@@ -87,8 +90,10 @@ export class JobTable {
   /**
    * Reads the jobs that exist, in order.
    *
-   * @param known Returns a record to use instead of reading it. If it is outdated, a change of the job loses.
-   * @param latest The cluster's revision, if the caller has just read it. 0 if the positions do not matter.
+   * @param known Returns a record to use instead of reading it. If that record is outdated, a later compare-and-set of
+   * the job fails.
+   * @param latest The cluster's revision, if the caller has just read it. New positions are computed from it. Pass 0 if
+   * no new positions are needed.
    */
   async load(ids: readonly string[], known?: KnownJobs, latest?: number): Promise<LoadedJob[]> {
     if (ids.length === 0) return [];
@@ -108,7 +113,7 @@ export class JobTable {
     return loaded;
   }
 
-  /** Reads the jobs of index entries, each once. They may have left that stage. */
+  /** Reads the jobs that index entries refer to, each job once. A job may have left its entry's stage meanwhile. */
   loadIndexed(entries: readonly IndexEntry[]): Promise<LoadedJob[]> {
     const bundled = new Map(entries.map((entry) => [idIn(entry.key), entry.bundled]));
     return this.load([...bundled.keys()], (id) => bundled.get(id));
@@ -140,9 +145,10 @@ export class JobTable {
   }
 
   /**
-   * Changes jobs, and starts over for those that have changed meanwhile. Returns the new records.
+   * Reads and changes jobs, and retries those that another call has changed meanwhile. Returns the new records.
    *
-   * @param known As for `load`, in the first attempt. If `transition` leaves such a job alone, the job is read.
+   * @param known Supplies records for the first attempt, as in `load`. They may be outdated, so if `transition` leaves
+   * one of them unchanged, the job is read and tried again.
    */
   async update(
     ids: readonly string[],
@@ -173,7 +179,10 @@ export class JobTable {
     return updated;
   }
 
-  /** Changes those of the jobs that are still as they were read. Returns them, and the ids of the others. */
+  /**
+   * Changes the jobs that are unchanged since they were read, without retrying. Returns the new records as `won`, and
+   * the ids of the jobs whose write failed as `lost`.
+   */
   async tryUpdate(
     jobs: readonly LoadedJob[],
     transition: Transition,
@@ -208,7 +217,7 @@ export class JobTable {
   async delete(stages: readonly JobStage[], ids: readonly string[], condition?: JobCondition): Promise<number> {
     let deleted = 0;
     let left = ids;
-    // A job can lose without having changed, if another call has split its bundle.
+    // The deletion of an unchanged job fails if another call has split its bundle, so failed deletions are retried.
     for (let conflicts = 0; left.length > 0; conflicts++) {
       if (conflicts === CONFLICTS_MAX) throw contended();
       const jobs = (await this.load(left)).filter(
@@ -220,7 +229,7 @@ export class JobTable {
     return deleted;
   }
 
-  /** Deletes those of the jobs that are still as they were read. Returns the ids of the others. */
+  /** Deletes the jobs that are unchanged since they were read. Returns the ids of the jobs that it could not delete. */
   async tryDelete(jobs: readonly LoadedJob[]): Promise<string[]> {
     const edits = jobs.map((before) => ({ before, after: undefined, also: this.valueDeletions(before.job) }));
     const signals = jobs.some(({ job }) => job.turn === 'slot') ? [this.wakeUp] : [];
@@ -229,7 +238,7 @@ export class JobTable {
     return edits.filter((edit) => !applied.has(edit)).map(({ before }) => before.job.id);
   }
 
-  /** Deletes the payload, the result and the lists of a job. */
+  /** Returns the operations that delete a job's payload, result, journal, inbox and output. */
   valueDeletions({ id, journal, inbox, output, named }: Job): Operation[] {
     const { directory } = this;
     const lists = (journal ?? inbox ?? output) === undefined ? [] : [directory.deleteAll(listsPrefix(id))];
@@ -241,7 +250,7 @@ export class JobTable {
     return this.directory.put('wake', '');
   }
 
-  /** Returns the plans that were applied, with their revisions. */
+  /** Sends the plans in as many requests as they need. Returns the plans that were applied, with their revisions. */
   async #commit(
     plans: readonly Plan[],
     also: readonly Operation[],

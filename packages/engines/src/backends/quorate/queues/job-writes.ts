@@ -14,7 +14,7 @@ export interface Edit {
   readonly before: LoadedJob;
   /** Undefined deletes the job. */
   readonly after: Job | undefined;
-  /** The writes of its values and lists. */
+  /** Further writes for the job, such as those of its payload, result or journal. */
   readonly also: readonly Operation[];
 }
 
@@ -25,14 +25,17 @@ export interface Plan {
   readonly edits: readonly Edit[];
   /** The records that it writes. */
   readonly jobs: readonly Job[];
-  /** Set if they stay a bundle. */
+  /** Set if the jobs are still stored as a bundle after the change. */
   readonly bundle?: Bundle;
 }
 
 const hint = (directory: Directory, { id, key, priority }: Job, position: string): Operation =>
   directory.put(`hint/${rankKey(priority)}${position}${id}`, key!);
 
-/** A job that enters, leaves or changes in its key's line, or frees a slot, also writes a hint. */
+/**
+ * Returns the writes that change a job's record and index keys from `before` to `after`. They include a hint if the job
+ * enters or leaves its key's line, changes while in the line, or frees a slot.
+ */
 export function jobWrites(
   directory: Directory,
   before: Job | undefined,
@@ -52,7 +55,7 @@ export function jobWrites(
   return writes;
 }
 
-/** Writes the record of a bundle and its index entry, which alone gets the payloads. */
+/** Returns the writes of a bundle's record and index entry. Only the index entry gets copies of the payloads. */
 export function bundleWrites(directory: Directory, bundle: Bundle): Operation[] {
   const { jobs, payloads } = bundle;
   const record = bundleText({ jobs });
@@ -67,7 +70,7 @@ function deletions(directory: Directory, { job, at }: LoadedJob): Operation[] {
   return job.turn === 'slot' ? [...writes, hint(directory, job, at.position)] : writes;
 }
 
-/** Returns the change of a job that has a record of its own. */
+/** Returns the compare-and-set that applies an edit to a job that is not in a bundle. */
 export function changeOf(directory: Directory, { before, after, also }: Edit, onlyIf: readonly Compare[] = []): Change {
   const { job, revision, at } = before;
   const writes = after === undefined ? deletions(directory, before) : jobWrites(directory, job, after, at.position);
@@ -77,7 +80,7 @@ export function changeOf(directory: Directory, { before, after, also }: Edit, on
 /** For each job of a bundle, its edit if it has one. */
 type BundleEdits = readonly (Edit | undefined)[];
 
-/** Returns undefined unless the jobs are still alike after the edits. */
+/** Plans edits that keep a bundle intact. Returns undefined if its jobs can no longer share a record afterwards. */
 function keeping(
   directory: Directory,
   before: Bundle,
@@ -90,12 +93,12 @@ function keeping(
   const writes = bundleWrites(directory, { jobs });
   const indexKey = bundleIndexKey(before.jobs);
   if (bundleIndexKey(jobs) !== indexKey) writes.push(directory.delete(indexKey));
-  // The writes of each job are nested, because a list has a limited length.
+  // The further writes of each job get a nested transaction, because one transaction has at most 128 operations.
   for (const { also } of applied) if (also.length > 0) writes.push(change([], also));
   return { change: change(conditions, writes), edits: applied, jobs, bundle: { jobs } };
 }
 
-/** Replaces a bundle with the keys of its jobs, as they are after the edits. */
+/** Plans the split of a bundle: applies the edits, and gives each remaining job its own record and index keys. */
 function splitting(directory: Directory, before: Bundle, edits: BundleEdits, conditions: readonly Compare[]): Plan {
   const writes = [bundleKey(before.jobs[0]!.id), bundleIndexKey(before.jobs)].map((key) => directory.delete(key));
   const jobs: Job[] = [];
@@ -112,7 +115,10 @@ function splitting(directory: Directory, before: Bundle, edits: BundleEdits, con
   return { change: change(conditions, writes), edits: edits.filter((edit) => edit !== undefined), jobs };
 }
 
-/** An edit that is in none of the plans has lost a conflict, and can be repeated after a read. */
+/**
+ * Plans the writes for the edits. Omits a bundle's edits if they were read at different revisions or exceed one
+ * request. The caller can reread those jobs and retry.
+ */
 export function planEdits(directory: Directory, edits: readonly Edit[], onlyIf: readonly Compare[] = []): Plan[] {
   const plans: Plan[] = [];
   const byId = new Map(edits.map((edit) => [edit.before.job.id, edit]));
@@ -127,11 +133,13 @@ export function planEdits(directory: Directory, edits: readonly Edit[], onlyIf: 
     if (planned.has(id)) continue;
     planned.add(id);
     const own = bundle.jobs.map((job) => byId.get(job.id));
-    // The bundle's jobs were read at different revisions, and a request must not write a key twice.
+    // Skips a bundle whose jobs were read at different revisions. Separate plans for them would write the same keys,
+    // and a request must not write a key twice.
     if (own.some((each) => each !== undefined && each.before.revision !== revision)) continue;
     const conditions = [directory.isAt(bundleKey(id), revision), ...onlyIf];
     const plan = keeping(directory, bundle, own, conditions) ?? splitting(directory, bundle, own, conditions);
-    // Large results, for example, are written job by job after the split.
+    // If the edits exceed one request, as with large results, the bundle is only split. The caller's retry then writes
+    // the jobs one by one.
     plans.push(fitsInRequest(plan.change) ? plan : splitting(directory, bundle, [], conditions));
   }
   return plans;

@@ -27,8 +27,8 @@ import { jobWrites } from './job-writes.ts';
 import { ifShort, listsPrefix } from './layout.ts';
 
 /**
- * A range is bounded only by a count, so a scan starts with this many records, and continues by their sizes. That many
- * always fit in a response.
+ * The number of records in the first scan of a list. This many always fit in a response. A scan can be limited only by
+ * count, so later scans choose their limit from the record sizes seen so far.
  */
 const FIRST_SCAN = 4;
 const SCANS_AT_ONCE = 16;
@@ -40,8 +40,8 @@ export const recordKey = (id: string, list: JournalRead['list'], position: numbe
   prefixOf(id, list) + positionKey(position);
 
 /**
- * Looks up the job records that this process remembers. Only a write confirms such a record, so a repeated call, which
- * writes nothing, must read its job.
+ * Returns a lookup of the job records that this process has in memory, for writes that append at the end of a list. A
+ * retried write changes nothing, so no compare-and-set would detect an outdated record. Its job is read instead.
  */
 function remembered(
   { running }: JobTable,
@@ -93,14 +93,17 @@ export async function appendOutput(table: JobTable, writes: readonly OutputWrite
   return writes.map(({ id }) => accepted.has(id));
 }
 
-/** The writes that go with the release of a job that restarts. */
+/** Returns the further writes for a run that restarts: its new payload, and the deletion of its old records. */
 export const restarting = ({ directory }: JobTable, id: string, restart: JobRestart): Operation[] => [
   directory.put(`data/${id}`, restart.data),
   directory.deleteBefore(prefixOf(id, 'journal'), positionKey(restart.journalFrom)),
   directory.deleteBefore(prefixOf(id, 'inbox'), positionKey(restart.inboxFrom)),
 ];
 
-/** A payload changes only together with its job, so it is current if the job is unchanged since before it was read. */
+/**
+ * Reopens a job if its payload is still `before`. The payload is read after the job's record, and changes only together
+ * with that record. So the compare-and-set of the record also proves that the payload is unchanged.
+ */
 export async function reopen(table: JobTable, reopening: JobReopening, condition?: JobCondition): Promise<boolean> {
   const { directory } = table;
   const { id, before, data } = reopening;
@@ -140,7 +143,8 @@ export async function post(
   const [before] = jobs;
   const woken =
     candidates.length > 0 && before?.job.stage === 'delayed' ? transition(before.job, before.at) : undefined;
-  // The most recent claim is likely to be that of the worker which has suspended the run.
+  // Prefers the most recent waiting claim. It probably belongs to the worker that suspended the run, which may still
+  // have the run in memory.
   const candidate = woken && candidates.find((each) => canTake(each, woken));
   if (candidate !== undefined) {
     const { job, revision, at } = before!;
@@ -157,7 +161,8 @@ export async function post(
     );
     return [committed === undefined ? 'locked' : results.get(job.id)!];
   }
-  // There is only one attempt, so that a job that keeps changing cannot delay or fail the others.
+  // Conflicts are reported as `locked` instead of being retried here, so that a job that keeps changing cannot delay or
+  // fail the writes to other jobs.
   const { lost } = await table.tryUpdate(jobs, transition, { wakes: true, also });
   for (const id of lost) results.set(id, 'locked');
   return writes.map(({ id }) => results.get(id) ?? 'ended');

@@ -18,7 +18,10 @@ import {
 const CURSOR = /^([0-2])\/([\da-f]+)$/;
 const PAGE = 1000;
 
-/** The jobs that earlier releases did not index by key: the delayed ones of unordered keys, and dead letters. */
+/**
+ * The indexes by key that earlier releases did not write: of the delayed jobs of unordered keys, and of dead letters.
+ * `indexEarlierJobs` fills each on first use, and then writes its `marker`.
+ */
 const LATE_INDEXES = {
   delayed: { marker: IDLE_INDEXED, keyOf: (job: Job) => isIdle(job) && idlePrefix(job.key!) + job.id },
   dead: {

@@ -3,17 +3,17 @@
  * percent-encoded. Times are milliseconds since the Unix epoch, on the wall clock of the process that wrote them.
  *
  * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result. An expired job has only
- *   the first.
+ *   `job/<id>`.
  * - `bundle/<id>`, `bundled/<index key>`: the record and the index key of a bundle, which `bundles.ts` describes. They
- *   replace those of its jobs, and `job/<id>` has only the id of the bundle.
- * - `list/<id>/`: the records of its journal, its inbox and its output.
- * - The index keys of {@link indexOf}. They change in the same transaction as their job. That of a new ready job may
- *   hold a copy of it, which `copies.ts` describes.
- * - `hint/<rank of priority><position><id>`: asks for the slots of the key in its value to be reassigned.
+ *   replace the records and index keys of its jobs, and each `job/<id>` has only the id of the bundle.
+ * - `list/<id>/`: the records of a job's journal, inbox and output.
+ * - The index keys of {@link indexOf}. They change in the same transaction as their job. The index entry of a new ready
+ *   job may hold a copy of the job, which `copies.ts` describes.
+ * - `hint/<rank of priority><position><id>`: asks `maintain` to reassign the slots of a job key, which is its value.
  * - `epoch`: written with each assignment of slots, so that only one succeeds at a time.
  * - `claims`: written with each claim that has a `runningMax`, for the same reason.
- * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. `reserved/` is written with each of them.
- *   They are only advice. See `reservations.ts`.
+ * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. The key `reserved/` itself is written with
+ *   each reservation. Reservations are only advice. See `reservations.ts`.
  * - `ended`: written when jobs may have finished, with their ids unless they are many. Callers of `result()` watch it.
  * - `ended/<id>`: announces the small result of a run to those callers. It is written and deleted with the result.
  * - `emitted`: written with each record of an output. Readers watch it.
@@ -36,20 +36,24 @@ import {
 } from '../../queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
-/** The version of the arrangement of keys. `../formats.ts` has that of their values. */
+/** The version of the key layout. The format of the values has its own version, in `../formats.ts`. */
 export const LAYOUT = 1;
 
 export const ID_LENGTH = 24;
 export const POSITION_LENGTH = 18;
 
-/** Every idle worker receives each handover. A longer payload or record is left for the chosen one to read. */
+/**
+ * The longest payload or record that a handover includes, because every idle worker receives each handover. The worker
+ * that gets the job reads a longer one itself.
+ */
 const HANDED_MAX_LENGTH = 2048;
 
 export const ifShort = (text: string): string | undefined => (text.length <= HANDED_MAX_LENGTH ? text : undefined);
 
 /**
- * Orders events without a counter, on which all writers would conflict. `revision` comes from a read that precedes the
- * write, so it is greater than that of any write that had been acknowledged by then.
+ * Returns a position, which orders jobs. It uses no shared counter, because all writers would conflict on one.
+ * `revision` comes from a read before the write. So the position is greater than those stored by any write that was
+ * acknowledged before that read.
  */
 export const positionOf = (revision: number, index: number): string => hex(revision, 14) + hex(index, 4);
 
@@ -65,7 +69,7 @@ export const urgencyIn = (key: string): string => withoutVersion(key.slice(key.l
 /** Returns the position in a claimable job's index key. */
 export const placeIn = (key: string): string => urgencyIn(key).slice(rankKey(0).length, -ID_LENGTH);
 
-/** The stages that count towards the limit of the backlog are under this prefix. */
+/** The index keys of the stages that count towards `queueBacklogMax` are under this prefix. */
 export const BACKLOG = 'open/';
 
 export const stagePrefix = (stage: JobStage): string =>
@@ -73,7 +77,7 @@ export const stagePrefix = (stage: JobStage): string =>
 
 export const listsPrefix = (id: string): string => `list/${id}/`;
 
-/** The keys of the index of terms are under this prefix. */
+/** The prefix of the index by which workflow runs are searched. See `job-index.ts`. */
 export const TERMS = 'term/';
 
 export const linePrefix = (key: string): string => `line/${encodeURIComponent(key)}/`;
@@ -83,13 +87,13 @@ export const linePrefix = (key: string): string => `line/${encodeURIComponent(ke
  */
 export const rankPrefix = (key: string): string => `rank/${encodeURIComponent(key)}/`;
 export const slotPrefix = (key: string): string => `slot/${encodeURIComponent(key)}/`;
-/** The delayed jobs of an unordered key, which are neither in its line nor have a slot. */
+/** The prefix of the index of an unordered key's idle jobs: delayed jobs that are not in its line and have no slot. */
 export const idlePrefix = (key: string): string => `idle/${encodeURIComponent(key)}/`;
-/** Exists once the idle jobs from earlier releases have such keys too. */
+/** A marker key. It exists once the idle jobs from earlier releases have been indexed under {@link idlePrefix}. */
 export const IDLE_INDEXED = 'idle';
-/** The dead letters of a key. */
+/** The prefix of the index of a key's dead letters. */
 export const deadPrefix = (key: string): string => `dead/${encodeURIComponent(key)}/`;
-/** Exists once the dead letters from earlier releases have such keys too. */
+/** A marker key. It exists once the dead letters from earlier releases have been indexed under {@link deadPrefix}. */
 export const DEAD_INDEXED = 'dead';
 export const dedupeKey = (key: string): string => `dedupe/${encodeURIComponent(key)}`;
 
@@ -102,7 +106,7 @@ function orderOf(job: Job): string {
 /** Returns the key of a job in the index of its stage. */
 export const stageKey = (job: Job): string => stagePrefix(job.stage) + orderOf(job) + job.id;
 
-/** Whether {@link stageKey} is the job's only index key, apart from those of its terms. */
+/** Whether {@link stageKey} is the job's only index key, apart from its search keys under {@link TERMS}. */
 export const hasOneIndexKey = (job: Job): boolean => job.key === undefined && job.dedupe === undefined;
 
 /** Returns the index keys of a job, with their values. */

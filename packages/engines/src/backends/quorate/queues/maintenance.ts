@@ -1,6 +1,6 @@
 /**
- * The work that becomes due by itself. Workers do it concurrently, and one that loses a conflict leaves it to the
- * winner.
+ * Maintains a queue: promotes delayed jobs, ends expired claims, assigns slots and deletes old jobs. Workers do this
+ * concurrently. A worker that loses a conflict leaves that work to the winner.
  */
 import type { EndedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { lineOrder } from '../../queue-model/job.ts';
@@ -15,10 +15,13 @@ import { changeOf } from './job-writes.ts';
 import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, timeIn } from './layout.ts';
 import type { LoadedJob } from './stored-job.ts';
 
-/** The hints of one step. Their deletion and one assignment for each fit into one request. */
+/** The most hints that one `assignSlots` handles. Their deletions and one assignment per hint fit into one request. */
 const HINTS_MAX = 250;
 
-/** Returns whether work remains that `dueInMs` does not report. */
+/**
+ * Does a bounded amount of due work. Returns whether abandoned batches or old jobs may remain, which `dueInMs` does not
+ * report.
+ */
 export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
   const advance = async (): Promise<void> => {
     const due = await Promise.all([
@@ -50,8 +53,9 @@ export async function dueInMs(table: JobTable): Promise<number | undefined> {
 }
 
 /**
- * Slots are assigned only if the epoch is unchanged since before they were counted, so the count is never too low. If a
- * job has changed since it was read, that change has written another hint.
+ * Assigns the free slots of the keys that have hints. The write succeeds only if the epoch is unchanged since before
+ * the used slots were counted, so that count is never too low. If a job has changed since it was read, its assignment
+ * fails, but that change has written another hint.
  */
 async function assignSlots(table: JobTable): Promise<void> {
   const { directory } = table;
@@ -63,7 +67,8 @@ async function assignSlots(table: JobTable): Promise<void> {
     const after = givenSlot(before.job, before.at);
     return after === undefined ? [] : changeOf(directory, { before, after, also: [] });
   });
-  // The hints come last, so they stay if the assignments do not all fit.
+  // Only the first request is sent. The deletions of the hints come last, so the hints remain if some assignments do
+  // not fit.
   const [request] = inRequests([
     ...assignments,
     ...hints.entries.map(({ key }) => change([], [directory.delete(key)])),
@@ -96,7 +101,10 @@ async function nextInLine(table: JobTable, key: string): Promise<string[]> {
   }
 }
 
-/** Deletes the keys that an earlier release has left behind. Returns whether there were any. */
+/**
+ * Deletes the entries of `ranked` that no longer match their jobs. Earlier releases did not maintain that index.
+ * Returns whether there were any.
+ */
 async function deleteStaleRanks(
   { directory }: JobTable,
   ranked: readonly Entry[],
@@ -109,7 +117,7 @@ async function deleteStaleRanks(
   return stale.length > 0;
 }
 
-/** Deletes the jobs that are too old or too many. Returns whether such jobs remain. */
+/** Deletes the finished jobs that exceed the retention's age or count. Returns whether more may be left to delete. */
 async function deleteOld(table: JobTable, state: EndedJobState, retention: QueueRetention): Promise<boolean> {
   const { ms, max } = retentionOf(state, retention);
   const [old, all] = await Promise.all([
@@ -119,12 +127,13 @@ async function deleteOld(table: JobTable, state: EndedJobState, retention: Queue
   const excess = all === undefined ? 0 : Math.min(all.count - max!, MAINTAIN_MAX);
   const entries = excess > old.length ? await table.first(state, excess) : old;
   const jobs = (await table.loadIndexed(entries)).filter(({ job }) => job.stage === state);
-  // The deletions have a request of their own, which a full cluster still accepts.
+  // Deletions are sent apart from updates, because a cluster that is out of space still accepts a request that only
+  // deletes.
   const lost = await table.tryDelete(jobs.filter(({ job }) => expired(job, retention) === undefined));
   await table.tryUpdate(jobs, (job) => expired(job, retention), {
     wakes: false,
     also: (job) => table.valueDeletions(job),
   });
-  // A job whose deletion lost a conflict may remain, because the other process may only have split its bundle.
+  // A job whose deletion lost a conflict may still exist, because the other process may only have split its bundle.
   return entries.length === MAINTAIN_MAX || lost.length > 0;
 }

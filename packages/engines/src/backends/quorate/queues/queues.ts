@@ -3,7 +3,7 @@
  * jobs in one request, each on the condition that it is unchanged. `layout.ts` has the stored format.
  *
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong
- * clock can end a claim early. It cannot break the fence.
+ * clock can end a claim early, but the writes of an ended claim are still refused.
  */
 
 import type { JobCondition } from '../../../ports/job-condition.ts';
@@ -109,9 +109,11 @@ export class QuorateQueues implements QueueStore {
     // Completions make no job claimable, so the claim does not wait for them, unless it counts the running jobs.
     if (claim?.runningMax !== undefined || settlements.some(({ kind }) => kind !== 'complete')) await settling;
     const claiming = claim === undefined ? [] : claimJobs(table, claim);
-    // Settlements change what is due. The claim only adds its own expiry, so it need not be awaited.
+    // The next due time is read after the settlements, which can change it. It does not wait for the claim, which adds
+    // only its own expiry. That expiry is included below.
     const nextDue = settling.then(() => dueInMs(table));
-    // Both must end before this call fails, because a repeat of it must find the jobs that it has claimed.
+    // Waits for both even if one fails. Otherwise the claim could still be in flight when the worker retries this call,
+    // and the retry would miss the claimed jobs.
     await Promise.allSettled([nextDue, claiming]);
     const rejected = without(settlements, await settling);
     const due = await nextDue;
@@ -236,7 +238,7 @@ export class QuorateQueues implements QueueStore {
     return index.addToIndex(this.#table(queue), jobs);
   }
 
-  /** Jumps from one name to the next. */
+  /** Lists the queues that have jobs or are paused. It reads one key of each queue and skips the rest. */
   async names(): Promise<readonly string[]> {
     const root = new Directory(this.#client, this.#root);
     const names: string[] = [];
@@ -267,11 +269,14 @@ export class QuorateQueues implements QueueStore {
     for await (const _ of this.#watch(queue, 'emitted', signal)) yield;
   }
 
-  /** Yields the jobs in the values of the keys with a prefix, or undefined if a write has named none. */
+  /**
+   * Watches the keys that start with `key`, and yields the jobs that their new values name. Yields undefined if a value
+   * is empty, which means that any job may have changed.
+   */
   async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<Ending[] | undefined, void> {
     const { directory } = this.#table(queue);
     const { revision } = await directory.scan('paused', { limit: 0 });
-    // The key may have been written before this revision.
+    // The watch misses writes before this revision, so listeners are first told that any job may have changed.
     yield undefined;
     const named = (value: string): Ending[] => (value.includes(' ') ? [endingIn(value)] : value.split(','));
     for await (const values of directory.values(key, revision, signal))

@@ -37,14 +37,18 @@ async function withValues(
     const mayHaveResult = job.resultSize === undefined ? job.stage === 'completed' : job.resultSize > 0;
     const payload = (): Promise<string | undefined> => textOf(`data/${job.id}`);
     const [result, first] = await Promise.all([mayHaveResult ? textOf(`result/${job.id}`) : undefined, payload()]);
-    // If the result is missing because the job has just been deleted, the payload is missing by now too.
+    // The result may be missing because the job has just been deleted. A second read of the payload detects that, so
+    // the job is left out instead of being returned without its result.
     const data = mayHaveResult && result === undefined ? await payload() : first;
     return data === undefined ? [] : [storedOf(job, { data, result }, at.now)];
   });
   return (await Promise.all(stored)).flat();
 }
 
-/** Looks at the first job of each stage, version and priority. */
+/**
+ * Returns for how long the longest-waiting job has been due. It reads only the first job of each stage, version and
+ * priority.
+ */
 export async function waitingMs(table: JobTable): Promise<number> {
   const dueTimes = WAITING_STAGES.map(async (stage) => {
     let since = Number.POSITIVE_INFINITY;

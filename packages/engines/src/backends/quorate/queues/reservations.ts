@@ -16,17 +16,20 @@ import type { JobTable } from './job-table.ts';
 import { stagePrefix, urgencyIn } from './layout.ts';
 
 const READY = stagePrefix('ready');
-/** The prefix of the reservations. It is also a key that each of them writes, so that only one succeeds at a time. */
+/**
+ * The prefix of the reservations. It is also a key, which every reservation compares and writes, so that only one of
+ * several concurrent reservations succeeds.
+ */
 const RESERVED = 'reserved/';
 /** The fewest jobs that a claim reserves. For fewer, a conflict costs less than a reservation. */
 const RESERVED_JOBS_MIN = 32;
 /** The most reservations that are read. Any others are ignored. */
 const RESERVATIONS_MAX = 64;
 const RESERVATION_MS = 1000;
-/** After losing this often, a worker claims without a reservation. */
+/** After this many attempts to reserve jobs, a worker claims them without a reservation. */
 const ATTEMPTS_MAX = 8;
 
-/** The first index key of a part and the first one after it, without the prefix of the stage. */
+/** A range of the ready index, from `from` inclusive to `to` exclusive. Both keys omit the prefix of the stage. */
 type Part = readonly [from: string, to: string];
 
 /** The value of `reserved/<claim id>`. */
@@ -38,9 +41,9 @@ interface Reservation {
 export interface Choice {
   /** The index entries of the jobs, in the order in which they should start. */
   readonly entries: readonly IndexEntry[];
-  /** The revision of a read that has been made for it. */
+  /** The cluster's revision when the index was read. */
   readonly revision: number;
-  /** Deletes the reservation, if there is one. */
+  /** The operations that the claim sends to delete its own reservation or outdated ones. */
   readonly release: readonly Operation[];
 }
 
@@ -49,7 +52,9 @@ const boundsOf = (part: readonly Entry[]): Part => [
   `${part.at(-1)!.key.slice(READY.length)}\0`,
 ];
 
-/** Returns the first entries of the lists in the order in which their jobs should start. */
+/**
+ * Merges sorted lists of index entries, and returns the first entries in the order in which their jobs should start.
+ */
 function mostUrgent(lists: readonly (readonly IndexEntry[])[], limit: number): readonly IndexEntry[] {
   const filled = lists.filter((list) => list.length > 0);
   if (filled.length === 1) return filled[0]!;
@@ -81,7 +86,7 @@ export async function scanClaimable(
  * Returns up to `limit` jobs, and none only if no job is ready. Returns undefined if the queue is paused.
  *
  * @param wanted The parts of the index with the versions that the worker can run.
- * @param claimId Without it, the first jobs are chosen, and no reservation is made or observed.
+ * @param claimId If undefined, the first ready jobs are chosen. No reservation is made, and existing ones are ignored.
  */
 export async function chooseReady(
   table: JobTable,
@@ -119,7 +124,10 @@ export async function chooseReady(
   }
 }
 
-/** Returns the spans that other claims have reserved, in order, and the keys of the reservations that do not count. */
+/**
+ * Returns the spans that other claims have reserved, in order, and the keys of the reservations to delete: outdated
+ * ones, and this claim's earlier one.
+ */
 function reservationsIn(
   entries: readonly Entry[],
   own: string,
@@ -142,7 +150,10 @@ function reservationsIn(
   return { epoch, spans: spans.sort(([a], [b]) => (a < b ? -1 : 1)), outdated };
 }
 
-/** Reads up to `limit` wanted jobs outside the reserved parts. Returns a list for each gap that has some. */
+/**
+ * Reads up to `limit` wanted jobs outside the reserved parts. Returns them as one list per gap between the reserved
+ * parts, omitting empty lists.
+ */
 async function readAround(
   table: JobTable,
   wanted: readonly Span[],

@@ -1,6 +1,6 @@
 /**
- * The payload and the last journal record of the runs that this process has had lately. A run that a message hands back
- * to it then needs no read.
+ * Caches the payload and last journal record of recently claimed runs. This saves a read when a message resumes a
+ * suspended run in this process.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { JournalWrite } from '../../../ports/journal-store.ts';
@@ -15,7 +15,7 @@ interface Values {
   readonly data: string | undefined;
   journalLength: number;
   lastRecord: string | undefined;
-  /** The revision of the record with which the claim has released the job. */
+  /** The revision at which this claim released the job. Undefined until then. */
   releasedAt: number | undefined;
 }
 
@@ -34,14 +34,14 @@ export class RunValues {
     });
   }
 
-  /** Call it when a record has been stored. */
+  /** Updates the cache after a journal record has been stored. */
   appended({ id, claimId, position, record }: Pick<JournalWrite, 'id' | 'claimId' | 'position' | 'record'>): void {
     const values = this.#runs.get(id);
     if (values?.claimId === claimId)
       Object.assign(values, { journalLength: position + 1, lastRecord: ifShort(record) });
   }
 
-  /** Call it when a claim has ended, unless that has replaced the payload. */
+  /** Updates the cache after a claim has ended. Do not call it for a restart, which replaces the payload. */
   settled({ job, revision }: StoredJob, claimId: string): void {
     const values = this.#runs.get(job.id);
     if (values?.claimId !== claimId) return;
@@ -49,7 +49,11 @@ export class RunValues {
     else this.#runs.delete(job.id);
   }
 
-  /** Returns the values if the job has not changed between its release and the record at `revision`. */
+  /**
+   * Returns the cached values if this process released the job at `revision`, so that nothing has changed since.
+   *
+   * @param revision The revision of the job's record just before its handover.
+   */
   recall(id: string, revision: number | undefined): Pick<Values, 'data' | 'lastRecord'> | undefined {
     const values = this.#runs.get(id);
     return revision !== undefined && values?.releasedAt === revision ? values : undefined;

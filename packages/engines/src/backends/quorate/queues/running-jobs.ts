@@ -3,7 +3,7 @@ import type { QueueClaim } from '../../../ports/queue-store.ts';
 import { RunValues } from './run-values.ts';
 import type { StoredJob } from './stored-job.ts';
 
-/** Claims that are never settled leave their records here, until newer ones push them out. */
+/** The most cached records. The record of a claim that is never settled stays until newer records evict it. */
 const JOBS_MAX = 10_000;
 
 export class RunningJobs {
@@ -16,7 +16,8 @@ export class RunningJobs {
   }
 
   /**
-   * Follows a change by this process, such as a renewal. A change by another process makes the next write lose once.
+   * Updates the cached record after this process has changed the job, as by a renewal. A change by another process is
+   * not seen: the next write then fails its compare-and-set, reads the job and retries.
    */
   refresh(stored: StoredJob): void {
     const { id, claim } = stored.job;
@@ -24,7 +25,7 @@ export class RunningJobs {
     else if (this.#jobs.has(id)) this.#jobs.set(id, stored);
   }
 
-  /** Returns the record of a job under this claim. */
+  /** Returns the cached record of a job, if it belongs to this claim. */
   get({ id, claimId }: QueueClaim): StoredJob | undefined {
     const stored = this.#jobs.get(id);
     return stored?.job.claim === claimId ? stored : undefined;

@@ -5,11 +5,11 @@ import type { Moment } from '../../queue-model/transitions.ts';
 /** Jobs that share a record. See `bundles.ts`. */
 export interface Bundle {
   readonly jobs: readonly Job[];
-  /** Set if the bundle was read from an index entry with a copy of them. */
+  /** The payloads of the jobs. Set if the bundle's index entry has copies of them. */
   readonly payloads?: readonly string[] | undefined;
 }
 
-/** A record, and the revision at which it was written. */
+/** The record of a job, and the revision at which it was written. */
 export interface StoredJob {
   readonly job: Job;
   readonly revision: number;
@@ -18,6 +18,6 @@ export interface StoredJob {
 }
 
 export interface LoadedJob extends StoredJob {
-  /** The moment at which to change it. */
+  /** The time and the new position to use when changing the job. */
   readonly at: Moment;
 }
